@@ -14,6 +14,9 @@ TORCH ?= torch==2.13.0
 BIN := $(VENV)/bin
 PACKAGES := agents games runners topology
 
+# Many containers set this. Each process, so each player on Ray, would then compile Ray and torch anew: four times as long a start.
+unexport PYTHONDONTWRITEBYTECODE
+
 .DELETE_ON_ERROR:
 .NOTPARALLEL:
 .PHONY: help demo test test-slow test-all lowest lint format types bench docs release install install-dev lock clean

@@ -177,7 +177,7 @@ class PlayerActor:
             self._gossip.start()
 
     async def halt(self) -> None:
-        """Ends play after the move under way, as `stop` does, which comes next."""
+        """Ends play after the move under way, until `start`; messages on their way still arrive."""
         await self._gossip.halt()
 
     async def stop(self, save: bool = False) -> None:

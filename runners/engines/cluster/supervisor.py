@@ -157,7 +157,11 @@ class Supervisor:
             graph_index: its number.
             done: rounds played.
         """
-        self._poll(thorough=True)  # nobody will ask those who leave
+        needed = set(self._layout.living(graph_index)) - self._policy.skipped
+        waits = not self._synchronous and not needed <= self._pool.handles.keys()
+        if waits:  # a process takes seconds to start, in which the others could play the whole stay of its players away
+            self.call("halt")
+        self._poll(thorough=True)  # the last report of players that leave
         before, self.graph_index = set(self._pool.handles), graph_index
         self._said = {}
         self._counts.mark()
@@ -169,9 +173,10 @@ class Supervisor:
                 self.call("restore", 0, on=joining)
             self.call("enter", done, on=joining)
         self.call("connect", graph_index, on=joining)
-        if not self._synchronous:
+        if waits:
             self.call("introduce", on=joining)
-            self.call("start", on=joining)
+            self.call("start")
+            self._policy.require_progress([], {})  # the wait does not count against patience
         leaving = before - set(self._living())
         self._questions.collect(self.call, on=sorted(leaving))
         self._end(leaving)

@@ -32,11 +32,10 @@ alpha: {{self_weight: 0.5}}
 data: {{rows: 60}}
 model: {{family: gaussian, dimension: 6}}
 play:
-  {{runner: ray, moves: 160, samples: 30, rate: 5.0, every: 0.25, measure: 50, checkpoint_seconds: 2.0, patience: 120}}
+  {{runner: ray, moves: 9999, samples: 30, rate: 8.0, every: 0.2, measure: 50, checkpoint_seconds: 2.0, patience: 120}}
 cluster: {{on_failure: restart, restarts: 30, cpus: 0.5, players_per_actor: 2}}
 """
 BOUND_S = 120.0
-KILLS = 4
 LATE_RECORDS = 40
 
 
@@ -81,60 +80,50 @@ class Run:
         return {event["actor"]: event["process"] for event in self.events() if "process" in event}
 
 
-def started(run: Run, records: int) -> bool:
-    ended = run.process.poll()  # a driver that starts slowly may find that its actors have played to the end
-    assert ended in (None, 0), run.process.communicate()[1][-3000:]
-    return ended == 0 or len(run.records()) >= records
+def playing(run: Run) -> None:
+    """Waits until every actor has a living process, and every player has moved on."""
+
+    def moves() -> list[int]:
+        assert run.process.poll() is None, run.process.communicate()[1][-3000:]
+        return [row["moves"] for row in run.records("players")[-PLAYERS:]] or [0] * PLAYERS
+
+    wait_for(lambda: moves() and all(map(alive, run.processes().values())), "the return of all actors")
+    before = moves()
+    wait_for(lambda: all(np.greater(moves(), before)), "a move of every player")
 
 
 def wait_for(holds: Callable[[], Any], what: str, bound: float = BOUND_S) -> None:
     end = time.monotonic() + bound
     while not holds():
         assert time.monotonic() < end, f"{what} has not happened in {bound:g} s"
-        time.sleep(0.05)
-
-
-def kill(process: int) -> bool:
-    try:
-        os.kill(process, signal.SIGKILL)
-    except ProcessLookupError:
-        return False
-    return True
+        time.sleep(0.25)
 
 
 @pytest.mark.kills
 def test_what_is_killed_comes_back_and_the_run_ends_at_the_predicted_floor(
     tmp_path: Path, raylets: Callable[..., Any]
 ) -> None:
-    cluster, rng = raylets(workers=2, cpus=8), np.random.default_rng(1)
+    cluster = raylets(workers=2, cpus=8)
     run = Run(tmp_path, cluster.address)
-    run.start("run", "chaos.yaml", "--out", "run")
-    wait_for(lambda: started(run, 8), "the start")
-    killed: Counter[int] = Counter()
-
-    def kill_an_actor() -> None:
-        living = run.processes()
-        actor = int(rng.choice(sorted(living)))
-        if kill(living[actor]):
-            killed[actor] += 1
-        time.sleep(float(rng.uniform(1.5, 3.0)))
-
-    for number in range(KILLS):
-        kill_an_actor()
-        if number == 1:
-            cluster.kill(cluster.workers.pop())
-            cluster.workers.append(cluster.add())
-        if number == 3:
-            before = run.records(), run.records("players")
-            run.process.kill()
-            run.process.wait()
-            kill_an_actor()  # while nobody looks on
-            run.start("resume", "run")
-            seen = len(before[0])
-            wait_for(lambda n=seen: started(run, n + 5), "the second start")
+    run.start("run", "chaos.yaml", "--out", "run")  # it has more moves than it gets to, however long the kills take
+    killed = (2, 0, 2)
+    try:
+        playing(run)
+        for actor in killed:
+            process = run.processes()[actor]
+            os.kill(process, signal.SIGKILL)
+            wait_for(lambda a=actor, p=process: run.processes()[a] != p, f"the return of actor {actor}")
+        playing(run)
+        cluster.kill(cluster.workers.pop())
+        cluster.workers.append(cluster.add())
+        playing(run)
+        before = run.records(), run.records("players")
+    finally:
+        run.process.kill()
+        run.process.wait()
+    run.start("resume", "run", "--moves", str(int(run.records()[-1]["time"]) + 120))
     summary = run.end()
-    while (seen := run.late_records()) < LATE_RECORDS:
-        # players go on while nobody looks on, and on a slow machine the driver is away for long
+    while (seen := run.late_records()) < LATE_RECORDS:  # a slow machine takes fewer records of as many moves
         run.start("resume", "run", "--moves", str(2 * int(run.records()[-1]["time"])))
         summary = run.end()
         assert run.late_records() > seen
@@ -143,9 +132,8 @@ def test_what_is_killed_comes_back_and_the_run_ends_at_the_predicted_floor(
     assert summary["outcome"] == "converged", summary
     floor, rms = summary["predicted"]["noise_floor_rms"], summary["equilibrium_error"]["rms"]
     assert 0.7 <= rms / floor <= 1.3
-    assert sum(killed.values()) >= KILLS // 2
     restored = Counter(event["actor"] for event in run.events() if event["event"] == "restored")
-    assert all(restored[actor] >= 1 for actor in killed)
+    assert all(restored[actor] > killed.count(actor) for actor in killed)
 
     # no record is lost or doubled, and nothing that is counted falls
     records, players = run.records(), run.records("players")

@@ -69,7 +69,7 @@ def test_processes_come_and_go_with_their_players_and_who_comes_back_goes_on(tmp
     moves = [r.players[1].moves for r in records]
     assert moves == sorted(moves)
     at_leave = max(r.players[1].moves for r in records if r.time < 42.0)
-    assert 4 <= at_leave <= 30
+    assert {r.players[1].moves for r in records if 12.0 <= r.time < 42.0} == {at_leave}
     assert outcome.players[1].moves > at_leave
 
     # time is counted in the moves of those present, and no message met a number that it had met before

@@ -8,5 +8,5 @@ data:
   judge: true
 model:
   kind: causal-lm
-  options: {model: my-model, lora: 8, warmup: 50, steps: 20}
+  options: {model: my-model, lora: 8, warmup: 50, steps: 20, sampler: cumulative}
 play: {moves: 10, samples: 200, measure: 500}

@@ -5,6 +5,7 @@ import re
 import shutil
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Protocol, final
 
@@ -17,6 +18,7 @@ from torch import Tensor, nn
 from ....games import Batch, Space, SpaceError
 from ....games.data.texts import decode_texts, encode_texts, is_text, load_python_texts, text_variable
 from ....games.privacy import PrivacyError
+from ....topology import require_name
 from ..protocol import Source
 from .pretrained import PretrainedError, loading, without_progress
 from .steps import MemoryLimitError, RowLosses, use_threads
@@ -30,6 +32,9 @@ _IGNORED = -100
 
 _ALIKE = 8
 """Texts of about one length that pass through the network together as it learns."""
+
+_MOST_LOGITS = 2**24
+"""Logits that are computed at a time where a CPU scores texts."""
 
 _CHANGED = 0.02
 """Share of a player's own texts that a tokenizer may change, such as in rare signs."""
@@ -54,6 +59,8 @@ class LanguageModel(TorchModel[nn.Module]):
         temperature: of what is said: below 1 the model keeps to what is likely.
         top_p: what is said comes from the likeliest tokens that have this probability together. Both change what
             others learn from this player, so that the equilibrium is no longer that of its model.
+        sampler: how a token is drawn; both are exact. `gumbel` takes a random number for each word of the vocabulary,
+            so that rounding hardly ever changes a text. `cumulative` takes one in all, and is much faster on a CPU.
         precision: `float32`, or `bfloat16` for half of the memory.
         training: how it learns, see `TorchModel`; 20 steps on minibatches of 32 texts unless it says otherwise.
 
@@ -88,6 +95,7 @@ class LanguageModel(TorchModel[nn.Module]):
         cut: bool = False,
         temperature: float = 1.0,
         top_p: float = 1.0,
+        sampler: str = "gumbel",
         precision: str = "float32",
         **training: Any,
     ) -> None:
@@ -103,7 +111,8 @@ class LanguageModel(TorchModel[nn.Module]):
             raise PrivacyError("a language model cannot learn with a budget of privacy; set privacy.epsilon to .inf")
         if precision not in ("float32", "bfloat16"):
             raise ValueError(f"precision is {precision!r}, expected float32 or bfloat16")
-        self._text, self._cut = texts[0], cut
+        require_name("sampler", sampler, _SAMPLERS)
+        self._text, self._cut, self._sampler = texts[0], cut, sampler
         self._temperature, self._top_p = float(temperature), float(top_p)
         source = tokenizer if tokenizer is not None or isinstance(model, Mapping) else model
         self._tokens: _Tokens = _Bytes() if source is None else _Pieces(source)
@@ -132,30 +141,20 @@ class LanguageModel(TorchModel[nn.Module]):
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
         """log p of each text, in nats: `[n]`."""
-        use_threads(self.threads)
-        tokens = {"tokens": self._tokenized(batch[self._text.name])}
-        with torch.no_grad():
-            parts = [-self._surprise(some) for some in cut(tokens, self.chunk)]
-        return torch.cat([*parts, torch.empty(0, device=self.device)]).double().cpu().numpy()
+        found: NDArray[np.float64] = -self._scored(batch[self._text.name]).sum(axis=1)
+        return found
 
     def byte_log_density(self, batch: Batch) -> NDArray[np.float64]:
         """log p of the token that ends at each byte, see `HasByteDensity`; what does not fit is left out."""
-        use_threads(self.threads)
         texts = batch[self._text.name]
-        tokens, places = self._tokenized(texts), self._tokens.ends(texts)
-        found = np.full((len(texts), texts.shape[1] + 1), np.nan)
-        for start in range(0, len(texts), self.chunk):
-            with torch.no_grad():
-                parts = self._each_surprise(tokens[start : start + self.chunk]).double().cpu().numpy()
-            for row, surprises, at in zip(
-                range(start, len(texts)), parts, places[start : start + self.chunk], strict=False
-            ):
-                read = at[: self._context - 1]
-                inside = [place for place in read if place < texts.shape[1]]
-                found[row, : max(inside, default=-1) + 1] = 0.0
-                if read[-1] == texts.shape[1] and texts[row, -1] == 0:
-                    found[row, -1] = 0.0
-                np.subtract.at(found[row], read, surprises[: len(read)])
+        length = texts.shape[1]
+        found = np.full((len(texts), length + 1), np.nan)
+        for logs, text, losses, ends in zip(found, texts, self._scored(texts), self._tokens.ends(texts), strict=True):
+            read = ends[: self._context - 1]
+            logs[: max((place for place in read if place < length), default=-1) + 1] = 0.0
+            if read[-1] == length and text[-1] == 0:
+                logs[-1] = 0.0
+            np.subtract.at(logs, read, losses[: len(read)])
         return found
 
     def save(self, folder: str | Path) -> None:
@@ -163,6 +162,22 @@ class LanguageModel(TorchModel[nn.Module]):
         network: Any = self.network
         with without_progress():
             network.save_pretrained(folder)
+
+    def _scored(self, texts: NDArray[Any]) -> NDArray[np.float64]:
+        """`_each_surprise` of texts, computed in groups of about one length, which need little filling."""
+        use_threads(self.threads)
+        tokens = self._tokenized(texts)
+        found = torch.zeros((len(tokens), tokens.shape[1] - 1), device=self.device)
+        by_length = (tokens != _IGNORED).sum(1).argsort(stable=True)
+        size = self.chunk
+        if self.device.type == "cpu":
+            size = min(size, max(1, _MOST_LOGITS // (self._tokens.size * tokens.shape[1])))
+        with torch.no_grad():
+            for start in range(0, len(tokens), size):
+                rows = by_length[start : start + size]
+                losses = self._each_surprise(tokens[rows])
+                found[rows, : losses.shape[1]] = losses
+        return found.double().cpu().numpy()
 
     def _surprise(self, rows: Mapping[str, Tensor]) -> Tensor:
         """−log p of rows of tokens, `[n]`."""
@@ -173,9 +188,9 @@ class LanguageModel(TorchModel[nn.Module]):
         longest = int((tokens != _IGNORED).sum(1).max())
         tokens = tokens[:, :longest]
         logits = self.network(input_ids=tokens[:, :-1].clamp(min=0), use_cache=False).logits
-        known, goal = tokens[:, 1:] != _IGNORED, tokens[:, 1:]
-        each = nn.functional.cross_entropy(logits[known].float(), goal[known], reduction="none")
-        return torch.zeros(known.shape, device=self.device).masked_scatter(known, each)
+        goal = tokens[:, 1:]
+        each = nn.functional.cross_entropy(logits.flatten(0, 1).float(), goal.flatten(), reduction="none")
+        return each.view(goal.shape)
 
     def _tokenized(self, texts: NDArray[Any]) -> Tensor:
         """Start, tokens and end of each text, `[n, longest]`; what does not fit the context is cut."""
@@ -186,29 +201,31 @@ class LanguageModel(TorchModel[nn.Module]):
         return torch.from_numpy(rows).to(self.device)
 
     def _written(self, n: int, stream: torch.Generator) -> NDArray[np.int32]:
-        from transformers import GenerationConfig, LogitsProcessorList, TemperatureLogitsWarper, TopPLogitsWarper
+        """n texts, token by token. A text that has ended leaves the batch; transformers would compute it on."""
+        from transformers import Cache, TopPLogitsWarper
 
-        warpers: list[Any] = []
-        if self._temperature != 1:
-            warpers.append(TemperatureLogitsWarper(self._temperature))
-        if self._top_p != 1:
-            warpers.append(TopPLogitsWarper(self._top_p))
-        length = self._text.size
-        settings = GenerationConfig(
-            do_sample=False,  # the largest of logits with Gumbel noise is an exact draw
-            max_new_tokens=min(length + 1, self._context - 1),
-            bos_token_id=self._tokens.start,
-            eos_token_id=self._tokens.end,
-            pad_token_id=self._tokens.end,
-        )
-        start = torch.full((n, 1), self._tokens.start, device=self.device)
-        tokens = self.network.generate(  # type: ignore[operator]
-            input_ids=start,
-            attention_mask=torch.ones_like(start),
-            generation_config=settings,
-            logits_processor=LogitsProcessorList([*warpers, _Gumbel(stream, self._tokens.size)]),
-            stopping_criteria=[_Full(self._tokens.sizes.to(self.device), length)],
-        )
+        length, sizes = self._text.size, self._tokens.sizes.to(self.device)
+        tokens = torch.full((n, min(length + 2, self._context)), self._tokens.end, device=self.device)
+        tokens[:, 0] = self._tokens.start
+        rows, cache = torch.arange(n, device=self.device), dict[str, Any]()
+        for place in range(1, tokens.shape[1]):
+            unread = tokens[rows, place - 1 if cache else 0 : place]
+            seen = None if cache else torch.ones_like(unread)  # says that the start is no filling
+            output = self.network(input_ids=unread, attention_mask=seen, use_cache=True, **cache)
+            # Its name differs between models and versions. A model without one reads the whole text again.
+            cache = {name: value for name, value in output.items() if isinstance(value, Cache)}
+            logits = output.logits[:, -1].float() / self._temperature
+            if self._top_p != 1:
+                logits = TopPLogitsWarper(self._top_p)(unread, logits)
+            logits[:, self._tokens.size :] = -torch.inf  # models can have places for more tokens than there are
+            tokens[rows, place] = drawn = _SAMPLERS[self._sampler](logits, rows, n, stream)
+            going = (drawn != self._tokens.end) & (sizes[tokens[rows, 1 : place + 1]].sum(1) < length)
+            if not going.any():
+                break
+            rows = rows[going]
+            if not going.all():
+                for kept in cache.values():
+                    kept.reorder_cache(going.nonzero()[:, 0])
         return self._tokens.write(tokens[:, 1:].cpu().numpy(), length)
 
     def _require_readable(self, own: Batch) -> None:
@@ -240,8 +257,10 @@ class _Tokens(Protocol):
     start: int
     end: int
     size: int
-    sizes: Tensor
-    """Least bytes that each token writes, `[size]`."""
+
+    @property
+    def sizes(self) -> Tensor:
+        """Least bytes that each token writes, `[size]`."""
 
     def read(self, rows: NDArray[Any]) -> list[list[int]]:
         """The tokens of texts, rows of bytes `[n, length]`, each with the end."""
@@ -291,11 +310,14 @@ class _Pieces:
         start = self._tokenizer.bos_token_id
         self.start: int = self.end if start is None else start
         self.size = len(self._tokenizer)
+
+    @cached_property
+    def sizes(self) -> Tensor:
         special = set(self._tokenizer.all_special_ids)
         written = self._tokenizer.batch_decode([[k] for k in range(self.size)])
         # one token may hold a part of a letter, which is written as �
         least = [0 if k in special else len(text.replace("�", "?").encode()) for k, text in enumerate(written)]
-        self.sizes = torch.tensor(least)
+        return torch.tensor(least)
 
     def read(self, rows: NDArray[Any]) -> list[list[int]]:
         found = self._tokenizer(decode_texts(rows), add_special_tokens=False, verbose=False)["input_ids"]
@@ -318,28 +340,20 @@ class _Pieces:
         return encode_texts(self._tokenizer.batch_decode(ended, skip_special_tokens=True), length)
 
 
-class _Gumbel:
-    """Adds Gumbel noise to logits: the largest is then a draw from their softmax."""
-
-    def __init__(self, stream: torch.Generator, size: int) -> None:
-        self._stream, self._size = stream, size
-
-    def __call__(self, tokens: Tensor, logits: Tensor) -> Tensor:
-        waits = torch.empty(logits.shape, device=logits.device).exponential_(generator=self._stream)
-        noisy = logits.float() - waits.log()
-        noisy[:, self._size :] = -torch.inf  # models can have places for more tokens than there are
-        return noisy
+def _gumbel(logits: Tensor, rows: Tensor, n: int, stream: torch.Generator) -> Tensor:
+    """A token for each of these rows of n: the largest of logits with Gumbel noise is a draw from their softmax."""
+    waits = torch.empty((n, logits.shape[1]), device=logits.device).exponential_(generator=stream)
+    return (logits - waits[rows].log()).argmax(1)
 
 
-class _Full:
-    """Stops texts that fill their row."""
+def _cumulative(logits: Tensor, rows: Tensor, n: int, stream: torch.Generator) -> Tensor:
+    """The same by the inverse of the distribution function; in float64, as rare tokens would be rounded away."""
+    ends = logits.softmax(1).cumsum(1, dtype=torch.float64)
+    levels = torch.rand((n, 1), dtype=torch.float64, device=logits.device, generator=stream)
+    return torch.searchsorted(ends, levels[rows] * ends[:, -1:], right=True)[:, 0]
 
-    def __init__(self, sizes: Tensor, length: int) -> None:
-        self._sizes, self._length = sizes, length
 
-    def __call__(self, tokens: Tensor, scores: Any, **_: Any) -> Tensor:
-        full: Tensor = self._sizes[tokens[:, 1:]].sum(1) >= self._length
-        return full
+_SAMPLERS = {"gumbel": _gumbel, "cumulative": _cumulative}
 
 
 def _network(
@@ -365,9 +379,6 @@ def _network(
 
             chosen = {"r": lora, "lora_alpha": 2 * lora} if isinstance(lora, int) else dict(lora)
             network = get_peft_model(network, LoraConfig(task_type="CAUSAL_LM", **chosen))
-    from transformers import GenerationConfig
-
-    network.generation_config = GenerationConfig()  # some models come with penalties that would change what is drawn
     made: nn.Module = network.eval()
     return made
 

@@ -16,14 +16,20 @@ experiment:
     options: {kinds: [documentation, docstrings], length: 64, rows: 2000}
     test_share: 0.05
     holdout: 0.02
-  model: {kind: causal-lm, options: {model: tiny, batch: 32, rate: 0.001, anew: true}}
+  model: {kind: causal-lm, options: {model: tiny, batch: 32, rate: 0.001, anew: true, sampler: cumulative}}
   play: {moves: 10, every: 1, measure: 0, measurements: 11}
 variants:
-  models:  # 800 texts a generation in all, each of which one model learns
-    one: {gossip.echo: 1.0, play.samples: 800}
-    two: {topology.arguments: {n: 2}, gossip.echo: 0.5, play.samples: 200}
-    four: {topology.arguments: {n: 4}, gossip.echo: 0.25, play.samples: 50}
-    eight: {topology.arguments: {n: 8}, gossip.echo: 0.125, play.samples: 12}
+  base:  # any other: model.options.model
+    tiny: {}
+    pythia-14m: {model.options.model: EleutherAI/pythia-14m, model.options.rate: 0.0001}
+  size:
+    full: {}
+    small: {data.options.rows: 320, data.test_share: 0.15, data.holdout: 0.1, model.options.batch: 16, play.measurements: 6}
+  models:  # 768 texts a generation in all, or 128; each is learned by one model
+    one: {gossip.echo: 1.0, play.samples: 768, size=small: {play.samples: 128}}
+    two: {topology.arguments: {n: 2}, gossip.echo: 0.5, play.samples: 192, size=small: {play.samples: 32}}
+    four: {topology.arguments: {n: 4}, gossip.echo: 0.25, play.samples: 48, size=small: {play.samples: 8}}
+    eight: {topology.arguments: {n: 8}, gossip.echo: 0.125, play.samples: 12, size=small: {play.samples: 2}}
   learner:
     eager: {model.options.epochs: 3}
     smooth: {model.options.epochs: 1}

@@ -45,8 +45,9 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
     )
 
 
-def test_the_probabilities_of_all_texts_sum_to_one_and_draws_follow_them() -> None:
-    model = LanguageModel(over(2), model={**GPT, "initializer_range": 1.0})
+@pytest.mark.parametrize("sampler", ["gumbel", "cumulative"])
+def test_the_probabilities_of_all_texts_sum_to_one_and_draws_follow_them(sampler: str) -> None:
+    model = LanguageModel(over(2), model={**GPT, "initializer_range": 1.0}, sampler=sampler, chunk=4000)
     first, second = np.divmod(np.arange(256 * 256), 256)
     possible = (first > 0) | (second == 0)  # behind its end a text has zeros alone
     rows = over(2).batch({"text": np.stack([first, second], 1)[possible]})
@@ -58,6 +59,28 @@ def test_the_probabilities_of_all_texts_sum_to_one_and_draws_follow_them() -> No
     many = expected > 5
     seen, told = ([*x[many], x[~many].sum()] for x in (counts, expected))
     assert chisquare(seen, np.array(told) * sum(seen) / sum(told)).pvalue > 1e-3
+
+
+MAMBA = {"model_type": "mamba", "hidden_size": 16, "num_hidden_layers": 1, "state_size": 4}
+
+
+@pytest.mark.parametrize("kind", [GPT, LLAMA, MAMBA], ids=lambda kind: kind["model_type"])
+def test_texts_are_those_that_transformers_writes_with_the_same_noise(kind: dict[str, Any]) -> None:
+    model = LanguageModel(over(12), model=kind, steps=15, rate=0.03)
+    model.learn([Source(batch_of(["a", "abc", "abcdef", "ba"], 12), 1.0)], np.random.default_rng(0))
+    stream = torch.Generator().manual_seed(1)
+
+    def noisy(tokens: Any, logits: Any) -> Any:
+        return logits - torch.empty(logits.shape).exponential_(generator=stream).log()
+
+    start = torch.zeros((20, 1), dtype=torch.int64)
+    theirs = model.network.generate(
+        start, attention_mask=start + 1, max_new_tokens=12, pad_token_id=0, logits_processor=[noisy]
+    )[:, 1:]
+    with torch.no_grad():
+        ours = model.draw(20, stream.manual_seed(1))["text"]
+    assert len(set((ours != 0).sum(1).tolist())) > 2  # texts left the batch at several times
+    assert ours[:, : theirs.shape[1]].tolist() == theirs.tolist()
 
 
 @pytest.mark.slow

@@ -1,6 +1,6 @@
 """The collapse experiment: drift and loss of variance without real data, predicted and measured, on several graphs.
 
-Prints the table of docs/outcomes.md; one JSON object with `--json`. `--runs` sets the number of runs a row.
+Prints a table; one JSON object with `--json`. `--runs` sets the number of runs a row.
 """
 
 import argparse

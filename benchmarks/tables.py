@@ -1,6 +1,6 @@
 """Sampled play of joint tables on different spaces against the exact map: total variation and its standard error.
 
-Prints the table of docs/spaces.md for random games of 3 to 6 players, three seeds each: in rounds (on `rounds`, and on
+Prints a table for random games of 3 to 6 players, three seeds each: in rounds (on `rounds`, and on
 `virtual` without delays), on Poisson clocks in virtual time, and with `--ray` on asynchronous Ray. `--json` prints one
 JSON object.
 """

@@ -1,16 +1,17 @@
-"""How fast language models learn here, beside a plain loop of transformers over the same texts: steps a second.
+"""Seconds that a language model takes to learn, write and score texts, beside plain transformers in the same run.
 
     python benchmarks/writers.py                         # tiny
     python benchmarks/writers.py EleutherAI/pythia-14m   # any other
 
-Both take steps of Adam on 32 texts of at most 120 bytes, with all cores; the plain loop fills each minibatch to its
-longest text.
+Texts have at most 64 bytes. Both use one thread, as a player does, and processor time is counted. Plain transformers
+fills each batch to its longest text, and writes as many tokens as the longest real text has.
 """
 
 import sys
 import time
+from collections.abc import Callable
+from functools import partial
 
-import joblib
 import numpy as np
 import torch
 from transformers import AutoModelForCausalLM, AutoTokenizer
@@ -18,50 +19,72 @@ from transformers import AutoModelForCausalLM, AutoTokenizer
 from nashgossip.agents import Source
 from nashgossip.agents.models.neural import LanguageModel
 from nashgossip.agents.models.neural.language import tiny_language_model
-from nashgossip.games import Space
+from nashgossip.games import Batch, Space
 from nashgossip.games.data.texts import decode_texts, load_python_texts, text_variable
 
-STEPS, BATCH = 20, 32
-
-
-def ours(name: str, rows: object) -> float:
-    """Seconds of a step."""
-    model = LanguageModel(rows.space, model=name, steps=STEPS, batch=BATCH, threads=joblib.cpu_count())
-    model.learn([Source(rows, 1.0)], np.random.default_rng(0))  # the first steps are slower
-    began = time.perf_counter()
-    model.learn([Source(rows, 1.0)], np.random.default_rng(1))
-    return (time.perf_counter() - began) / STEPS
-
-
-def plain(name: str, texts: list[str]) -> float:
-    """The same without any of our code."""
-    tokenizer, network = AutoTokenizer.from_pretrained(name), AutoModelForCausalLM.from_pretrained(name)
-    tokenizer.pad_token = tokenizer.eos_token
-    optimiser, rng = torch.optim.Adam(network.parameters(), 1e-3), np.random.default_rng(0)
-    torch.set_num_threads(joblib.cpu_count())
-    began = 0.0
-    for step in range(2 * STEPS):
-        if step == STEPS:
-            began = time.perf_counter()
-        chosen = [texts[k] + tokenizer.eos_token for k in rng.choice(len(texts), BATCH)]
-        tokens = tokenizer(chosen, return_tensors="pt", padding=True)
-        labels = tokens["input_ids"].masked_fill(tokens["attention_mask"] == 0, -100)
-        optimiser.zero_grad()
-        network(input_ids=tokens["input_ids"], attention_mask=tokens["attention_mask"], labels=labels).loss.backward()
-        optimiser.step()
-    return (time.perf_counter() - began) / STEPS
+STEPS, BATCH, TEXTS, LENGTH = 5, 32, 100, 64
+STAGES = (f"{STEPS} steps on {BATCH} texts", f"write {TEXTS} texts", f"score {TEXTS} texts")
 
 
 def main() -> None:
-    """Prints both."""
+    """Prints a line for each way, and a column for each stage."""
     asked = sys.argv[1] if len(sys.argv) > 1 else "tiny"
     name = str(tiny_language_model(asked) or asked)
-    texts = load_python_texts(length=120, rows=500).batch["text"]
-    rows = Space((text_variable(120),)).batch({"text": texts})
-    found = {"plain loop of transformers": plain(name, decode_texts(texts)), "nashgossip": ours(name, rows)}
-    for who, seconds in found.items():
-        print(f"{who:28s}{1 / seconds:6.2f} steps/s")
-    print(f"{'ratio':28s}{found['plain loop of transformers'] / found['nashgossip']:6.2f}")
+    texts = load_python_texts(kinds=["documentation"], length=LENGTH, rows=TEXTS).batch["text"]
+    rows = Space((text_variable(LENGTH),)).batch({"text": texts})
+    torch.set_num_threads(1)
+    print(" " * 24, *(f"{stage:>22}" for stage in STAGES))
+    ways = {"plain transformers": plain, "nashgossip": ours, "sampler: cumulative": partial(ours, sampler="cumulative")}
+    for way, stages in ways.items():
+        print(f"{way:24}", *(f"{seconds(stage):22.2f}" for stage in stages(name, rows)))
+
+
+def seconds(stage: Callable[[], object]) -> float:
+    """Processor time of the second call; the first one is slower."""
+    stage()
+    began = time.process_time()
+    stage()
+    return time.process_time() - began
+
+
+def ours(name: str, rows: Batch, **options: str) -> list[Callable[[], object]]:
+    """The stages, by a player's model."""
+    model = LanguageModel(rows.space, model=name, steps=STEPS, batch=BATCH, rate=1e-4, **options)
+    rng = np.random.default_rng(0)
+    return [
+        lambda: model.learn([Source(rows, 1.0)], rng),
+        lambda: model.generate(TEXTS, rng),
+        lambda: model.byte_log_density(rows),
+    ]
+
+
+def plain(name: str, rows: Batch) -> list[Callable[[], object]]:
+    """The stages, by transformers alone."""
+    tokenizer = AutoTokenizer.from_pretrained(name)
+    network = AutoModelForCausalLM.from_pretrained(name, dtype=torch.float32)
+    tokenizer.pad_token = end = tokenizer.eos_token
+    texts = [end + text + end for text in decode_texts(rows["text"])]
+    optimiser, rng = torch.optim.Adam(network.parameters(), 1e-4), np.random.default_rng(0)
+
+    def loss(chosen: list[str]) -> torch.Tensor:
+        tokens = tokenizer(chosen, return_tensors="pt", padding=True)
+        labels = tokens["input_ids"].masked_fill(tokens["attention_mask"] == 0, -100)
+        return network(input_ids=tokens["input_ids"], attention_mask=tokens["attention_mask"], labels=labels).loss
+
+    def learn() -> None:
+        for _ in range(STEPS):
+            optimiser.zero_grad()
+            loss([texts[k] for k in rng.choice(TEXTS, BATCH)]).backward()
+            optimiser.step()
+
+    start = torch.full((TEXTS, 1), tokenizer.eos_token_id)
+    longest = max(map(len, tokenizer(texts)["input_ids"]))
+    drawing = {"do_sample": True, "top_k": 0, "max_length": longest, "pad_token_id": tokenizer.eos_token_id}
+    return [
+        learn,
+        lambda: network.generate(start, attention_mask=torch.ones_like(start), **drawing),
+        torch.no_grad()(lambda: loss(texts)),
+    ]
 
 
 if __name__ == "__main__":

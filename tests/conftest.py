@@ -1,6 +1,7 @@
 """What tests of several folders share."""
 
 import contextlib
+import gc
 import os
 import signal
 import sys
@@ -23,6 +24,9 @@ from .raylets import raylets as raylets
 os.environ.setdefault("OMP_NUM_THREADS", "1")
 os.environ.setdefault("RAY_worker_niceness", "0")
 os.environ["HF_HUB_OFFLINE"] = "1"  # nothing that tests say depends on the network
+
+# With torch, Ray and thousands of tests in memory, one search for cycles takes most of a second.
+gc.set_threshold(50_000, 20, 20)
 
 # The same examples each time, however slow the machine is.
 settings.register_profile("tests", derandomize=True, deadline=None, max_examples=25)
@@ -66,6 +70,11 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     marks = ((item.path, item.get_closest_marker("slow")) for item in items)
     longest = {path for path, mark in marks if mark is not None and mark.kwargs.get("first")}
     items.sort(key=lambda item: item.path not in longest)
+
+
+def pytest_collection_finish() -> None:
+    """Modules and tests live to the end: the garbage collector need not search them."""
+    gc.freeze()
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:

@@ -11,10 +11,11 @@ import pytest
 from nashgossip.runners import experiment_names, load_experiment, load_study, study_names
 from nashgossip.runners.cli.main import app
 
-from .surface import code_of
-
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
+
+SAVED = r"# ([\w-]+\.yaml)\n"
+"""First line of a block that the reader is to save as a file."""
 
 SLOW = {
     "asynchronous_convergence.py",
@@ -30,17 +31,28 @@ SLOW = {
 """Those that take more than a few seconds."""
 
 
+def blocks(file):
+    """Language and code of what is run of a page or an example."""
+    text = file.read_text("utf-8")
+    if file.suffix == ".py":
+        return (("python", text),)
+    commands = ("sh",) if file.name == "tutorial.md" else ()  # its programs read what its commands write
+    found = re.findall(r"^```(\w+)\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
+    return tuple(
+        (language, code)
+        for language, code in found
+        if language in commands or (language == "python" and ">>>" not in code) or re.match(SAVED, code)
+    )
+
+
 def programs(kind):
     """Files of all releases whose code is not that of today, which other tests run."""
-    seen, found = set(), []
+    seen = {blocks(file) for pattern in ("README.md", "docs/*.md", "examples/*.py") for file in ROOT.glob(pattern)}
+    found = []
     for file in sorted(HERE.glob(f"*/{kind}/*")):
-        text = file.read_text("utf-8")
-        today = [ROOT / "README.md", ROOT / "docs" / file.name, ROOT / "examples" / file.name]
-        same = [
-            code_of(t.read_text("utf-8")) if t.suffix == ".md" else t.read_text("utf-8") for t in today if t.is_file()
-        ]
-        if text not in seen and text not in same and (file.suffix == ".py" or "```python" in text):
-            seen.add(text)
+        code = blocks(file)
+        if code not in seen and "python" in dict(code):
+            seen.add(code)
             marks = [pytest.mark.slow] if file.name in SLOW else []
             found.append(pytest.param(file, marks=marks, id=f"{file.parts[-3]}-{file.name}"))
     return found
@@ -59,13 +71,13 @@ def somewhere(tmp_path, monkeypatch):
 @pytest.mark.parametrize("page", programs("pages"))
 def test_a_page_runs_from_top_to_bottom(page, tmp_path):
     space = {"__name__": "page"}
-    for language, code in re.findall(r"^```(\w+)\n(.*?)^```", page.read_text("utf-8"), re.MULTILINE | re.DOTALL):
-        if language == "python" and ">>>" not in code:
+    for language, code in blocks(page):
+        if language == "python":
             exec(compile(code, page.name, "exec"), space)
-        elif language == "sh" and page.name == "tutorial.md":  # its programs read what its commands write
+        elif language == "sh":
             for line in re.findall(r"^nashgossip (.*?)(?: #.*)?$", code, re.MULTILINE):
                 app(shlex.split(line), standalone_mode=False)
-        elif language == "yaml" and (name := re.match(r"# ([\w-]+\.yaml)\n", code)):
+        elif name := re.match(SAVED, code):
             (tmp_path / name.group(1)).write_text(code, "utf-8")
 
 

@@ -255,7 +255,10 @@ def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
     n_blocks, label = csgraph.connected_components(W, directed=True, connection="strong")
     sizes = np.bincount(label, minlength=n_blocks)
     by_block = np.split(np.argsort(label, kind="stable"), np.cumsum(sizes)[:-1])
-    return max((_block_radius(W[block][:, block]) for block in by_block if len(block) > 1), default=0.0)
+    radii = [_block_radius(W[block][:, block]) for block in by_block if len(block) > 1]
+    # A player in no cycle is a block of its own. Its entry is 0 in a graph, but not with damped steps or an echo.
+    radii += W.diagonal()[sizes[label] == 1].tolist()
+    return float(max(radii))
 
 
 def _block_radius(W: SparseMatrix) -> float:

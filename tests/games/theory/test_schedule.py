@@ -114,3 +114,11 @@ def test_a_lonely_player_has_nothing_to_hear() -> None:
     game = Game(G, {"a": PlayerSpec(family, data=family.space.batch({"x": [1.0]}))})
     for schedule in (Schedule(), Schedule("poisson")):
         assert predict(game, schedule).noise_floor_rms == 0.0
+
+
+def test_damped_steps_set_the_rate_on_a_graph_without_cycles() -> None:
+    """W is nilpotent, so that 1 − η is the only eigenvalue of a step."""
+    family, G = Gaussian(), attach_alpha(nx.path_graph(3, nx.DiGraph))
+    game = Game(G, {i: PlayerSpec(family, data=np.array([float(i)]), step=StepSize(0.25)) for i in G})
+    assert predict(game, "poisson").asymptotic_rate == pytest.approx(-0.25)
+    assert predict(game, "rounds").asymptotic_rate == pytest.approx(np.log(0.75))

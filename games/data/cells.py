@@ -392,7 +392,7 @@ class Cells:
         """Refuses many numbers with different units, as 180 cm and 1.8 m, which would be taken for words."""
         spelled = [found for found in self.spelled if found is not None and " " in found.pattern]
         units = self._units()
-        if len(spelled) > _FEW and len(spelled) >= _NEARLY_ALL * len(self.texts) and len(units) < len(spelled) / 4:
+        if len(spelled) > _FEW and len(spelled) >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < len(spelled) / 4:
             other = next(k for k, found in enumerate(self.spelled) if found is not None and found.unit == units[1])
             raise self._unclear(
                 self._row_with(other),

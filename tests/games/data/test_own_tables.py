@@ -252,3 +252,10 @@ def test_a_column_of_kind_log_stays_above_0_and_keeps_its_shape() -> None:
     assert np.median(logarithm.columns[0].numbers(drawn)) == pytest.approx(np.median(incomes), rel=0.1)
     with pytest.raises(DatasetCorrupt, match="holds other numbers than kind 'log' has"):
         dataset_of({"income": [-1.5, 2.5]}, kinds={"income": "log"})
+
+
+def test_a_frequent_word_among_numbers_of_one_unit_is_no_second_unit(tmp_path: Path) -> None:
+    text = "\n".join(["ill,weight", *(f"flu,{60 + k} kg" for k in range(20)), *["cold,refused"] * 30])
+    assert read(tmp_path, text).columns[1].kind == "categorical"
+    weight = read(tmp_path, text, kinds={"weight": "real"}).columns[1]
+    assert (weight.unit, weight.gaps) == ("kg", 30)

@@ -1,14 +1,16 @@
 """With which weights players learn from whom: α, but for those who hear themselves, and those who count rows."""
 
 from collections.abc import Hashable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-import networkx as nx
 import numpy as np
 
 from .families.base import Array, ExponentialFamily
 from .game import Game
 from .player_spec import GameError, Gossip, Memory
+
+if TYPE_CHECKING:
+    import networkx as nx
 
 
 def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tuple[float, dict[Hashable, float]]:

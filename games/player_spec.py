@@ -399,8 +399,14 @@ class PlayerSpec:
             object.__setattr__(self, "verifier", None)
         if self.model is not None and not isinstance(self.model, ModelFactory):
             object.__setattr__(self, "model", ModelFactory(self.model))
-        if self.commons:
-            self._be_commons()
+        if self.commons:  # it has no secrets, forgets nothing by default, and takes whole steps
+            if self.privacy is not None and self.privacy.finite:
+                raise GameError(
+                    "a commons gives its rows away, so that it cannot have a budget of privacy; leave one out"
+                )
+            if self.gossip.memory is None:
+                object.__setattr__(self, "gossip", replace(self.gossip, memory="accumulate"))
+            object.__setattr__(self, "step", StepSize())
         if self.family is None and self.model is None:
             raise GameError("a player needs a family or a model")
         if not isinstance(self.samples, int) or self.samples < 1:
@@ -433,14 +439,6 @@ class PlayerSpec:
                 f"the summary of a player of the {self.family.name} family has statistics of shape {came}, expected "
                 f"{(self.family.size,)}; make it by without_rows"
             )
-
-    def _be_commons(self) -> None:
-        """A commons forgets nothing unless told to, takes whole steps, and has no secrets."""
-        if self.privacy is not None and self.privacy.finite:
-            raise GameError("a commons gives its rows away, so that it cannot have a budget of privacy; leave one out")
-        if self.gossip.memory is None:
-            object.__setattr__(self, "gossip", replace(self.gossip, memory="accumulate"))
-        object.__setattr__(self, "step", StepSize())
 
     def _batch_of(self, given: Mapping[str, Any] | NDArray[Any]) -> Batch:
         """Arrays as a batch over the variables of the model."""

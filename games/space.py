@@ -222,7 +222,8 @@ class Space:
 
     def publishable(self) -> "Space | None":
         """The part of this space that may be published; None when that is nothing."""
-        return _space_or_none([v for v in self.variables if v.publish])
+        published = tuple(v for v in self.variables if v.publish)
+        return Space(published) if published else None
 
     def intersection(self, other: "Space") -> "Space | None":
         """The variables shared with `other`, in this space's order; None when there is none.
@@ -235,7 +236,7 @@ class Space:
             theirs = replace(other[mine.name], publish=mine.publish)
             if mine != theirs:
                 raise SpaceError(f"variable {mine.name!r} is {mine} here and {theirs} there; rename one of them")
-        return _space_or_none(shared)
+        return Space(tuple(shared)) if shared else None
 
     def batch(self, arrays: Mapping[str, Any]) -> "Batch":
         """A checked batch over this space from `arrays`, name → `[n, *shape]`.
@@ -451,10 +452,6 @@ def _batch(
 
 def _rebuild(space: Space, arrays: dict[str, NDArray[Any]]) -> Batch:
     return space.batch(arrays)
-
-
-def _space_or_none(variables: list[Variable]) -> Space | None:
-    return Space(cast("tuple[Variable, ...]", tuple(variables))) if variables else None
 
 
 def require_real(space: Space, model: str) -> None:

@@ -451,29 +451,24 @@ def _absences(G: DiGraph, events: list[Event]) -> Iterator[tuple[float, frozense
 
 
 def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str, time: float) -> DiGraph:
-    """G while some players are absent."""
+    """G while some players are absent; refused if a player with α_ii = 0 would have to learn from its own data."""
     players: list[Any] = list(G)
     gone = np.array([player in away for player in players])
     live = (edges.speaker == edges.listener) | ~(gone[edges.speaker] | gone[edges.listener])
-    _require_own_data(players, edges, gone, rule, time)
-    return _reweighed(G, edges, remaining(edges, live, rule))
-
-
-def _require_own_data(players: list[Any], edges: EdgeArrays, gone: Any, rule: str, time: float) -> None:
-    """Refuses graphs in which a player that is present and has α_ii = 0 is thrown back on its own data."""
     others = edges.speaker != edges.listener
     lost = np.bincount(edges.listener, weights=edges.alpha * (others & gone[edges.speaker]), minlength=len(players))
     heard = np.bincount(edges.listener, weights=edges.alpha * (others & ~gone[edges.speaker]), minlength=len(players))
     falls_back = lost > 0 if rule == "self" else heard == 0
     stuck = [players[k] for k in np.flatnonzero(~gone & (edges.self_weights == 0) & falls_back)]
     if stuck:
-        away = [player for player, is_gone in zip(players, gone, strict=True) if is_gone]
+        absent = [player for player in players if player in away]
         raise UnanchoredError(
-            f"graph from time {time:g}: while {name_some(away)} is absent, rule {rule!r} leaves player "
+            f"graph from time {time:g}: while {name_some(absent)} is absent, rule {rule!r} leaves player "
             f"{name_some(stuck)} its own data, of which it has none (alpha_jj = 0); give it a self-weight, or let a "
             "player that it hears stay" + (", or take rule 'proportional'" if rule == "self" else ""),
             stuck,
         )
+    return _reweighed(G, edges, remaining(edges, live, rule))
 
 
 @takes_old("topology.released.rewired", "times", "method", "sizes")

@@ -57,7 +57,10 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
     content: Any = _contents(where)
     try:
         if kind not in ("GraphML", "GEXF"):  # XML may declare its encoding itself
-            content = _text(where, content)
+            encoding = encoding_of(content)
+            if encoding is None:
+                raise GraphFileError(f"{where} is no text in an encoding that is known here; save the file as UTF-8")
+            content = content.decode(encoding).removeprefix("\ufeff")
         if kind == "edge list":
             found = read_table(str(where), content, directed)
         else:
@@ -72,13 +75,6 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
         raise GraphFileError(
             f"{where} is no {kind} that can be read: {reason!r}; check that it was written in full"
         ) from reason
-
-
-def _text(where: Path, data: bytes) -> str:
-    encoding = encoding_of(data)
-    if encoding is None:
-        raise GraphFileError(f"{where} is no text in an encoding that is known here; save the file as UTF-8")
-    return data.decode(encoding).removeprefix("\ufeff")
 
 
 _READERS: Mapping[str, Callable[[str, Any], FileGraph]] = {

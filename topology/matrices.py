@@ -95,11 +95,9 @@ def listening_matrix(G: DiGraph, *, sparse: bool = False) -> "Array | SparseMatr
     array([[0.  , 0.75],
            [0.75, 0.  ]])
     """
-    edges = edge_arrays(G)
     if sparse:
-        return sparse_listening(edges)
-    W = np.zeros((edges.n_players, edges.n_players))
-    W[edges.listener, edges.speaker] = edges.alpha
+        return sparse_listening(edge_arrays(G))
+    W = mixing_matrix(G)
     np.fill_diagonal(W, 0.0)
     return W
 
@@ -153,7 +151,7 @@ def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> 
     M = W.T.tocsr() if transpose else W
     if n <= _DENSE:
         direct: Array = np.linalg.solve(np.eye(n) - M.toarray(), rhs).astype(np.float64)
-        return _like(rhs, direct)
+        return _clipped_like(rhs, direct)
     scale = _norms(rhs, transpose)
     steps = _longest_walk(W)
     if steps is not None:
@@ -167,8 +165,8 @@ def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> 
             for k in range(rhs.shape[1]):
                 X[:, k] = _krylov(M, rhs[:, k])
         if (_norms(rhs + M @ X - X, transpose) <= target).all():
-            return _like(rhs, X)
-    return _like(rhs, sla.splu((sp.eye_array(n) - M).tocsc()).solve(rhs))
+            return _clipped_like(rhs, X)
+    return _clipped_like(rhs, sla.splu((sp.eye_array(n) - M).tocsc()).solve(rhs))
 
 
 def _longest_walk(W: SparseMatrix) -> float | None:
@@ -216,7 +214,8 @@ def _norms(X: Array, transpose: bool) -> Array:
     return norms
 
 
-def _like(rhs: Array, X: Array) -> Array:
+def _clipped_like(rhs: Array, X: Array) -> Array:
+    """X without rounding errors below 0, if R ≥ 0 and so X ≥ 0."""
     return np.maximum(X, 0.0) if (rhs >= 0).all() else X
 
 

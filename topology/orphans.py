@@ -94,6 +94,11 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
     )
 
 
+def _columns(matrix: Any, row: int) -> Any:
+    """The columns in which a row of a `csr_array` has entries."""
+    return matrix.indices[matrix.indptr[row] : matrix.indptr[row + 1]]
+
+
 def _reached(heard_by: Any, groups: Iterable[tuple[int, Sequence[int]]]) -> NDArray[np.int64]:
     """The first of some groups from which a message comes to each player, at any remove: `[N]`, -1 for none."""
     found = np.full(heard_by.shape[0], -1)
@@ -102,7 +107,7 @@ def _reached(heard_by: Any, groups: Iterable[tuple[int, Sequence[int]]]) -> NDAr
         found[list(waiting)] = number
         while waiting:
             speaker = waiting.popleft()
-            new = heard_by.indices[heard_by.indptr[speaker] : heard_by.indptr[speaker + 1]]
+            new = _columns(heard_by, speaker)
             new = new[found[new] < 0]
             found[new] = number
             waiting.extend(new.tolist())
@@ -121,12 +126,12 @@ def _of_one_line(hears: Any, heard_by: Any, orphans: list[list[int]], among: lis
         waiting = deque(depth)
         while waiting:
             speaker = waiting.popleft()
-            for k in heard_by.indices[heard_by.indptr[speaker] : heard_by.indptr[speaker + 1]].tolist():
+            for k in _columns(heard_by, speaker).tolist():
                 if k not in depth and k in lines:
                     depth[k] = depth[speaker] + 1
                     waiting.append(k)
         if clock == "rounds":
-            heard = ((i, j) for i in members for j in hears.indices[hears.indptr[i] : hears.indptr[i + 1]].tolist())
+            heard = ((i, j) for i in members for j in _columns(hears, i).tolist())
             turns[number] = gcd(*(depth[j] + 1 - depth[i] for i, j in heard)) or 1
         for k in members:
             lines[k] = {(number, depth[k] % turns[number])}
@@ -134,7 +139,7 @@ def _of_one_line(hears: Any, heard_by: Any, orphans: list[list[int]], among: lis
     while waiting:
         speaker = waiting.popleft()
         told = {(number, (turn + 1) % turns[number]) for number, turn in lines[speaker]}
-        for k in heard_by.indices[heard_by.indptr[speaker] : heard_by.indptr[speaker + 1]].tolist():
+        for k in _columns(heard_by, speaker).tolist():
             if k in lines and not told <= lines[k]:
                 lines[k] |= told
                 waiting.append(k)

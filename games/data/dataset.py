@@ -260,7 +260,13 @@ def dataset_of(
     >>> rows.batch["illness"].tolist(), rows.gaps[:, 1].tolist()
     ([0, 1, 0], [False, True, False])
     """
-    table = frame if isinstance(frame, Table) else Table(name, _frame(frame))
+    import pandas as pd
+
+    if isinstance(frame, Table):
+        table = frame
+    else:
+        frame = frame.to_pandas() if hasattr(frame, "to_pandas") else pd.DataFrame(frame)
+        table = Table(name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1))
     names = [str(column) for column in table.frame.columns]
     if decimal not in (None, ".", ","):
         raise DatasetOptionError(f"decimal is {decimal!r}, expected '.' or ','")
@@ -306,13 +312,6 @@ def dataset_of(
     return Dataset(
         table.name, batch, label, gaps if gaps.any() else None, owners, notes, tuple(described[c] for c in names)
     )
-
-
-def _frame(frame: Any) -> Any:
-    import pandas as pd
-
-    table = frame.to_pandas() if hasattr(frame, "to_pandas") else pd.DataFrame(frame)
-    return table.set_axis(distinct([str(column) for column in table.columns]), axis=1)
 
 
 def distinct(names: Sequence[str]) -> list[str]:

@@ -109,21 +109,16 @@ def load_images(file: str | Path, *, size: int | None = None, binarize: float | 
         remedy = "" if binarize is None else "; choose another options.binarize"
         notes.append(f"x: every pixel is {pixels.max():g}{remedy}")
     if films:
-        notes.append(f"x: only the first frame of {told([_below(path, where) for path in films])}")
+        notes.append(f"x: only the first frame of {told([path.relative_to(where).as_posix() for path in films])}")
     if other:
-        notes.append(
-            f"left out, as no picture in the folder of a class: {told([_below(path, where) for path in other])}"
-        )
+        left_out = [path.relative_to(where).as_posix() for path in other]
+        notes.append(f"left out, as no picture in the folder of a class: {told(left_out)}")
     labels, number = [k for k, _ in found], max(len(classes), 2)
     return image_dataset(where.name, pixels, labels, number, notes=tuple(notes), columns=(label,))
 
 
 def _visible(folder: Path) -> list[Path]:
     return sorted(path for path in folder.iterdir() if not path.name.startswith("."))
-
-
-def _below(path: Path, folder: Path) -> str:
-    return path.relative_to(folder).as_posix()
 
 
 def _is_picture(path: Path) -> bool:

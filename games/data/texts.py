@@ -175,10 +175,6 @@ def _code(part: slice) -> list[str]:
     return found
 
 
-def _docstrings(part: slice) -> list[str]:
-    return _all_docstrings()[part]
-
-
 @functools.cache
 def _all_docstrings() -> list[str]:
     """Those of modules, classes and functions, a text for each module. To read them takes seconds."""
@@ -215,7 +211,7 @@ _KINDS: Mapping[str, Callable[[slice], list[str]]] = {
     "documentation": _documentation,
     "code": _code,
     "licences": _licences,
-    "docstrings": _docstrings,
+    "docstrings": lambda part: _all_docstrings()[part],
 }
 
 

@@ -101,12 +101,13 @@ class Alphabet:
         Raises:
             WordError: a letter that is not in the alphabet, or a word of more than `length` letters.
         """
+        places = {letter: k for k, letter in enumerate(self.letters)}
         rows = np.full((len(words), length), self.end, np.int32)
         for row, word in zip(rows, words, strict=True):
             if len(word) > length:
                 raise WordError(f"{word!r} has {len(word)} letters, expected at most {length}; make length larger")
             try:
-                row[: len(word)] = [self._places[letter] for letter in word]
+                row[: len(word)] = [places[letter] for letter in word]
             except KeyError as error:
                 raise WordError(
                     f"{word!r} has the letter {error.args[0]!r}, which is none of the {self.script} alphabet "
@@ -125,10 +126,6 @@ class Alphabet:
             raise WordError(f"a row holds {array.min()} to {array.max()}, expected 0 to {self.end} (the end symbol)")
         symbols = [*self.letters, "\n"]
         return ["".join(symbols[k] for k in row).partition("\n")[0] for row in array.tolist()]
-
-    @cached_property
-    def _places(self) -> dict[str, int]:
-        return {letter: k for k, letter in enumerate(self.letters)}
 
 
 @dataclass(frozen=True, eq=False)

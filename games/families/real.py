@@ -1,6 +1,5 @@
 """Families of real values: Gaussian of known and unknown variance, and exponential."""
 
-from functools import cached_property
 from typing import Any, final
 
 import numpy as np
@@ -143,11 +142,9 @@ class GaussianDiagonal(ExponentialFamily):
     def covariance(self, mu: Array) -> Array:
         m, v = self._moments(mu)
         eye = np.eye(self._k)
-        first, cross, second = (
-            v[..., None] * eye,
-            (2 * m * v)[..., None] * eye,
-            (2 * v**2 + 4 * m**2 * v)[..., None] * eye,
-        )
+        first = v[..., None] * eye
+        cross = (2 * m * v)[..., None] * eye
+        second = (2 * v**2 + 4 * m**2 * v)[..., None] * eye
         return np.block([[first, cross], [cross, second]])
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
@@ -260,14 +257,11 @@ class GaussianFull(ExponentialFamily):
         self.space = Space((found,))
         self._k = found.size
         self._a, self._b = np.triu_indices(self._k)
+        self._halves = np.where(self._a == self._b, -0.5, -1.0)  # θ of x_a x_b over Λ_ab
         self.size = self._k + len(self._a)
         self.reference = np.concatenate([np.zeros(self._k), (self._a == self._b).astype(float)])
         self._variable = found.name
         self._ends = found.bounds
-
-    @cached_property
-    def _halves(self) -> Array:
-        return np.where(self._a == self._b, -0.5, -1.0)
 
     def _matrix(self, upper: Array) -> Array:
         full = np.zeros((*upper.shape[:-1], self._k, self._k))
@@ -341,13 +335,13 @@ class GaussianFull(ExponentialFamily):
     def covariance(self, mu: Array) -> Array:
         m, s = self._moments(mu)
         a, b = self._a, self._b
-        first = s
+        # third and fourth moments of a normal vector, by Isserlis' theorem
         cross = m[..., None, a] * s[..., :, b] + m[..., None, b] * s[..., :, a]
         ma, mb, na, nb = m[..., a, None], m[..., b, None], m[..., None, a], m[..., None, b]
         aa, ab = s[..., a[:, None], a], s[..., a[:, None], b]
         ba, bb = s[..., b[:, None], a], s[..., b[:, None], b]
         second = aa * bb + ab * ba + ma * na * bb + ma * nb * ba + mb * na * ab + mb * nb * aa
-        return np.block([[first, cross], [np.swapaxes(cross, -1, -2), second]])
+        return np.block([[s, cross], [np.swapaxes(cross, -1, -2), second]])
 
     def interior(self, mu: Array) -> NDArray[np.bool_]:
         _, sigma = self._moments(mu)

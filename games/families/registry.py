@@ -65,12 +65,17 @@ def family_for(name: str, space: Space, *, label: str | None = None, **options: 
     chosen = named("family", name, _ALL)
     if chosen is ClassConditional:
         classes = _label_variable(space, label)
-        inner = _without(space, classes)
-        family = family_for(name.removeprefix(_CONDITIONAL), inner, **options)
+        rest = tuple(v for v in space if v.name != classes.name)
+        if not rest:
+            raise SpaceError(f"a class-conditional family needs a variable besides the label {classes.name!r}")
+        family = family_for(name.removeprefix(_CONDITIONAL), Space(rest), **options)
         return ClassConditional(classes.categories or 1, family, label=classes)
     if label is not None:
         raise SpaceError(f"family {name!r} has no label; take class-conditional-{name}, or leave out label={label!r}")
-    _require_options(name, chosen, options)
+    parameters = inspect.signature(chosen).parameters.values()
+    known = [p.name for p in parameters if p.kind is p.KEYWORD_ONLY and p.name != "variable"]
+    for option in options:
+        require_name(f"option of family {name!r},", option, known)
     if chosen is Product:
         return Product([_made(_USUAL[v.kind], v) for v in space])
     if [v.kind for v in space] != [chosen.kind]:
@@ -112,14 +117,6 @@ def _made(chosen: Any, variable: Variable, **options: Any) -> ExponentialFamily:
     return family
 
 
-def _require_options(name: str, chosen: type[ExponentialFamily], options: Mapping[str, Any]) -> None:
-    """Options are the parameters of a family that are given by keyword, but for its variable."""
-    parameters = inspect.signature(chosen).parameters.values()
-    known = [p.name for p in parameters if p.kind is p.KEYWORD_ONLY and p.name != "variable"]
-    for option in options:
-        require_name(f"option of family {name!r},", option, known)
-
-
 def _label_variable(space: Space, label: str | None) -> Variable:
     if label is not None:
         chosen = space[label]
@@ -130,13 +127,6 @@ def _label_variable(space: Space, label: str | None) -> Variable:
     if len(found) != 1:
         raise SpaceError(f"a class-conditional family needs one categorical variable or a `label`; found {len(found)}")
     return found[0]
-
-
-def _without(space: Space, variable: Variable) -> Space:
-    rest = tuple(v for v in space if v.name != variable.name)
-    if not rest:
-        raise SpaceError(f"a class-conditional family needs a variable besides the label {variable.name!r}")
-    return Space(rest)
 
 
 def synthetic_anchor(family: ExponentialFamily, rng: np.random.Generator, *, spread: float = 1.0) -> Array:

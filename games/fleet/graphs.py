@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import GeneratorError, named
-from ..families.base import Array, ExponentialFamily
+from ..families.base import ExponentialFamily
 from ..families.registry import synthetic_anchor
 from ..player_spec import GameError
 from .arrays import BLOCK
@@ -94,7 +94,12 @@ def synthetic_fleet(
     n = shares.shape[0]
     listening = sp.csr_array((shares.data * np.float32(1 - self_weight), shares.indices, shares.indptr), shape=(n, n))
     common = synthetic_anchor(family, rng, spread=spread)
-    anchors = _anchors(family, n, rng, rows, spread, smoothing)
+    anchors = np.empty((n, family.size))
+    for low in range(0, n, BLOCK):
+        part = anchors[low : low + BLOCK]
+        drawn = family.sample_mean(np.broadcast_to(family.reference, part.shape), _ROWS, rng)
+        members = family.smooth(drawn, _ROWS, _ROWS / spread)
+        part[...] = family.smooth(family.sample_mean(members, rows, rng), rows, smoothing)
     first = {"data": anchors, "reference": family.reference, "common": common}[start]
     return FleetGame(
         family,
@@ -106,18 +111,6 @@ def synthetic_fleet(
         step_sizes=step_size,
         horizons=np.inf if horizon is None else horizon,
     )
-
-
-def _anchors(
-    family: ExponentialFamily, n: int, rng: np.random.Generator, rows: int, spread: float, smoothing: float
-) -> Array:
-    anchors = np.empty((n, family.size))
-    for low in range(0, n, BLOCK):
-        part = anchors[low : low + BLOCK]
-        drawn = family.sample_mean(np.broadcast_to(family.reference, part.shape), _ROWS, rng)
-        members = family.smooth(drawn, _ROWS, _ROWS / spread)
-        part[...] = family.smooth(family.sample_mean(members, rows, rng), rows, smoothing)
-    return anchors
 
 
 def _k_out(rng: np.random.Generator, n: int, k: int) -> Any:

@@ -216,10 +216,8 @@ class _Memories:
         budgets = [(*key, place) for key, place in self._places.items() if key[0] == "budget"]
         if not budgets:
             return 0.0
-        found, (_, w) = (
-            np.zeros((len(covariance), self.size, self.size)),
-            self._constant or learned_weights(self._game, time + 1),
-        )
+        _, w = self._constant or learned_weights(self._game, time + 1)
+        found = np.zeros((len(covariance), self.size, self.size))
         for kind, j, i, place in budgets:
             n, kept = self._samples[j], float(self._keeps[i].budget or 0)
             before = n * time

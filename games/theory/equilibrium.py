@@ -228,7 +228,11 @@ def equilibrium(game: Game) -> Array:
 
 def regrets(game: Game, state: Array) -> Array:
     """Regret of each player at mean parameters `state` `[N, d]`, in nats: `[N]`."""
-    return ClosedForm.of(game).regrets(_checked(game, state))
+    closed_form, state = ClosedForm.of(game), np.asarray(state, np.float64)
+    expected = closed_form.anchors.shape
+    if state.shape != expected:
+        raise ValueError(f"state has shape {state.shape}, expected mean parameters {expected} (players, statistics)")
+    return closed_form.regrets(state)
 
 
 def nash_gap(game: Game, state: Array) -> float:
@@ -239,12 +243,3 @@ def nash_gap(game: Game, state: Array) -> float:
 def nash_conv(game: Game, state: Array) -> float:
     """The sum of regrets at mean parameters `state` `[N, d]`, in nats (OpenSpiel's NashConv)."""
     return float(regrets(game, state).sum())
-
-
-def _checked(game: Game, state: Array) -> Array:
-    family = game.specs[game.players[0]].family
-    expected = (len(game.players), family.size if family else 0)
-    state = np.asarray(state, np.float64)
-    if state.shape != expected:
-        raise ValueError(f"state has shape {state.shape}, expected mean parameters {expected} (players, statistics)")
-    return state

@@ -77,9 +77,18 @@ def _rounds(eta: Array, noise: Array, w: Array, drawn: Array, *, fresh: bool) ->
     step, covariance = np.diag(1 - eta) + eta[:, None] * w, eta[:, None] * heard * eta
     if len(eta) <= _SMALL:
         return np.asarray(solve_discrete_lyapunov(step, covariance), np.float64)
-    # S = Σ_t W_η^t Q W_η^tᵀ, with twice as many terms each time: products of matrices, where the above needs their
-    # eigenvalues (Smith, *Matrix equation XA + BX = C*, 1968)
-    while (more := step @ covariance @ step.T).max() > _ROUNDING * covariance.max():
+    return lyapunov_series(step, covariance, tol=_ROUNDING)
+
+
+def lyapunov_series(step: Array, drive: Array, *, tol: float) -> Array:
+    """S = Σ_t A^t Q A^tᵀ for A = `step` and Q = `drive`, `[N, N]` each, until terms are below the share `tol` of it.
+
+    Each pass doubles the number of terms. It needs products of matrices alone, where SciPy's solver needs eigenvalues.
+
+    Source: Smith, *Matrix equation XA + BX = C*, 1968.
+    """
+    covariance = drive
+    while (more := step @ covariance @ step.T).max() > tol * covariance.max():
         covariance, step = covariance + more, step @ step
     return covariance
 
@@ -109,7 +118,7 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
         ws = np.asarray(w @ s)
         return pull(ws, (w * ws).sum(axis=1))
 
-    return fixed_point(linear, pull(heard, 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn))
+    return _fixed_point(linear, pull(heard, 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn))
 
 
 def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
@@ -215,7 +224,7 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
     return float(np.sqrt(low.mean())), float(np.sqrt(np.diag(w @ both).mean()))
 
 
-def fixed_point(linear: Callable[[Array], Array], constant: Array) -> Array | None:
+def _fixed_point(linear: Callable[[Array], Array], constant: Array) -> Array | None:
     """X with X = L(X) + C: directly for small matrices, else by GMRES; None where that does not converge.
 
     Arguments:

@@ -7,12 +7,12 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 from scipy import sparse as sp
-from scipy.optimize import minimize_scalar
 
 from ...topology import attach_alpha, listening_matrix, require_name, self_weights
 from ...topology.weights import SCHEMES
 from ..families.base import Array
 from ..player_spec import GameError
+from .noise_floor import lyapunov_series
 
 _MOST_PLAYERS = 1000
 
@@ -60,6 +60,8 @@ def best_real_share(
     >>> round(alone.weight, 3), round(many.weight, 3)
     (0.618, 0.301)
     """
+    from scipy.optimize import minimize_scalar
+
     require_name("alpha scheme", scheme, SCHEMES)
     if len(G) > _MOST_PLAYERS or not rows > 0:
         raise GameError(f"{len(G)} players with {rows} real rows, expected at most {_MOST_PLAYERS}, and more than 0")
@@ -68,18 +70,12 @@ def best_real_share(
     fresh = np.ones_like(mixing) if shared else np.eye(len(mixing))
 
     def error(weight: float) -> float:
-        return _error((1 - weight) * mixing, weight**2 / rows * fresh)
+        w = (1 - weight) * mixing
+        covariance = lyapunov_series(w, w @ w.T + weight**2 / rows * fresh, tol=_ROUNDING)
+        return float(np.trace(covariance)) / len(w)
 
     found = minimize_scalar(error, bounds=(1e-6, 1.0), method="bounded", options={"xatol": 1e-7})
     return RealShare(float(found.x), float(found.fun))
-
-
-def _error(w: Array, fresh: Array) -> float:
-    """The mean of the diagonal of C = W C Wᵀ + W Wᵀ + F, with twice as many terms of the series each time."""
-    covariance, step = w @ w.T + fresh, w
-    while (more := step @ covariance @ step.T).max() > _ROUNDING * covariance.max():
-        covariance, step = covariance + more, step @ step
-    return float(np.trace(covariance)) / len(w)
 
 
 def best_owners(listening: Any, count: int, *, weight: float = 0.3) -> NDArray[np.int64]:

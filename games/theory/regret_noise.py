@@ -9,7 +9,7 @@ from .equilibrium import ClosedForm
 from .noise_floor import stationary_covariance
 from .schedule import Schedule
 
-_MOST_PLAYERS = 50
+_MOST_SENDERS = 50
 """The covariance is solved for once for each sender."""
 
 _MOST_STATISTICS = 100
@@ -37,7 +37,7 @@ def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | No
     specs = [game.specs[player] for player in game.players]
     plain = all(s.step.horizon is None and s.gossip.keeps == Memory.of("replace") and not s.commons for s in specs)
     steady = all(s.gossip.weights == "alpha" and s.stream is None and s.defence is None for s in specs)
-    if len(specs) > _MOST_PLAYERS or not (plain and steady) or not schedule.prompt or closed_form.verifiers:
+    if len(specs) > _MOST_SENDERS or not (plain and steady) or not schedule.prompt or closed_form.verifiers:
         return None
     w = closed_form.listening if isinstance(closed_form.listening, np.ndarray) else closed_form.listening.toarray()
     eye, eta = np.eye(len(specs)), np.array([spec.step.size for spec in specs])

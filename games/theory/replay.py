@@ -680,9 +680,8 @@ class _Errors:
     def add(self, players: NDArray[np.int64], at: NDArray[np.int64]) -> None:
         """Adds each of some players as it is at one record."""
         states = self._states.of(players)
-        variances, noise, expected = (
-            f(states) for f in (self._states.variances, self._states.noise, self._states.expected)
-        )
+        variances = self._states.variances(states)
+        noise, expected = self._states.noise(states), self._states.expected(states)
         if (late := at >= self._since).any():
             self._sources[players[late]] += self._states.sources(states[late])
             self._level[players[late]] += expected[late]

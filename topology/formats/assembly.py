@@ -157,11 +157,10 @@ def _each_once(
 
 def _are_contacts(groups: Mapping[tuple[Any, Any], list[dict[str, Any]]], back: Sequence[tuple[Any, Any]]) -> bool:
     """Whether a list has a line for each contact, rather than one for each end of an edge."""
-    if all(len(groups[edge]) == len(groups.get(edge[::-1], ())) for edge in groups):
-        return any(_remarks(groups[edge]) != _remarks(groups[edge[::-1]]) for edge in back)
-    return any(len(group) > 1 for group in groups.values()) or any(
-        _remarks(groups[edge]) != _remarks(groups[edge[::-1]]) for edge in back
-    )
+    if any(_remarks(groups[edge]) != _remarks(groups[edge[::-1]]) for edge in back):
+        return True
+    symmetric = all(len(groups[edge]) == len(groups.get(edge[::-1], ())) for edge in groups)
+    return not symmetric and any(len(group) > 1 for group in groups.values())
 
 
 def _remarks(group: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:

@@ -11,7 +11,7 @@ from typing import Any, TypeAlias
 import networkx as nx
 
 from ..errors import GraphFileError, name_some
-from .assembly import WEIGHTS, Edge, FileGraph, as_number, from_networkx
+from .assembly import WEIGHTS, Edge, FileGraph, as_number, from_networkx, plain_name
 
 Row: TypeAlias = tuple[int, list[str]]
 """The number of a line, and its cells."""
@@ -58,20 +58,11 @@ def read_table(where: str, text: str, directed: bool | None = None) -> FileGraph
         notes.append(f"the third one is {'alpha' if shares else 'a weight'}")
     if passed_over and not {"weight", "alpha"} & set(names):
         notes.append(f"none is called weight, and {name_some(passed_over)} says nothing of who listens to whom")
-    return FileGraph(_players(edges), edges, notes=notes, from_both_ends=True)
-
-
-def _players(edges: Iterable[Edge]) -> dict[Any, dict[str, Any]]:
-    players: dict[Any, dict[str, Any]] = {}
-    for j, i, *_ in edges:
-        players.setdefault(j, {})
-        players.setdefault(i, {})
-    return players
+    return FileGraph({player: {} for j, i, *_ in edges for player in (j, i)}, edges, notes=notes, from_both_ends=True)
 
 
 def _name(cell: str) -> str:
-    """A name without what cannot be seen: blanks at its ends, and how accents are stored."""
-    return cell if cell.isascii() else " ".join(unicodedata.normalize("NFC", cell).split())
+    return cell if cell.isascii() else plain_name(cell)
 
 
 _COMMENT = re.compile(r"\s#(?=\s+[^\s\d])")
@@ -402,7 +393,4 @@ def read_adjacency_list(where: str, text: str) -> FileGraph:
         raise GraphFileError(f"{where} has attributes in braces, expected names only; call the file .edgelist")
     rows, _ = _rows(_lines(text))
     edges: list[Edge] = [(row[0], name, {}, True) for _, row in rows for name in row[1:] if name]
-    players: dict[Any, dict[str, Any]] = {}
-    for _, row in rows:
-        players.update((name, {}) for name in row if name and name not in players)
-    return FileGraph(players, edges, from_both_ends=True)
+    return FileGraph({name: {} for _, row in rows for name in row if name}, edges, from_both_ends=True)

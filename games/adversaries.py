@@ -1,4 +1,4 @@
-"""Players that do not keep to the rules, and what listeners set against bad neighbours and bad rows."""
+"""Attacks of hostile players, and the defences and verifiers of listeners."""
 
 import math
 from collections.abc import Callable, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""A game: who learns from whom, with which private data and which model."""
+"""A game: a graph with α, and the private data and the model of each player."""
 
 from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
@@ -18,11 +18,11 @@ _MOST_SHOWN, _MOST_NAMED = 20, 10
 """Players that a notebook shows, and names that stand in one cell."""
 
 ROWS_OF = "rows_of"
-"""Attribute of a node: who has the player's rows by the table's own word, where that is not the player's name."""
+"""Attribute of a node: the owner of the player's rows as the table names it, if that is not the player's name."""
 
 
 def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
-    """A player as people know it: its name in the graph, and that in the table its rows come from.
+    """The title of a player in reports: its name in the graph, and that in the table its rows come from.
 
     >>> import networkx as nx
     >>> graph = nx.DiGraph()

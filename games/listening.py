@@ -1,4 +1,4 @@
-"""With which weights players learn from whom: α, but for those who hear themselves, and those who count rows."""
+"""The weights that players learn with: α, changed by an echo or by counting rows."""
 
 from collections.abc import Hashable
 from typing import TYPE_CHECKING, Any
@@ -42,7 +42,7 @@ def own_rows(game: Game) -> Array:
 
 
 def rows_held(memory: Memory, messages: float, rows: Any) -> Any:
-    """How many rows a listener has of a sender who has said so many messages of `rows` each."""
+    """How many rows a listener has of a sender after so many messages of `rows` each."""
     if memory.window is not None:
         return min(memory.window, messages) * rows
     return messages * rows if memory.budget is None else np.minimum(memory.budget, messages * rows)
@@ -52,8 +52,7 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
     """What the moves of all players learn from: weights of private rows, `[N]`, and of what is heard, `[N, N]`.
 
     Arguments:
-        game: the game.
-        messages: how many everybody has said before. It matters where every row counts alike: of a memory that forgets
+        messages: how many each player has sent so far. It matters if every row counts alike: in a memory that forgets
             nothing the private rows are a vanishing share in the end.
         sparse: whether to return the second as a `scipy.sparse.csr_array`.
     """
@@ -89,7 +88,7 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
 def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Array | None:
     """Covariance over players of the mean of private rows that each move draws anew, a mean over statistics: `[N, N]`.
 
-    None where nobody has a stream of rows.
+    None if no player has a stream of rows.
     """
     streams = [game.specs[player].stream for player in game.players]
     if not any(streams):
@@ -100,7 +99,7 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
 
 
 def unreached_players(game: Game) -> tuple[Hashable, ...]:
-    """Players whom no real data reaches because somebody hears itself alone (an echo of 1)."""
+    """The players that no real data reaches because some player hears itself alone (an echo of 1)."""
     if all(game.specs[player].gossip.echo < 1 for player in game.players):
         return ()
     own, w = learned_weights(game)

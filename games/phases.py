@@ -25,7 +25,7 @@ _FADED = float(np.log(20.0))
 
 @dataclass(frozen=True)
 class Change:
-    """Players came or went.
+    """A change of the players that are present.
 
     Arguments:
         time: in moves per player.
@@ -54,7 +54,7 @@ class Change:
     error_rms: float | None = None
 
     def figures(self) -> dict[str, Any]:
-        """The same for JSON."""
+        """The change as plain values, for JSON."""
         return {
             "time": self.time,
             "joined": [str(p) for p in self.joined],
@@ -69,7 +69,7 @@ class Change:
 
     @property
     def sentence(self) -> str:
-        """The same in words."""
+        """The change in words."""
         both = ((self.joined, "joined"), (self.left, "left"))
         moves = [f"{', '.join(map(str, who))} {verb}" for who, verb in both if who]
         text = f"time {self.time:g}: {' and '.join(moves)} ({self.players} players now)"

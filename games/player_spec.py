@@ -83,7 +83,7 @@ class Stream:
 
     Arguments:
         rows: how many a move learns from.
-        shared: whether players who have the same rows draw the same ones in the n-th move.
+        shared: whether players with the same rows draw the same ones in the n-th move.
 
     Raises:
         ValueError: fewer rows than 1.
@@ -103,7 +103,7 @@ class Gossip:
     """A player's gossip policy.
 
     Arguments:
-        style: `push`: tell listeners after a move; `pull`: ask neighbours after a move, who answer with a fresh batch;
+        style: `push`: tell listeners after a move; `pull`: ask neighbours after a move, which send a fresh batch;
             `push-pull`: both.
         fan_out: listeners told, and neighbours asked, each time; None for all of them.
         order: how these are chosen: `random` (without replacement), `round-robin`, or `my_module:order`, see `ORDERS`.
@@ -113,7 +113,7 @@ class Gossip:
             number of messages, or a `Memory`; None for `replace`, and for `accumulate` at a commons.
         echo: share of its own last message in what it learns from, as of a single model that is trained on its own
             output. The rest goes by α.
-        weights: `alpha`, or `rows`: every row that it has counts alike, private ones too, and α says only who is heard.
+        weights: `alpha`, or `rows`: every row that it has counts alike, private ones too, and α only selects senders.
 
     Raises:
         ValueError: a number below 1, a share outside [0, 1], or an unknown style or weights.
@@ -358,7 +358,7 @@ class PlayerSpec:
             has.
         columns: of the table that the rows come from, which say what the numbers of categories mean. The player never
             sees them.
-        owner: who has the rows by the table's own word; None where it does not say.
+        owner: the name in the table's player column; None if there is no such column.
         stream: new private rows for each move; None to learn from all of them each time.
     """
 
@@ -473,8 +473,7 @@ class PlayerSpec:
 
     @property
     def compares(self) -> bool:
-        """Whether the defence looks at private rows. One of one's own does, unless its attribute `compares` is
-        False."""
+        """Whether the defence reads private rows. A custom one does, unless its attribute `compares` is False."""
         return self.defence is not None and bool(getattr(self.defence, "compares", True))
 
     @property

@@ -86,14 +86,13 @@ _BLOCK = 1024
 
 
 def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> Array:
-    """What a player tells of its private rows: project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)): `[size]`.
+    """The released mean of private rows: project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)): `[size]`.
 
     r is the reference of the family, C = `row_bound` and σ = `noise_multiplier`. Where a row counts as one that teaches
     nothing, φ = r, in its place, the mean moves by at most C/n, so that the release, and whatever is computed of it, is
     (ε, δ)-differentially private. The same arguments give the same release wherever it is computed.
 
     Arguments:
-        family: the family.
         batch: the private rows, at least 1.
         privacy: the budget. Other budgets, and other rows, with the same seed have other noise: two releases with
             multiples of the same noise would together give the mean, or the row that they differ by, away. The seed

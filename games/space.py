@@ -286,7 +286,7 @@ class Batch:
         return cast("Mapping[str, NDArray[Any]]", self.made()._arrays)
 
     def made(self) -> "Batch":
-        """This batch, whose rows are there from now on."""
+        """Makes the rows if they are only promised, and returns this batch."""
         promise = self.promise
         if promise is not None:
             promise.make()
@@ -458,7 +458,6 @@ def require_real(space: Space, model: str) -> None:
     """Checks that a space has real variables without bounds only.
 
     Arguments:
-        space: the variables.
         model: what the error calls the model, with its article.
 
     Raises:

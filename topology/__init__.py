@@ -1,4 +1,4 @@
-"""Who listens to whom, and how much: graphs of players, α schemes, and what the graph alone decides."""
+"""Graphs of players, α schemes, and what the graph alone decides."""
 
 import lazy_loader as _lazy
 

@@ -20,7 +20,7 @@ from .old_names import takes_old
 from .weights import RULES, Scheme, attach_alpha, remaining, require_simple
 
 Event: TypeAlias = tuple[float, Any, str]
-"""When, who, and `join` or `leave`."""
+"""Time, player, and `join` or `leave`."""
 
 _MOST_EDGES = 4_000_000
 """Of all graphs of a sequence that is drawn at random."""
@@ -122,7 +122,7 @@ class GraphSequence:
         return self.graphs[self.number_at(time)]
 
     def absent_at(self, time: float) -> frozenset[Hashable]:
-        """The players that take no part at `time` ≥ 0; who joins at that very time does, who leaves does not."""
+        """The players that take no part at `time` ≥ 0; a join or leave at that very time has happened."""
         return self.absent[self.number_at(time)]
 
     def number_at(self, time: float) -> int:
@@ -194,7 +194,6 @@ def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
     faster than the players move: if every move meets a graph drawn afresh, then E e ← W̄ E e with W̄ = E W.
 
     Arguments:
-        sequence: the graphs.
         horizon: T, above 0.
 
     Returns:
@@ -357,7 +356,7 @@ def _held(edges: EdgeArrays, live: NDArray[np.bool_]) -> NDArray[np.bool_]:
 
 
 def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") -> GraphSequence:
-    """The graphs of players that join and leave: G, without those who are absent.
+    """The graphs of players that join and leave: G, without the absent ones.
 
     A player whose first event is a join is absent until then; one that leaves may join again. While absent a player
     listens to itself alone, α_ii = 1, and is not heard; its edges stay, with α = 0. Events of one time happen in

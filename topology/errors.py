@@ -1,4 +1,4 @@
-"""What can be wrong with a graph."""
+"""Errors of graphs and graph files."""
 
 from collections.abc import Hashable, Iterable
 from itertools import islice
@@ -38,7 +38,7 @@ class RowSumError(GraphError):
 
 
 class IsolatedPlayerError(GraphError):
-    """A player has no edge to or from anyone, so it takes no part in the game.
+    """A player has no edge to or from another, so it takes no part in the game.
 
     Not `UnanchoredError`: an isolated player may well have data of its own.
     """

@@ -1,6 +1,6 @@
 """Names of released versions: where each is now, and how old arguments and members are taken.
 
-Whoever moves or renames something public adds a line here. `tests/releases` says what is missing. What has no successor
+A public name that is moved or renamed needs a line here. `tests/releases` says what is missing. What has no successor
 of its shape lives on in `released.py` of its room, whose docstrings begin with what to use today.
 """
 

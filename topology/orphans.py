@@ -1,6 +1,6 @@
-"""Who collapses on a graph, and what would save most: told by its edges and by who has real data alone.
+"""Which players collapse on a graph, and what would save most, from its edges and its anchored players alone.
 
-An *orphaned* set of players hears nobody outside, and none of them has real data. All that its members say goes back to
+An *orphaned* set of players hears no outsider, and none of them has real data. All that its members say goes back to
 ever fewer of their first rows, until one is left. docs/theory.md has the proof.
 """
 
@@ -24,12 +24,12 @@ class Fates:
 
     Arguments:
         orphans: the orphaned sets.
-        drifting: who hears one of them, directly or through others, members included: how far they end from the
+        drifting: players that hear one of them, directly or through others, members included: how far they end from the
             equilibrium does not fall with the length of messages.
-        uniform: those who end with all rows alike. Who hears two sets that have each come down to one row does not.
-        helper: whose real data would save most of the drifting; None where nobody drifts.
-        edge: (sender, listener) that would save as many; None where everybody drifts.
-        saved: how many that are.
+        uniform: players that end with all rows alike. A listener of two sets, each down to one row, does not.
+        helper: the player whose real data would save most of the drifting; None if no player drifts.
+        edge: (sender, listener) that would save as many; None if all players drift.
+        saved: the number of players saved.
     """
 
     orphans: tuple[tuple[Hashable, ...], ...] = ()
@@ -41,11 +41,11 @@ class Fates:
 
 
 def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
-    """Who collapses in the long run. Takes time in proportion to players and edges.
+    """The players that collapse in the long run. Takes time in proportion to players and edges.
 
     A player drifts exactly if a path of listening leads from it to an orphaned set. It ends with all rows alike exactly
     if no such path leads to real data, and all that it hears is of one *line* of descent. On clocks an orphaned set has
-    one line. In rounds it has as many as its period: two players who hear only each other pass two lines back and
+    one line. In rounds it has as many as its period: two players that hear only each other pass two lines back and
     forth, which never meet.
 
     Arguments:
@@ -75,6 +75,7 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
     if not orphans:
         return Fates()
     heard_by, hears = w.T.tocsr(), w
+    # a player hears one orphaned set alone exactly if the first and the last set that reach it are the same
     first = _reached(heard_by, list(enumerate(orphans)))
     last = _reached(heard_by, list(enumerate(orphans))[::-1])
     without_data = _reached(heard_by, [(0, np.flatnonzero(owns).tolist())]) < 0

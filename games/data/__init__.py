@@ -1,4 +1,4 @@
-"""Data sets, and who owns which rows."""
+"""Data sets, and their splits among players."""
 
 import lazy_loader as _lazy
 

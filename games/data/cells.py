@@ -1,4 +1,4 @@
-"""What the cells of a column say: numbers in any spelling, dates, or words."""
+"""Parses the cells of a column: numbers in any spelling, dates, or words."""
 
 import re
 import unicodedata
@@ -166,9 +166,9 @@ class Spelled(NamedTuple):
 
     value: float
     thousands: float | None
-    """What it is if its only sign stands between thousands; None where that cannot be."""
+    """The value if its only separator is one of thousands; None if that is impossible."""
     decimal: str
-    """The sign before decimals that it proves, or that it would have; empty for none."""
+    """The decimal mark that the spelling proves or suggests; empty for none."""
     unit: str
     pattern: str
 

@@ -1,4 +1,4 @@
-"""A data set: checked rows with a label, and what can be wrong with one."""
+"""A data set of checked rows with a label, and the rules by which the columns of a table become its variables."""
 
 import os
 import re
@@ -347,7 +347,7 @@ def require_few_columns(table: str, count: int) -> None:
 
 
 def _owners(table: Table, cells: Cells) -> tuple[NDArray[np.str_], list[str]]:
-    """Whose each row is, and which names are taken for one: those that `key_of` makes alike, but for letters."""
+    """The owner of each row, and notes on merged names: those with the same `key_of`, except single letters."""
     words = cells.words()
     if (words.rows < 0).any():
         place = table.place(int(np.flatnonzero(words.rows < 0)[0]))
@@ -371,10 +371,7 @@ def _understood(
     """The variable that a column becomes, by the rules of `dataset_of`.
 
     Arguments:
-        table: that the column is of.
-        cells: of the column.
-        conventions: of the table.
-        kind: that the user says; None to find it.
+        kind: as the user gave it; None to infer it.
         asked: whether the user names the column, so that it stays.
         first: whether it is the first one of the table.
     """
@@ -391,7 +388,7 @@ def _understood(
             return _left_out(name, "identifier", why)
         if kind is None:
             kind = "real" if numbers.date else _kind(there)
-            if kind == "count" and (numbers.unit or name in table.units):  # nobody counts in kg
+            if kind == "count" and (numbers.unit or name in table.units):  # counts have no unit
                 kind = "real"
         if kind != "categorical":
             return _as_numbers(table, name, kind, numbers)

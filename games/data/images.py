@@ -40,7 +40,6 @@ def image_dataset(
     """A data set of images with a class each.
 
     Arguments:
-        name: of the data set.
         pixels: `[n, rows, columns]`, or with colours behind; bytes for bits, floats for intensities in [0, 1].
         labels: `[n]`.
         classes: how many there are.

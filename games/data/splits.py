@@ -1,4 +1,4 @@
-"""Who owns which rows of a data set."""
+"""Splits of the rows of a data set among players."""
 
 import inspect
 import math
@@ -34,8 +34,8 @@ class SplitError(ValueError):
 class Shard:
     """One player's rows: `train` to learn from, `holdout` to judge by. No row is in both.
 
-    `gaps` says which values of `train` are missing, `[n, variables]`; rows with gaps are learned from. `owner` is who
-    has the rows by the table's own word, None where it does not say; `columns` are those of the table.
+    `gaps` says which values of `train` are missing, `[n, variables]`; rows with gaps are learned from. `owner` is the
+    name in the table's player column, None if there is no such column; `columns` are those of the table.
     """
 
     train: Batch
@@ -57,7 +57,6 @@ def split_dataset(
     """The data set split among the players, each part in turn split into training rows and a holdout.
 
     Arguments:
-        dataset: the rows.
         players: how many players.
         rng: splits first, then draws the holdouts in the players' order, by class where the data set has a label.
         kind: `label`, `dirichlet`, `quantity`, `iid`, `few`, `sizes` or `whole`, for `split_by_label` and so on, or
@@ -120,7 +119,7 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
 def split_by_owner(
     dataset: Dataset, players: Sequence[str], rng: np.random.Generator, *, holdout_fraction: float = 0.2
 ) -> list[Shard]:
-    """Each player's own rows, as `Dataset.owners` names them. `owners_of` says who is who.
+    """Each player's own rows, as `Dataset.owners` names them. `owners_of` matches the names.
 
     Arguments:
         dataset: with owners.
@@ -174,7 +173,7 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
 
 
 def told_owners(dataset: Dataset, players: Sequence[str]) -> list[str]:
-    """What a user should know of who has which rows: rows that no player has, and players with other names."""
+    """Notes for the user on rows that no player has, and on players that have other names in the table."""
     if dataset.owners is None:
         return []
     counts, found = Counter(dataset.owners.tolist()), owners_of(dataset, players)

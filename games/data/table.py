@@ -1,4 +1,4 @@
-"""Tables of one's own in files, as spreadsheets, databases and people save them."""
+"""Reads a user's tables from files: delimited text, workbooks, Parquet and JSON."""
 
 import csv
 import gzip
@@ -123,7 +123,7 @@ _ROOM = 12
 def read_cells(file: str | Path, **how: Any) -> Table:
     """The cells of a table in a file as they stand: no text becomes a number, a date or a gap.
 
-    `how` it is read is that of `_File`.
+    `how` takes the options of `_File`: header, encoding, sheet and wide.
     """
     where = Path(file)
     packed = where.suffix.lower() == ".gz"
@@ -301,7 +301,7 @@ class _Layout:
 
     @staticmethod
     def of(file: _File, sample: list[_Row], separator: str = "", start: Sequence[str] = ()) -> "_Layout":
-        """Looks at the first rows of a file."""
+        """The layout that the first rows of a file show."""
         rows = [(line, row) for line, row in sample if any(not _blank(cell) for cell in row)]
         if rows and separator and re.match(r"\ufeff?sep=", str(rows[0][1][0])):
             rows = rows[1:]

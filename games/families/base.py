@@ -131,7 +131,6 @@ class ExponentialFamily(ABC):
         Arguments:
             mu: `[..., size]`.
             n: rows averaged, one number or `[...]`; where it is 0 the result is 0.
-            rng: random stream.
 
         Returns:
             `[..., size]`.
@@ -184,7 +183,7 @@ class ExponentialFamily(ABC):
 
 
 class IndependentValues(ExponentialFamily):
-    """What families of independent values have in common that are their own statistics: φ(x) = x, μ = E x.
+    """Base of the families whose statistics are the independent values themselves: φ(x) = x, μ = E x.
 
     Arguments:
         name: of the family.

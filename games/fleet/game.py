@@ -37,7 +37,6 @@ class FleetGame:
     """A game of N players that all learn one exponential family of d statistics.
 
     Arguments:
-        family: the family.
         listening: W, `[N, N]`, `scipy.sparse.csr_array`; row i is the listener, W_ij = α_ij, the diagonal 0.
         self_weights: α_ii, `[N]`.
         anchors: μ̂, smoothed mean statistics of the private data, `[N, d]`; not used where α_ii is 0.
@@ -158,7 +157,7 @@ class FleetGame:
         )
 
     def _require_anchored(self) -> None:
-        """Refuses players that no real data reaches: those who have some reach, round by round, all who hear them."""
+        """Refuses players that no real data reaches: a search from the anchored players, one edge further each pass."""
         reached = self.self_weights > 0
         while not reached.all():
             more = reached | (self.listening @ reached.astype(np.float32) > 0)
@@ -218,7 +217,6 @@ class FleetClosedForm:
     """What theory says of a game of arrays; answers as `ClosedForm` does, without matrices of N² entries.
 
     Arguments:
-        game: the game.
         threads: see `Blocks`; no figure depends on it.
     """
 

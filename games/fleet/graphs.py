@@ -22,14 +22,13 @@ _TRIES = 1000
 
 
 def array_graph(name: str, rng: np.random.Generator, **arguments: Any) -> Any:
-    """P, `[N, N]`: who listens to whom with which share, rows that sum to 1, as a `csr_array` of float32.
+    """P, `[N, N]`: the shares of each listener's neighbours, in rows that sum to 1, as a `csr_array` of float32.
 
     Arguments:
         name: `array_k_out` (n, k): each player listens to k others at random; `array_regular` (n, d): d/2 random
             cycles through all players, undirected, so that each has d neighbours; `array_small_world` (n, k, p): each
             listens to its k nearest on a ring, where every edge is led to a random player instead with probability p;
             or `my_module:function` of a trusted module, which takes `rng` and the arguments.
-        rng: random stream.
         arguments: of the graph, as above.
 
     Raises:
@@ -70,9 +69,7 @@ def synthetic_fleet(
     `synthetic_anchor`.
 
     Arguments:
-        family: the family.
         shares: P, `[N, N]`, rows that sum to 1; W = (1 − a) P.
-        rng: random stream.
         self_weight: a = α_ii of all players.
         samples: rows of a message.
         rows: private rows of a player.

@@ -96,12 +96,10 @@ def predict_fleet(
     Poisson clocks, η = 1, instant broadcast: T_ii is the expected sum of V_i/n_i over the meetings of two walkers that
     start at i, move by W one at a time, and both at once from where they meet: 250,000 pairs are followed.
 
-    Slopes are those of `convergence.mode_rates` for λ = ρ(W). Where players have different numbers of listeners under a
+    Slopes are those of `schedule.mode_rates` for λ = ρ(W). Where players have different numbers of listeners under a
     fan-out, and for decreasing or unequal steps, none is known.
 
     Arguments:
-        game: the game.
-        schedule: when and how it is played.
         closed_form: of the game, where the caller has it already.
         seed: of the estimate.
 

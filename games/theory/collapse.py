@@ -108,6 +108,7 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
         error.append(spread.mean(axis=1))
         left.append(variance.mean(axis=1))
         level = mean[:n]
+        # one round: x ← M x + η D μ̂ + noise, where x holds the players and their memories
         own, mixing, noisy = memories.step(time)
         pull = (step * own)[:, None]
         noise = (variance / samples[:, None]).T
@@ -138,7 +139,6 @@ class _Memories:
     was said up to round t is A ← A + (μ + ε − A) / (t + 1), and an even choice of rows has the same expectation.
 
     Arguments:
-        game: the game.
         w: W, `[N, N]`.
         step: η of each player, `[N]`.
         samples: rows of a message of each player, `[N]`.
@@ -253,7 +253,7 @@ def collapse_factor(listening: Array, samples: Array) -> float:
     """By which the expected variance of unanchored models shrinks each round in the long run.
 
     With H = q11ᵀ − E μμᵀ, whose diagonal is E V, a round is H ← W (H − diag(H_jj/n_j)) Wᵀ: the growth factor of
-    this positive map, seen from the diagonal. In words: two rows trace back who they were learned from; they
+    this positive map, seen from the diagonal. In words: two rows are traced back through their senders; they
     have a common ancestor as soon as both come from the same row of the same message.
 
     Arguments:

@@ -49,7 +49,7 @@ def honest_players(specs: Mapping[Any, PlayerSpec], players: Iterable[Hashable])
 def poisoned_equilibrium(
     listening: Array, self_weights: Array, anchors: Array, bias: Array, answers: Array | None = None
 ) -> Array:
-    """The fixed point of players who learn from what is sent, not from what is known: μ = D μ̂ + W s, s = K μ + b.
+    """The fixed point of players that learn from what is sent, not from what is known: μ = D μ̂ + W s, s = K μ + b.
 
     Of a poisoner whose sent mean parameters have the constant bias b_k, K is the identity, and
 
@@ -64,7 +64,7 @@ def poisoned_equilibrium(
         self_weights: the diagonal of D, `[N]`; it and the row sums of W make 1.
         anchors: μ̂, `[N, d]`.
         bias: b, `[N, d]`; 0 for honest players.
-        answers: K, `[N, N]`, whose mean parameters a player sends; None for everyone's own.
+        answers: K, `[N, N]`, whose mean parameters a player sends; None if each sends its own.
 
     Returns:
         μ, `[N, d]`.
@@ -97,11 +97,10 @@ def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
     The means over time of what honest players know, that is: the noise of sampling comes on top, as without poison.
     What is known of a conduct: a shift by b has bias b where statistics are linear in the values (`gaussian`,
     `poisson`, `exponential`), and sends (1 − p) μ + p φ of bits and categories; a collapse has no bias, only more
-    noise; a constant free rider, and a liar who is `ahead` or `behind`, sends its start; one that copies, the mean of
+    noise; a constant free rider, and a liar that is `ahead` or `behind`, sends its start; one that copies, the mean of
     those it hears; one that is mute or invalid is as good as not there; a flooder is honest.
 
     Arguments:
-        game: the game.
         shares: what listeners with a defence learned from on average, `[N, N]`, row i the listener, α_ii on the
             diagonal, rows sum to 1; for a defence that compares. Bounds on shares alone are known without.
 
@@ -318,7 +317,7 @@ def _finite(difference: Callable[[], Array]) -> Array | None:
 
 
 def _spread(shares: Array, own: list[Array | float | None], size: int) -> Array | None:
-    """What comes of it at every player, `[N, d]`; None if that of any player is not known."""
+    """B times the players' own shifts, `[N, d]`; None if that of any player is not known."""
     known = [value for value in own if value is not None]
     if len(known) < len(own):
         return None

@@ -1,4 +1,4 @@
-"""What it does to everybody that players keep only the rows which their own users like."""
+"""How verifiers that prefer rows near a point move the equilibrium of every player."""
 
 from collections.abc import Collection, Hashable
 from dataclasses import dataclass, replace
@@ -40,7 +40,7 @@ def predict_curation(game: Game) -> Curation:
         game: players of one exponential family with verifiers that prefer rows `near` a point.
 
     Raises:
-        NoClosedFormError: other players or verifiers, or nobody has one.
+        NoClosedFormError: other players or verifiers, or no verifier at all.
 
     Source: Wei, Zhang & Zhang, 2026 (arXiv 2605.29267), for the question.
     """
@@ -63,11 +63,10 @@ def wanted_distances(game: Game, means: Array) -> Array:
     """Root mean square between a player's means and the point of its verifier: `[N]`, NaN of those without one.
 
     Arguments:
-        game: the game.
         means: mean parameters of all players, `[N, d]`.
 
     Raises:
-        NoClosedFormError: nobody has a verifier that prefers rows near a point.
+        NoClosedFormError: no player has a verifier that prefers rows near a point.
     """
     verifiers = [game.specs[player].verifier for player in game.players]
     points = [v.score.point if v is not None and isinstance(v.score, Near) else np.nan for v in verifiers]

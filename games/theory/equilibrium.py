@@ -32,7 +32,7 @@ class NoClosedFormError(ValueError):
 
 @dataclass(frozen=True, eq=False)
 class ClosedForm:
-    """What theory says of one game. Built once, asked often.
+    """Equilibrium, best responses and regrets of one game in closed form. Build it once and reuse it.
 
     Arguments:
         family: the family that all players share.
@@ -162,11 +162,11 @@ class ClosedForm:
 
 
 _POOLED = 2000
-"""Rounds after which players who pool all rows agree, but for what they all lack alike."""
+"""Rounds after which players that pool all rows agree, up to an error that they have in common."""
 
 
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
-    """Where players end who forget nothing, and for whom every row counts alike: `[N, d]`.
+    """The limit of μ if players forget nothing and count every row alike: `[N, d]`.
 
     With R_i private rows, and h_i that come in each round, μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i).
     All come to agree. What πᵀμ still moves after t rounds, π the left eigenvector of P, is of the order of 1/t.

@@ -50,7 +50,6 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
     those of players without it.
 
     Arguments:
-        game: the game.
         label: the variable that holds the class; None where only `class_shares` tell it.
         carrier: the variable that the class is told by, such as an image that a judge looks at; the label unless given.
 

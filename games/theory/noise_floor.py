@@ -1,4 +1,4 @@
-"""The noise floor on which errors settle: by formula, by a made-up schedule that is replayed, and limits for all."""
+"""The noise floor on which errors settle: by formula, by replay of a simulated schedule, and its limits."""
 
 from collections.abc import Callable
 from typing import Any
@@ -124,7 +124,7 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
 def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
     """G of `_clocks`, `[N, N]`.
 
-    c_k = E ε_ij e_k is 0 for k = j, who forgets e and makes new noise at once. Others take it in when they move and
+    c_k = E ε_ij e_k is 0 for k = j, which forgets e and makes new noise at once. Others take it in when they move and
     lose it when j does: (1 + η_k) c_k − η_k Σ_{l≠j} w_kl c_l = η_k w_kj v_j for all k that hear this ε. With
     K = I + diag(η) − diag(η) W its solution is that of K without row and column j,
     c_k = (K⁻¹r)_k − K⁻¹_kj (K⁻¹r)_j / K⁻¹_jj.
@@ -145,11 +145,6 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
 
     Moves and messages are made up, always the same ones, and replayed. No model plays: a move needs to know only which
     message of each neighbour was the newest. The floor is the root mean square of the noise in the second half.
-
-    Arguments:
-        game: the game.
-        closed_form: what is known of it.
-        schedule: who moves when, and what arrives.
 
     Returns:
         None where no replay tells the noise, as of players with a defence, and for more than 200 players.

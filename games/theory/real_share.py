@@ -1,4 +1,4 @@
-"""How much real data a network needs, and who should have it."""
+"""How much real data a network needs, and which players should have it."""
 
 from dataclasses import dataclass
 from typing import Any
@@ -19,7 +19,7 @@ _MOST_PLAYERS = 1000
 _ROUNDING = 1e-15
 
 _TURNS, _LEAK, _ENOUGH = 20, 0.01, 1e-3
-"""Turns in which owners are chosen; share of all ways that end in each step for no reason, lest they go on for ever."""
+"""Turns in which owners are chosen; share of walks that end in each step, so that all end; tolerance of `_walked`."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ def best_real_share(
     alone listens to itself.
 
     Arguments:
-        G: who listens to whom; α on it is not used.
+        G: graph of players; α on it is not used.
         shared: whether all learn from the same real rows.
         rows: k, how many real rows there are for each row of a message.
         scheme: how α is shared among neighbours, see `topology.attach_alpha`.
@@ -89,7 +89,7 @@ def best_owners(listening: Any, count: int, *, weight: float = 0.3) -> NDArray[n
     Arguments:
         listening: W of the network without real data, `[N, N]`, a sparse array whose rows sum to 1.
         count: how many players.
-        weight: α_ii of those who have real data.
+        weight: α_ii of the players with real data.
     """
     n = listening.shape[0]
     owners = np.zeros(n)

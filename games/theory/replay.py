@@ -1,4 +1,4 @@
-"""What theory expects of one run, once it is known who moved when and which messages each move learned from.
+"""What theory expects of one run, given the order of its moves and the messages that each move learned from.
 
 A formula for clocks and delays can only approximate that; of a realised schedule mean and variance of every player's
 error follow exactly, move by move (docs/theory.md). It holds for every engine, network and order of moves, as long as
@@ -70,11 +70,11 @@ def stack_moves(parts: Sequence[NDArray[np.int32]]) -> NDArray[np.int32]:
 
 @final
 class MoveLog:
-    """Who moved when, and which messages each move learned from.
+    """The moves of every player, and the messages that each move learned from.
 
     A move is a row of whole numbers of 4 bytes: its number, from 1, the number of the graph in force, how many messages
     the player had written before, and the sequence numbers of those that it learned from, of each neighbour in the
-    order of the game as many as its memory holds, newest first; -1 stands for none. A player who forgets no message for
+    order of the game as many as its memory holds, newest first; -1 stands for none. A player that drops no message for
     its age has of each neighbour the count of those that are new, and then their numbers.
 
     Arguments:
@@ -213,8 +213,6 @@ def replay(
     noise of one statistic are drawn. Moves that know nothing of each other are made at once.
 
     Arguments:
-        game: the game.
-        log: its moves.
         records: moves that each player had made at each record, `[T, N]`.
         graphs: graphs of all players that took over from each other; that of the game by default.
         equilibrium: number of a record → the μ* that its errors are taken from, `[N, d]`, NaN for absent players;
@@ -239,7 +237,7 @@ def replay(
 
 
 def expected_means(game: Game, log: MoveLog, records: NDArray[np.int64], closed_form: ClosedForm) -> Array:
-    """The part of a replay that no chance is in: E μ of each player at each record, `[T, N, d]`.
+    """The deterministic part of a replay: E μ of each player at each record, `[T, N, d]`.
 
     Arguments, Raises as `replay`.
     """
@@ -480,7 +478,7 @@ class _States:
     def follow(self, records: NDArray[np.int64]) -> Iterator[tuple[NDArray[np.int64], NDArray[np.int64]]]:
         """Makes the moves; stops whenever players are as they were at a record, and says which, and at which record.
 
-        The order of moves is not that of time: everyone moves whose messages are there, all at once, which gives the
+        The order of moves is not that of time: all players whose messages are there move at once, which gives the
         same states. No player runs far ahead, as each unread message takes memory.
 
         Arguments:
@@ -493,7 +491,7 @@ class _States:
         going = np.arange(n)
         while True:
             self._write(going, made)
-            due = going
+            due = going  # a player may be due at several records in a row, if it made no move between them
             while len(due := due[seen[due] < len(records)]) and len(due := due[records[seen[due], due] <= made[due]]):
                 yield due, seen[due]
                 seen[due] += 1
@@ -521,6 +519,7 @@ class _States:
         messages, weights = moves.message[entries], moves.weight[entries]
         real = messages != -1
         count = np.bincount(np.repeat(np.arange(len(players)), heard)[real], minlength=len(players))
+        # memory e is coded as -2 - e, and has row N + e of the state
         rows = np.where(messages >= 0, self._row[messages], len(self._samples) - 2 - messages)[real]
         learned = csr_array(
             (weights[real], rows, np.concatenate([[0], np.cumsum(count)])), shape=(len(players), len(self._state))
@@ -531,6 +530,7 @@ class _States:
         self._state[players] = new
         if self._drawn is not None and self._rng is not None:
             self._draw_rows(players, made[players] + 1, moves.own[number] * self._drawn[players])
+        # a message frees its row after its last reader
         messages = messages[messages >= 0]
         np.subtract.at(self._readers, messages, 1)
         self._free += self._row[np.unique(messages[self._readers[messages] == 0])].tolist()

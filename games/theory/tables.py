@@ -213,7 +213,7 @@ def table_equilibrium(game: Game | TableGame, *, tol: float = 1e-12, most: int =
 
 @dataclass(frozen=True, eq=False)
 class TableClosedForm:
-    """A fixed point of the exact map, from where play starts. Built once, asked often.
+    """A fixed point of the exact map, from where play starts. Build it once and reuse it.
 
     Arguments:
         game: the game of tables.

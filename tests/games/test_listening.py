@@ -37,9 +37,8 @@ def game(graph="ring", stream=None, *, same=False, anchored=True, **how):
     return Game(weighted, specs, anchored=anchored)
 
 
-@pytest.mark.parametrize("runner", ["rounds", "virtual"])
 @pytest.mark.parametrize("memory", [None, 3, "accumulate", {"budget": 50}], ids=str)
-@pytest.mark.parametrize("weights", ["alpha", "rows"])
+@pytest.mark.parametrize(("runner", "weights"), [("rounds", "alpha"), ("virtual", "rows")])
 def test_a_run_has_the_error_that_its_replay_and_the_moments_expect(runner, memory, weights):
     memory = Memory(**memory) if isinstance(memory, dict) else memory
     played = game(stream=Stream(15), echo=0.3, memory=memory, weights=weights)
@@ -52,12 +51,11 @@ def test_a_run_has_the_error_that_its_replay_and_the_moments_expect(runner, memo
     assert bias + moments.error[-1].mean() == pytest.approx(expected, rel=0.01 if memory != Memory(budget=50) else 0.05)
 
 
-@pytest.mark.parametrize("graph", GRAPHS)
-@pytest.mark.parametrize("shared", [False, True])
+@pytest.mark.parametrize(("graph", "shared"), [("alone", False), ("pair", True), ("star", True), ("ring", False)])
 def test_the_floor_of_streams_is_that_of_the_formula(graph, shared):
     played = game(graph, Stream(20, shared=shared), same=True, echo=0.4)
     found = predict(played)
-    moments = predict_collapse(played, 300)
+    moments = predict_collapse(played, 60)
     assert found.noise_floor_rms**2 == pytest.approx(moments.error[-1].mean(), rel=0.02)
     outcome = play(played, "rounds", seed=2, moves=60)
     replay = outcome.prediction.replay

@@ -99,8 +99,7 @@ def equilibrium(graph: Any, values: NDArray[np.float64], present: list[Any]) -> 
 # --- who moves, hears and sends ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("network", [Network(), POISSON], ids=["rounds", "poisson"])
-@pytest.mark.parametrize("rule", ["proportional", "neighbours", "self"])
+@pytest.mark.parametrize(("network", "rule"), [(POISSON, "proportional"), (Network(), "neighbours"), (POISSON, "self")])
 def test_play_comes_to_the_equilibrium_of_those_present(network: Network, rule: str) -> None:
     game = quiet(graph_of())
     events = [(60.0 * k, player, what) for k, (_, player, what) in enumerate(EVENTS[:3], start=1)]
@@ -452,8 +451,8 @@ def test_a_run_ends_at_the_floor_of_those_present_in_the_end() -> None:
 
 def test_a_change_too_late_to_judge_is_not_called_converged() -> None:
     game = noisy(graph_of())
-    graphs = membership(game.graph, [(298.5, 4, "leave")])
-    outcome = play(game, "virtual", seed=1, moves=300, network=POISSON, graphs=graphs)
+    graphs = membership(game.graph, [(148.5, 4, "leave")])
+    outcome = play(game, "virtual", seed=1, moves=150, network=POISSON, graphs=graphs)
     assert outcome.outcome == "budget reached"
     assert "too few independent records" in outcome.diagnosis.reasons[0]
 

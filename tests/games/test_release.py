@@ -305,13 +305,11 @@ def excess(spent: float) -> tuple[float, float]:
 def broken(spent: float | None) -> bool:
     """Whether some threshold tells the data sets apart better than was promised, beyond what chance explains."""
     level = stats.norm.sf(SIGMAS) / 200
-    for threshold in np.linspace(-1.5, 2.0, 100):
-        true, false = (int((seen > threshold).sum()) for seen in attack(spent))
-        lowest = stats.beta.ppf(level, true, GAMES - true + 1) if true else 0.0
-        highest = stats.beta.isf(level, false + 1, GAMES - false) if false < GAMES else 1.0
-        if lowest > np.exp(EPSILON) * highest + DELTA:
-            return True
-    return False
+    thresholds = np.linspace(-1.5, 2.0, 100)[:, None]
+    true, false = ((seen > thresholds).sum(axis=1) for seen in attack(spent))
+    lowest = np.where(true > 0, stats.beta.ppf(level, true, GAMES - true + 1), 0.0)
+    highest = np.where(false < GAMES, stats.beta.isf(level, false + 1, GAMES - false), 1.0)
+    return bool((lowest > np.exp(EPSILON) * highest + DELTA).any())
 
 
 def test_the_best_attack_on_a_release_wins_what_was_promised_and_no_more() -> None:

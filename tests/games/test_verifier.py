@@ -24,7 +24,7 @@ def truncated_mean(mu: float, keep: float) -> float:
 
 
 def game_of(graph: str, keep: float = 0.5) -> Game:
-    family, weighted = Gaussian((1,)), attach_alpha(generate_graph(graph, n=5), ALPHA)
+    family, weighted = Gaussian((1,)), attach_alpha(generate_graph(graph, n=3), ALPHA)
     rng = np.random.default_rng(0)
     verifier = Verifier(Near(point=POINT), keep)
     return Game(

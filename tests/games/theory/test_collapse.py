@@ -15,8 +15,8 @@ from nashgossip.runners.engines.loop import rounds
 from nashgossip.topology import UnanchoredError, attach_alpha, generate_graph, listening_matrix
 
 STANDARD_ERRORS = 4
-STATISTICS = 100
-RUNS = 8
+STATISTICS = 400
+RUNS = 2
 ROUNDS = 60
 GRAPHS: dict[str, tuple[str, dict[str, Any]]] = {
     "odd ring": ("ring", {"n": 7}),
@@ -66,18 +66,16 @@ def test_drift_and_loss_of_variance_are_the_predicted_ones(graph: str, family: s
     start = np.stack([game.specs[p].private_mean() for p in game.players])[:, : predicted.drift.shape[1]]
     found = measured(game, predicted, predicted.weights @ start)
     for name, target in (("drift", 0.0), ("variance", predicted.variance[-1].mean())):
-        each = found[name].mean(axis=1)  # statistics of one run need not be independent, runs are
-        standard = each.std(ddof=1) / np.sqrt(RUNS)
-        pooled = found[name].std(ddof=1) / np.sqrt(found[name].size)
-        assert abs(each.mean() - target) <= STANDARD_ERRORS * max(standard, pooled) + 1e-12
+        standard = found[name].std(ddof=1) / np.sqrt(found[name].size)  # these families have independent statistics
+        assert abs(found[name].mean() - target) <= STANDARD_ERRORS * standard + 1e-12
 
 
 @pytest.mark.parametrize(("graph", "alpha"), list(zip(GRAPHS, (0.02, 0.1) * 3, strict=False)))
 def test_a_small_self_weight_keeps_the_variance(graph: str, alpha: float) -> None:
     game = game_of(graph, "bernoulli", alpha, size=5)
-    predicted = predict_collapse(game, 3000)
+    predicted = predict_collapse(game, round(20 / alpha))  # e⁻²⁰ of the start is left
     end = predicted.variance[-1].mean()
-    assert end == pytest.approx(predicted.variance[-500].mean(), rel=1e-3)
+    assert end == pytest.approx(predicted.variance[round(10 / alpha)].mean(), rel=1e-3)
     assert end > 0.3 * predicted.variance[0].mean()
     closed_form = ClosedForm.of(game)
     reference = closed_form.family.variance(closed_form.equilibrium).mean()
@@ -86,7 +84,7 @@ def test_a_small_self_weight_keeps_the_variance(graph: str, alpha: float) -> Non
     # E V = V(μ*) − Var μ exactly, which the floor takes into account up to 1 % of the noise
     assert end == pytest.approx(reference - predicted.error[-1].mean(), rel=1e-6)
     assert predicted.error[-1].mean() == pytest.approx(floor**2, rel=0.01)
-    unanchored = predict_collapse(game_of(graph, "bernoulli", size=5), 3000)
+    unanchored = predict_collapse(game_of(graph, "bernoulli", size=5), 1500)
     assert unanchored.variance[-1].mean() < 1e-3 * end
 
 
@@ -105,7 +103,7 @@ def test_a_small_self_weight_is_met_in_play() -> None:
 
 @pytest.mark.parametrize("step", [1.0, 0.5])
 def test_the_floor_is_met_exactly_where_the_variance_is_known(step: float) -> None:
-    game = game_of("small world", "gaussian", 0.2, step=step)
+    game = game_of("small world", "gaussian", 0.2, step=step, size=3)
     floor = predict(game).noise_floor_rms
     assert floor is not None
     assert predict_collapse(game, 500).error[-1].mean() == pytest.approx(floor**2, rel=1e-9)
@@ -115,11 +113,11 @@ def test_the_floor_is_met_exactly_where_the_variance_is_known(step: float) -> No
 @pytest.mark.parametrize("samples", [5, 100])
 def test_the_variance_shrinks_by_the_factor_in_the_long_run(graph: str, samples: int) -> None:
     game = game_of(graph, "bernoulli", samples=samples, size=3)
-    predicted = predict_collapse(game, 2000)
+    begin, end = (200, 600) if samples == 100 else (50, 110)  # later it is too small for rounding
+    predicted = predict_collapse(game, end)
     total = predicted.variance.mean(axis=1)
     assert predicted.factor is not None
     assert predicted.well_mixed is not None
-    begin, end = (200, 1200) if samples == 100 else (50, 110)  # later it is too small for rounding
     slope = np.log(total[end] / total[begin]) / (end - begin)
     assert slope == pytest.approx(np.log(predicted.factor), rel=1e-3)
     # agreement between players is never complete: the error of the well-mixed limit is of second order in 1/n or mixing

@@ -74,17 +74,13 @@ def random_state(game: Game, seed: int) -> Array:
 @given(seed=SEEDS)
 def test_the_equilibrium_is_where_best_responses_settle(name: str, seed: int) -> None:
     game = random_game(synthetic_family(name, 2), seed)
-    A = {(i, j): game.graph.edges[j, i]["alpha"] for j, i in game.graph.edges}
-    anchors = {i: game.specs[i].private_mean() for i in game.players}
+    A = nx.to_numpy_array(game.graph, weight="alpha").T
+    D = np.diag(np.diag(A))
+    own, W = D @ np.stack([game.specs[i].private_mean() for i in game.players]), A - D
     mu = random_state(game, seed)
     change = 1.0
     while change > ROUNDING / 1e4:
-        response = np.array(
-            [
-                A[i, i] * anchors[i] + sum(A[i, j] * mu[j] for j in game.graph.predecessors(i) if j != i)
-                for i in game.players
-            ]
-        )
+        response = own + W @ mu
         change, mu = float(np.abs(response - mu).max()), response
     np.testing.assert_allclose(equilibrium(game), mu, atol=ROUNDING)
     np.testing.assert_allclose(ClosedForm.of(game).best_response(mu), mu, atol=ROUNDING)

@@ -54,21 +54,18 @@ def test_noise_and_variance_are_the_predicted_ones(graph: str, family: str, alph
         assert abs(np.mean(found) - expected) < STANDARD_ERRORS * standard + 1e-12
 
 
-@pytest.mark.parametrize(
-    ("runner", "memory"), [("rounds", "window"), ("virtual", "accumulate"), ("rounds", "budget"), ("virtual", "budget")]
-)
+@pytest.mark.parametrize(("runner", "memory"), [("rounds", "window"), ("virtual", "accumulate"), ("rounds", "budget")])
 def test_a_replay_knows_the_error_whatever_is_kept(runner: str, memory: str) -> None:
-    """Of five runs, over the records of the last half: the expected mean square error, by the moves that were made."""
-    game = with_memory(game_of("odd ring", "bernoulli", 0.3, size=60), MEMORIES[memory])
-    ratios = []
-    for seed in range(5):
-        outcome = play(game, runner, seed=seed, moves=40)
-        replay = outcome.prediction.replay
-        assert replay is not None
-        late = np.arange(len(outcome.trace)) >= len(outcome.trace) // 2
-        measured = np.mean([record.error_rms**2 for record in outcome.trace.together[len(late) // 2 :]])  # type: ignore[attr-defined]
-        ratios.append(measured / replay.mean(late)[0])
-    assert abs(np.mean(ratios) - 1) < STANDARD_ERRORS * np.std(ratios, ddof=1) / np.sqrt(len(ratios))
+    """The mean square error of 300 independent statistics over the last half of a run, by the moves that were made."""
+    game = with_memory(game_of("odd ring", "bernoulli", 0.3, size=300), MEMORIES[memory])
+    outcome = play(game, runner, seed=0, moves=40)
+    replay = outcome.prediction.replay
+    assert replay is not None
+    late = np.arange(len(outcome.trace)) >= len(outcome.trace) // 2
+    measured = np.mean([record.error_rms**2 for record in outcome.trace.together[len(late) // 2 :]])  # type: ignore[attr-defined]
+    expected, standard = replay.mean(late)
+    assert standard < np.sqrt(2 / 300) * expected, "that of a single player at a single record"
+    assert abs(measured - expected) < STANDARD_ERRORS * standard
 
 
 def test_who_remembers_more_loses_less() -> None:

@@ -183,7 +183,7 @@ def test_the_floor_of_poisson_clocks_is_that_of_a_simulation(graph: str) -> None
     game = game_on(graph, samples=SIZES)
     prediction = predict(game, "poisson")
     assert prediction.floors is not None
-    errors = simulate_poisson(game, LAWS["gaussian"], square, replicates=2000, rounds=60, rng=np.random.default_rng(2))
+    errors = simulate_poisson(game, LAWS["gaussian"], square, replicates=800, rounds=150, rng=np.random.default_rng(2))
     assert_agrees(errors, prediction.floors**2)
     assert prediction.noise_floor_rms == pytest.approx(np.sqrt((prediction.floors**2).mean()))
 
@@ -197,7 +197,7 @@ def test_the_floor_takes_the_noise_of_the_family(law: str, schedule: Any) -> Non
     simulate, size = (
         (simulate_rounds, {"replicates": 400, "rounds": 300})
         if schedule == "rounds"
-        else (simulate_poisson, {"replicates": 2000, "rounds": 60})
+        else (simulate_poisson, {"replicates": 800, "rounds": 150})
     )
     errors = simulate(game, LAWS[law], square, rng=np.random.default_rng(3), **size)
     # E μ(1 − μ) = μ*(1 − μ*) − Var μ: the prediction takes V at μ*, at most this share too large
@@ -219,7 +219,7 @@ def test_the_noise_of_a_mode_is_that_of_a_simulation(graph: str, schedule: Any) 
     simulate, size = (
         (simulate_rounds, {"replicates": 400, "rounds": 300})
         if schedule == "rounds"
-        else (simulate_poisson, {"replicates": 2000, "rounds": 60})
+        else (simulate_poisson, {"replicates": 800, "rounds": 150})
     )
     errors = simulate(game, LAWS["gaussian"], projected, rng=np.random.default_rng(4), **size)
     assert_agrees(errors, np.array(mode.noise**2))

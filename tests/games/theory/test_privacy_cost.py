@@ -41,8 +41,15 @@ CASES = [
 @pytest.mark.slow
 @pytest.mark.parametrize(("family", "privacy"), CASES, ids=["rows clipped", "none clipped", "own bound"])
 def test_the_cost_is_that_of_many_draws(family: ExponentialFamily, privacy: Privacy) -> None:
-    told = predict_privacy(game_of(family, privacy))
-    costs = [predict_privacy(game_of(family, privacy, seed)) for seed in range(1, DRAWS + 1)]
+    game = game_of(family, privacy)
+    told, costs = predict_privacy(game), []
+    for seed in range(1, DRAWS + 1):
+        private = {
+            k: replace(spec, privacy=replace(privacy, seed=1000 * seed + k))
+            for k, spec in game.specs.items()
+            if spec.privacy is not None
+        }
+        costs.append(predict_privacy(Game(game.graph, {**game.specs, **private})))
     squares = np.array([cost.measured for cost in costs]) ** 2
     error = squares.std(axis=0, ddof=1) / np.sqrt(DRAWS)
     assert told.predicted is not None

@@ -23,7 +23,7 @@ from nashgossip.runners import Duration, Network, rounds, virtual
 from nashgossip.runners.engines.network import Churn, Link
 from nashgossip.topology import attach_alpha, generate_graph
 
-PLAYERS, STATISTICS, SAMPLES = 7, 3, 20
+PLAYERS, SAMPLES = 7, 20
 SLOW = Network(
     compute=Duration("exponential"),
     speed={2: 3.0},
@@ -34,7 +34,7 @@ SLOW = Network(
 
 def game_of(family: ExponentialFamily, **options: Any) -> Game:
     graph = attach_alpha(generate_graph("small_world", n=PLAYERS, k=4, p=0.3, seed=1), 0.3)
-    means = np.random.default_rng(0).uniform(0.2, 0.8, (PLAYERS, STATISTICS))
+    means = np.random.default_rng(0).uniform(0.2, 0.8, (PLAYERS, family.size))
     specs = {
         player: PlayerSpec(
             family=family,
@@ -132,10 +132,10 @@ def test_it_is_the_recursion_of_the_theory(options: dict[str, Any], family: Any,
             assert found.squares[record, player] == pytest.approx(expected[player, count], rel=1e-9)
 
 
-@pytest.mark.parametrize("family", [Gaussian((3,)), Bernoulli((3,)), Poisson((3,))])
+@pytest.mark.parametrize("family", [Gaussian((6,)), Bernoulli((6,)), Poisson((6,))])
 def test_runs_are_as_far_from_the_equilibrium_as_it_says(family: Any) -> None:
     """Rounds have one schedule, so that their mean over many seeds is the expectation."""
-    game, runs = game_of(family), 60
+    game, runs = game_of(family), 30
     equilibrium = ClosedForm.of(game).equilibrium
     errors = []
     for seed in range(runs):

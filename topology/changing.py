@@ -20,7 +20,7 @@ from .old_names import takes_old
 from .weights import RULES, Scheme, attach_alpha, remaining, require_simple
 
 Event: TypeAlias = tuple[float, Any, str]
-"""When, who, and `join` or `leave`."""
+"""Time, player, and `join` or `leave`."""
 
 _MOST_EDGES = 4_000_000
 """Of all graphs of a sequence that is drawn at random."""
@@ -122,7 +122,7 @@ class GraphSequence:
         return self.graphs[self.number_at(time)]
 
     def absent_at(self, time: float) -> frozenset[Hashable]:
-        """The players that take no part at `time` ≥ 0; who joins at that very time does, who leaves does not."""
+        """The players that take no part at `time` ≥ 0; a join or leave at that very time has happened."""
         return self.absent[self.number_at(time)]
 
     def number_at(self, time: float) -> int:
@@ -194,7 +194,6 @@ def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
     faster than the players move: if every move meets a graph drawn afresh, then E e ← W̄ E e with W̄ = E W.
 
     Arguments:
-        sequence: the graphs.
         horizon: T, above 0.
 
     Returns:
@@ -357,7 +356,7 @@ def _held(edges: EdgeArrays, live: NDArray[np.bool_]) -> NDArray[np.bool_]:
 
 
 def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") -> GraphSequence:
-    """The graphs of players that join and leave: G, without those who are absent.
+    """The graphs of players that join and leave: G, without the absent ones.
 
     A player whose first event is a join is absent until then; one that leaves may join again. While absent a player
     listens to itself alone, α_ii = 1, and is not heard; its edges stay, with α = 0. Events of one time happen in
@@ -451,29 +450,24 @@ def _absences(G: DiGraph, events: list[Event]) -> Iterator[tuple[float, frozense
 
 
 def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str, time: float) -> DiGraph:
-    """G while some players are absent."""
+    """G while some players are absent; refused if a player with α_ii = 0 would have to learn from its own data."""
     players: list[Any] = list(G)
     gone = np.array([player in away for player in players])
     live = (edges.speaker == edges.listener) | ~(gone[edges.speaker] | gone[edges.listener])
-    _require_own_data(players, edges, gone, rule, time)
-    return _reweighed(G, edges, remaining(edges, live, rule))
-
-
-def _require_own_data(players: list[Any], edges: EdgeArrays, gone: Any, rule: str, time: float) -> None:
-    """Refuses graphs in which a player that is present and has α_ii = 0 is thrown back on its own data."""
     others = edges.speaker != edges.listener
     lost = np.bincount(edges.listener, weights=edges.alpha * (others & gone[edges.speaker]), minlength=len(players))
     heard = np.bincount(edges.listener, weights=edges.alpha * (others & ~gone[edges.speaker]), minlength=len(players))
     falls_back = lost > 0 if rule == "self" else heard == 0
     stuck = [players[k] for k in np.flatnonzero(~gone & (edges.self_weights == 0) & falls_back)]
     if stuck:
-        away = [player for player, is_gone in zip(players, gone, strict=True) if is_gone]
+        absent = [player for player in players if player in away]
         raise UnanchoredError(
-            f"graph from time {time:g}: while {name_some(away)} is absent, rule {rule!r} leaves player "
+            f"graph from time {time:g}: while {name_some(absent)} is absent, rule {rule!r} leaves player "
             f"{name_some(stuck)} its own data, of which it has none (alpha_jj = 0); give it a self-weight, or let a "
             "player that it hears stay" + (", or take rule 'proportional'" if rule == "self" else ""),
             stuck,
         )
+    return _reweighed(G, edges, remaining(edges, live, rule))
 
 
 @takes_old("topology.released.rewired", "times", "method", "sizes")

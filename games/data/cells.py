@@ -1,4 +1,4 @@
-"""What the cells of a column say: numbers in any spelling, dates, or words."""
+"""Parses the cells of a column: numbers in any spelling, dates, or words."""
 
 import re
 import unicodedata
@@ -166,9 +166,9 @@ class Spelled(NamedTuple):
 
     value: float
     thousands: float | None
-    """What it is if its only sign stands between thousands; None where that cannot be."""
+    """The value if its only separator is one of thousands; None if that is impossible."""
     decimal: str
-    """The sign before decimals that it proves, or that it would have; empty for none."""
+    """The decimal mark that the spelling proves or suggests; empty for none."""
     unit: str
     pattern: str
 
@@ -392,7 +392,7 @@ class Cells:
         """Refuses many numbers with different units, as 180 cm and 1.8 m, which would be taken for words."""
         spelled = [found for found in self.spelled if found is not None and " " in found.pattern]
         units = self._units()
-        if len(spelled) > _FEW and len(spelled) >= _NEARLY_ALL * len(self.texts) and len(units) < len(spelled) / 4:
+        if len(spelled) > _FEW and len(spelled) >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < len(spelled) / 4:
             other = next(k for k, found in enumerate(self.spelled) if found is not None and found.unit == units[1])
             raise self._unclear(
                 self._row_with(other),

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import GeneratorError, named
-from ..families.base import Array, ExponentialFamily
+from ..families.base import ExponentialFamily
 from ..families.registry import synthetic_anchor
 from ..player_spec import GameError
 from .arrays import BLOCK
@@ -22,14 +22,13 @@ _TRIES = 1000
 
 
 def array_graph(name: str, rng: np.random.Generator, **arguments: Any) -> Any:
-    """P, `[N, N]`: who listens to whom with which share, rows that sum to 1, as a `csr_array` of float32.
+    """P, `[N, N]`: the shares of each listener's neighbours, in rows that sum to 1, as a `csr_array` of float32.
 
     Arguments:
         name: `array_k_out` (n, k): each player listens to k others at random; `array_regular` (n, d): d/2 random
             cycles through all players, undirected, so that each has d neighbours; `array_small_world` (n, k, p): each
             listens to its k nearest on a ring, where every edge is led to a random player instead with probability p;
             or `my_module:function` of a trusted module, which takes `rng` and the arguments.
-        rng: random stream.
         arguments: of the graph, as above.
 
     Raises:
@@ -70,9 +69,7 @@ def synthetic_fleet(
     `synthetic_anchor`.
 
     Arguments:
-        family: the family.
         shares: P, `[N, N]`, rows that sum to 1; W = (1 − a) P.
-        rng: random stream.
         self_weight: a = α_ii of all players.
         samples: rows of a message.
         rows: private rows of a player.
@@ -94,7 +91,12 @@ def synthetic_fleet(
     n = shares.shape[0]
     listening = sp.csr_array((shares.data * np.float32(1 - self_weight), shares.indices, shares.indptr), shape=(n, n))
     common = synthetic_anchor(family, rng, spread=spread)
-    anchors = _anchors(family, n, rng, rows, spread, smoothing)
+    anchors = np.empty((n, family.size))
+    for low in range(0, n, BLOCK):
+        part = anchors[low : low + BLOCK]
+        drawn = family.sample_mean(np.broadcast_to(family.reference, part.shape), _ROWS, rng)
+        members = family.smooth(drawn, _ROWS, _ROWS / spread)
+        part[...] = family.smooth(family.sample_mean(members, rows, rng), rows, smoothing)
     first = {"data": anchors, "reference": family.reference, "common": common}[start]
     return FleetGame(
         family,
@@ -106,18 +108,6 @@ def synthetic_fleet(
         step_sizes=step_size,
         horizons=np.inf if horizon is None else horizon,
     )
-
-
-def _anchors(
-    family: ExponentialFamily, n: int, rng: np.random.Generator, rows: int, spread: float, smoothing: float
-) -> Array:
-    anchors = np.empty((n, family.size))
-    for low in range(0, n, BLOCK):
-        part = anchors[low : low + BLOCK]
-        drawn = family.sample_mean(np.broadcast_to(family.reference, part.shape), _ROWS, rng)
-        members = family.smooth(drawn, _ROWS, _ROWS / spread)
-        part[...] = family.smooth(family.sample_mean(members, rows, rng), rows, smoothing)
-    return anchors
 
 
 def _k_out(rng: np.random.Generator, n: int, k: int) -> Any:

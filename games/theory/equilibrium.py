@@ -32,7 +32,7 @@ class NoClosedFormError(ValueError):
 
 @dataclass(frozen=True, eq=False)
 class ClosedForm:
-    """What theory says of one game. Built once, asked often.
+    """Equilibrium, best responses and regrets of one game in closed form. Build it once and reuse it.
 
     Arguments:
         family: the family that all players share.
@@ -162,11 +162,11 @@ class ClosedForm:
 
 
 _POOLED = 2000
-"""Rounds after which players who pool all rows agree, but for what they all lack alike."""
+"""Rounds after which players that pool all rows agree, up to an error that they have in common."""
 
 
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
-    """Where players end who forget nothing, and for whom every row counts alike: `[N, d]`.
+    """The limit of μ if players forget nothing and count every row alike: `[N, d]`.
 
     With R_i private rows, and h_i that come in each round, μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i).
     All come to agree. What πᵀμ still moves after t rounds, π the left eigenvector of P, is of the order of 1/t.
@@ -228,7 +228,11 @@ def equilibrium(game: Game) -> Array:
 
 def regrets(game: Game, state: Array) -> Array:
     """Regret of each player at mean parameters `state` `[N, d]`, in nats: `[N]`."""
-    return ClosedForm.of(game).regrets(_checked(game, state))
+    closed_form, state = ClosedForm.of(game), np.asarray(state, np.float64)
+    expected = closed_form.anchors.shape
+    if state.shape != expected:
+        raise ValueError(f"state has shape {state.shape}, expected mean parameters {expected} (players, statistics)")
+    return closed_form.regrets(state)
 
 
 def nash_gap(game: Game, state: Array) -> float:
@@ -239,12 +243,3 @@ def nash_gap(game: Game, state: Array) -> float:
 def nash_conv(game: Game, state: Array) -> float:
     """The sum of regrets at mean parameters `state` `[N, d]`, in nats (OpenSpiel's NashConv)."""
     return float(regrets(game, state).sum())
-
-
-def _checked(game: Game, state: Array) -> Array:
-    family = game.specs[game.players[0]].family
-    expected = (len(game.players), family.size if family else 0)
-    state = np.asarray(state, np.float64)
-    if state.shape != expected:
-        raise ValueError(f"state has shape {state.shape}, expected mean parameters {expected} (players, statistics)")
-    return state

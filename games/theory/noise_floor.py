@@ -1,4 +1,4 @@
-"""The noise floor on which errors settle: by formula, by a made-up schedule that is replayed, and limits for all."""
+"""The noise floor on which errors settle: by formula, by replay of a simulated schedule, and its limits."""
 
 from collections.abc import Callable
 from typing import Any
@@ -77,9 +77,18 @@ def _rounds(eta: Array, noise: Array, w: Array, drawn: Array, *, fresh: bool) ->
     step, covariance = np.diag(1 - eta) + eta[:, None] * w, eta[:, None] * heard * eta
     if len(eta) <= _SMALL:
         return np.asarray(solve_discrete_lyapunov(step, covariance), np.float64)
-    # S = Σ_t W_η^t Q W_η^tᵀ, with twice as many terms each time: products of matrices, where the above needs their
-    # eigenvalues (Smith, *Matrix equation XA + BX = C*, 1968)
-    while (more := step @ covariance @ step.T).max() > _ROUNDING * covariance.max():
+    return lyapunov_series(step, covariance, tol=_ROUNDING)
+
+
+def lyapunov_series(step: Array, drive: Array, *, tol: float) -> Array:
+    """S = Σ_t A^t Q A^tᵀ for A = `step` and Q = `drive`, `[N, N]` each, until terms are below the share `tol` of it.
+
+    Each pass doubles the number of terms. It needs products of matrices alone, where SciPy's solver needs eigenvalues.
+
+    Source: Smith, *Matrix equation XA + BX = C*, 1968.
+    """
+    covariance = drive
+    while (more := step @ covariance @ step.T).max() > tol * covariance.max():
         covariance, step = covariance + more, step @ step
     return covariance
 
@@ -109,13 +118,13 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
         ws = np.asarray(w @ s)
         return pull(ws, (w * ws).sum(axis=1))
 
-    return fixed_point(linear, pull(heard, 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn))
+    return _fixed_point(linear, pull(heard, 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn))
 
 
 def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
     """G of `_clocks`, `[N, N]`.
 
-    c_k = E ε_ij e_k is 0 for k = j, who forgets e and makes new noise at once. Others take it in when they move and
+    c_k = E ε_ij e_k is 0 for k = j, which forgets e and makes new noise at once. Others take it in when they move and
     lose it when j does: (1 + η_k) c_k − η_k Σ_{l≠j} w_kl c_l = η_k w_kj v_j for all k that hear this ε. With
     K = I + diag(η) − diag(η) W its solution is that of K without row and column j,
     c_k = (K⁻¹r)_k − K⁻¹_kj (K⁻¹r)_j / K⁻¹_jj.
@@ -136,11 +145,6 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
 
     Moves and messages are made up, always the same ones, and replayed. No model plays: a move needs to know only which
     message of each neighbour was the newest. The floor is the root mean square of the noise in the second half.
-
-    Arguments:
-        game: the game.
-        closed_form: what is known of it.
-        schedule: who moves when, and what arrives.
 
     Returns:
         None where no replay tells the noise, as of players with a defence, and for more than 200 players.
@@ -215,7 +219,7 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
     return float(np.sqrt(low.mean())), float(np.sqrt(np.diag(w @ both).mean()))
 
 
-def fixed_point(linear: Callable[[Array], Array], constant: Array) -> Array | None:
+def _fixed_point(linear: Callable[[Array], Array], constant: Array) -> Array | None:
     """X with X = L(X) + C: directly for small matrices, else by GMRES; None where that does not converge.
 
     Arguments:

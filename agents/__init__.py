@@ -1,4 +1,4 @@
-"""Who plays: message, mailbox, player, the models, and the Ray actor around a player."""
+"""Players: message, mailbox, player, the models, and the Ray actor around a player."""
 
 import lazy_loader as _lazy
 

@@ -117,7 +117,6 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
     """The blueprints of a game, in the order of players.
 
     Arguments:
-        game: the game.
         seed: seed of the run; random streams are spawned from it by (player, purpose).
         source: player → the `source` of its blueprint, none of which then holds rows; None where the game has the rows.
     """

@@ -1,4 +1,4 @@
-"""What an observer asks of a player. No answer changes how the player plays on."""
+"""Measurements of a player: samples, scores and regret. None of them changes how the player plays on."""
 
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -187,7 +187,7 @@ def gain_of_clone(
     learned from and compared on the holdout, of which those that lack variables are compared on the ones they have.
 
     The clone of a player with privacy learns without it. Its gain is then what the player could have had, the price of
-    its privacy included; the player's own budget is not touched, and nobody hears the clone.
+    its privacy included; the player's own budget is not touched, and the clone publishes nothing.
 
     Arguments:
         model: the player's, which is not changed.

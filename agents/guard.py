@@ -1,4 +1,4 @@
-"""Whom to believe: a listener compares what it hears with its own rows."""
+"""Defence against bad neighbours: a listener compares what it hears with its own rows."""
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -101,7 +101,7 @@ def features(batch: Batch, space: Space) -> Array:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Weights:
-    """How much a move learns from whom.
+    """The weights of the sources of a move.
 
     Arguments:
         own: weight of the private rows.
@@ -123,7 +123,7 @@ class Defence(Protocol):
         ...
 
     def weigh(self, weights: Weights, *, commit: bool) -> Weights:
-        """How much to learn from whom.
+        """The weights that a move uses in place of α.
 
         Arguments:
             weights: α of the private rows and of the neighbours that were heard.
@@ -132,7 +132,7 @@ class Defence(Protocol):
         ...
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Changes whom the listener may hear; what is known of those who stay is kept."""
+        """Sets the neighbours; what is known of the remaining ones is kept."""
         ...
 
     def state(self) -> Mapping[str, Any]:
@@ -173,7 +173,7 @@ class Guard(Defence):
         return self._shares
 
     def weigh(self, weights: Weights, *, commit: bool) -> Weights:
-        """See `Defence`; the weights that it gives sum to 1, unless nobody has any.
+        """See `Defence`; the weights that it gives sum to 1, unless all are 0.
 
         If a move follows, trust follows the messages that are new.
         """

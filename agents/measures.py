@@ -1,4 +1,4 @@
-"""What the laboratory sees of a player: its counts at every look, and the table of figures that it is asked for."""
+"""What is recorded of a player: its counts at every observation, and the table of figures at measurements."""
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
@@ -53,7 +53,7 @@ def figures(player: Player) -> dict[str, float | None]:
 
 @dataclass(frozen=True, eq=False)
 class PlayerView:
-    """One player as the laboratory sees it.
+    """The counts and mean parameters of one player at an observation.
 
     Arguments:
         moves: moves made.
@@ -81,7 +81,7 @@ class PlayerView:
 
 
 def view_player(player: Player, mean: Callable[[Player], NDArray[np.float64] | None] = mean_parameters) -> PlayerView:
-    """What the laboratory sees of a player in this process.
+    """Observes a player in this process.
 
     Arguments:
         player: the player; its log of moves is taken.

@@ -58,7 +58,7 @@ class Message:
         return self.sender, self.sequence, dict(arrays.items())
 
     def checked(self, space: Space, max_rows: int) -> Batch:
-        """The rows as one who listens takes them in.
+        """Checks the message and returns its rows.
 
         Arguments:
             space: variables that must have come.
@@ -74,7 +74,7 @@ class Message:
         batch = self.content
         if not isinstance(batch, Batch):
             batch = space.batch(_plain(batch, space, max_rows))
-            object.__setattr__(self, "content", batch)  # once for all who listen here
+            object.__setattr__(self, "content", batch)  # once for all listeners in this process
         elif batch.space is not space and batch.space != space:
             raise BatchError("space", f"variables {batch.space.names} came, expected {space.names}")
         if not 0 < len(batch) <= max_rows:
@@ -145,7 +145,7 @@ class Mailbox:
     depends on its message alone, and the rows with the smallest ones are held: an even sample of everything heard.
 
     Arguments:
-        neighbours: whom messages may come from.
+        neighbours: the accepted senders.
         memory: what is held of each; a number of messages, or a `Memory`.
         key: of the random numbers: seed of the run, position of the player in the graph's order, and their purpose.
 
@@ -158,7 +158,7 @@ class Mailbox:
     def __init__(
         self,
         neighbours: Iterable[Hashable],
-        memory: Memory | int = Memory(window=1),  # noqa: B008  # nobody can change it
+        memory: Memory | int = Memory(window=1),  # noqa: B008  # it is frozen
         key: tuple[int, int, int] = (0, 0, 0),
     ) -> None:
         self._received: dict[Hashable, tuple[Received, ...]] = dict.fromkeys(neighbours, ())
@@ -259,7 +259,7 @@ class Mailbox:
         return sum(ages) / len(ages) if ages else 0.0
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Changes whom messages may come from; messages of those who stay are kept."""
+        """Sets the accepted senders; messages of the remaining ones are kept."""
         with self._lock:
             self._received = {sender: self._received.get(sender, ()) for sender in neighbours}
             self._read_up_to = {sender: self._read_up_to.get(sender, -1) for sender in self._received}

@@ -21,7 +21,7 @@ from .speaker import Move, Speaker
 from .streams import PURPOSES, stream
 
 _MOST_LOGGED = 10_000
-"""Moves that are kept of a player whom nobody asks for them."""
+"""Most moves that the log holds between two observations."""
 
 _LARGEST = 2**31 - 1
 
@@ -43,8 +43,7 @@ class Neighbour:
 class Player:
     """One player of the game, the same object in every engine.
 
-    A new player is alone: it learns from its private rows, and nobody hears it. `connect` gives it its place in a
-    graph.
+    A new player is alone: it learns from its private rows, and has no listeners. `connect` places it in a graph.
 
     Arguments:
         name: what messages call it.
@@ -52,7 +51,7 @@ class Player:
         spec: what the player brings besides: its private rows, its gossip, the length of its messages, its attack.
         seed: seed of the run.
         index: position of the player in the graph's order; `seed` and `index` decide its random streams.
-        defence: decides how much the player learns from whom; None for α as it is.
+        defence: changes the weights of the sources; None for α as it is.
 
     Attributes:
         moves: moves made.
@@ -132,7 +131,7 @@ class Player:
 
         Arguments:
             number: one more than the moves made, or 0.
-            alone: whether it learns from the private rows alone, as players who exchange parameters do.
+            alone: whether it learns from the private rows alone, as players that exchange parameters do.
 
         Raises:
             ModelError: the model failed.
@@ -202,7 +201,7 @@ class Player:
         """
         try:
             neighbour = self.neighbours.get(message.sender)
-            if self.spec.gossip.echo and message.sender == self.name:  # nobody else speaks for it
+            if self.spec.gossip.echo and message.sender == self.name:  # forged: its echo never travels
                 neighbour = None
         except Exception:  # a sender that cannot be hashed or compared
             neighbour = None
@@ -231,7 +230,7 @@ class Player:
         listeners: Mapping[Hashable, Space],
         graph: int = 0,
     ) -> None:
-        """Gives the player its place in a graph. Messages of neighbours who stay are kept.
+        """Gives the player its place in a graph. Messages of remaining neighbours are kept.
 
         Arguments:
             self_weight: α_ii, the weight of the private rows.
@@ -307,7 +306,7 @@ class Player:
     def _note(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
         """Adds a row to the log: number of the move, graph, messages written before, and those that it learns from.
 
-        A player who forgets nothing for its age notes of each neighbour how many messages are new, and which.
+        With a memory without window, the row says of each neighbour how many messages are new, and which.
         """
         row, window = [self.moves + 1, self.graph, self.speaker.sequence], self.mailbox.memory.window
         for neighbour in self.neighbours:
@@ -345,9 +344,9 @@ class Player:
 
 
 def move_together(players: Mapping[Hashable, Player], *, first: bool = False) -> dict[Hashable, Move | ModelError]:
-    """The next moves of several players, who do not hear each other meanwhile; or why a player's model failed.
+    """The next moves of several players that do not hear each other meanwhile; or why a player's model failed.
 
-    All learn before anybody generates, so that models of one kind can do both at once. Each result is that of the
+    All learn before any generates, so that models of one kind can do both at once. Each result is that of the
     player's own `move`.
 
     Arguments:

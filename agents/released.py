@@ -42,7 +42,7 @@ class LiftsPrivacy(Protocol):
     """Give the model an `accountant`, see `agents.models.Accountant`."""
 
     def lift_privacy(self) -> None:
-        """Learns without a budget from now on: for copies that the laboratory measures by and nobody hears."""
+        """Learns without a budget from now on: for clones that serve measurements and publish nothing."""
         ...
 
 

@@ -1,4 +1,4 @@
-"""A speaker: what a player says, to whom and how often."""
+"""The sending side of a player: content, recipients and timing of its messages."""
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
@@ -68,7 +68,7 @@ class Speaker:
         self.said: tuple[int, Batch] | None = None
 
     def connect(self, listeners: Mapping[Hashable, Space]) -> None:
-        """Changes who listens.
+        """Sets the listeners.
 
         Arguments:
             listeners: players that listen → variables that travel to them.
@@ -91,7 +91,7 @@ class Speaker:
 
         Arguments:
             number: the player's number of moves.
-            neighbours: whom it may ask, in order.
+            neighbours: the players that it may ask, in order.
             rows: makes n rows by the model; None while that knows nothing.
         """
         gossip = self._gossip
@@ -107,7 +107,7 @@ class Speaker:
         more: list[tuple[Hashable, Message]] = []
         groups: list[tuple[Hashable, ...]] = [(listener,) for listener in told] if gossip.fresh else [told] * bool(told)
         if gossip.echo and (gossip.fresh or not told):
-            groups.append(())  # rows that nobody else hears
+            groups.append(())  # rows for the echo alone
         for group in groups:  # each hears the same rows
             for repeated, addressed in enumerate(self._say(group, number, rows)):
                 if repeated:
@@ -117,12 +117,7 @@ class Speaker:
         return Move(number, messages, requests, tuple(more))
 
     def answer(self, listener: Hashable, number: int, rows: Rows) -> Message | None:
-        """A fresh message for a listener that asks; None for a stranger, and where an attack is to say nothing.
-
-        Arguments:
-            listener: who asks.
-            number, rows: as those of `publish`.
-        """
+        """A fresh message for a listener that asks; None for a stranger, and where an attack is to say nothing."""
         said = self._say((listener,), number, rows) if listener in self._listeners else []
         return said[0][listener] if said else None
 
@@ -172,7 +167,7 @@ class Speaker:
         return speech
 
     def _addressed(self, said: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
-        """A message for each listener; one object for those who hear the same variables."""
+        """A message for each listener; one object for listeners of the same variables."""
         by_space: dict[int, Message] = {}
         found = {}
         for listener in listeners:

@@ -40,11 +40,11 @@ class Instruments:
         self._host, self._failures, self._thread = host, failures, thread
 
     def of_each(self, measure: Callable[[Player], T], names: Container[Hashable] | None = None) -> dict[Hashable, T]:
-        """Player → what is seen of it; those that were set aside, now or before, are left out.
+        """Player → its measurement. Players that are set aside, now or earlier, are left out.
 
         Arguments:
-            measure: what is asked of a player.
-            names: whom; everybody by default.
+            measure: measures one player.
+            names: the players to measure; all by default.
 
         Raises:
             ModelError: a model failed, and the policy is another than to skip it.
@@ -53,7 +53,7 @@ class Instruments:
         return {player.name: seen[0] for player in players if (seen := self._seen(player, measure))}
 
     def reports(self) -> list[PlayerReport]:
-        """What is reported of all players, in their order; the mean of one set aside is that of its last state.
+        """Reports of all players, in order. A player that was set aside has the mean of its last state.
 
         While models learn in the thread, one that cannot tell its mean has none, and is asked again the next time.
         """
@@ -80,7 +80,7 @@ class Instruments:
         if player.name in self._failures.aside or self._thread.busy:
             try:
                 return evaluation.mean_parameters(player)
-            except ModelError:  # it is told of already, or was read half-way through an update
+            except ModelError:  # already reported, or the model was read half-way through an update
                 return None
         seen = self._seen(player, evaluation.mean_parameters)
         return None if seen is None else seen[0]
@@ -94,8 +94,8 @@ class PlayerActor:
     most one batch is on its way to another process, and newer messages replace older ones that wait.
 
     An actor that finds a checkpoint in its store goes on from there. In asynchronous play it begins a new incarnation,
-    whose publications are numbered above all those before. If its process had died it plays at once, as nobody tells it
-    to; else it waits for `start`, lest it play alone while the others are still being made.
+    whose publications are numbered above all those before. After a crash it plays at once, because no `start` will
+    come. Otherwise it waits for `start`, so that it does not play alone while the others are being built.
 
     Arguments:
         plan: what it is made from, or a function that fetches it: of an actor that it may have to start again, Ray
@@ -162,7 +162,7 @@ class PlayerActor:
         return not begun
 
     async def introduce(self) -> None:
-        """Delivers the first publications to all listeners, so that nobody moves before it has heard its neighbours."""
+        """Delivers the first publications, so that every player has heard its neighbours before its first move."""
         if self._rounds.held:
             held, self._rounds.held = self._rounds.held, []
             self._outbox.post(await self._thread.run(lambda: self._host.deliver(held)))
@@ -173,7 +173,7 @@ class PlayerActor:
 
         One that was stopped goes on; one that plays does nothing.
         """
-        async with self._starting:  # whoever is being stopped is stopped before
+        async with self._starting:  # a `stop` under way finishes first
             self._gossip.start()
 
     async def halt(self) -> None:
@@ -215,7 +215,7 @@ class PlayerActor:
         if graph_index == self._host.graph_index:
             return
         before = set(self._host.players)
-        self._peers.forget()  # who left and comes back may live elsewhere
+        self._peers.forget()  # an actor that left and comes back may run in another process
         envelopes = await self._thread.run(lambda: self._connect(graph_index))
         self._failures.require_none()
         for player in self._host.players.keys() - before:
@@ -268,7 +268,7 @@ class PlayerActor:
         return True, *await self._rounds.published(number, homes)
 
     async def answer(self, number: int, homes: Sequence[int], *parcels: Parcel) -> tuple[Any, ...]:
-        """Has the players answer those who ask in a round; see `SynchronousPlay.answer`."""
+        """Has the players answer the requests of a round; see `SynchronousPlay.answer`."""
         return True, *await self._rounds.answer(number, homes, parcels)
 
     async def move(self, number: int, homes: Sequence[int], *parcels: Parcel) -> tuple[Any, ...]:
@@ -291,7 +291,7 @@ class PlayerActor:
     # --- what the supervisor asks ---------------------------------------------------------------------------------
 
     async def report(self) -> Report:
-        """What the supervisor's instruments read."""
+        """Counts and failures of the actor, and a report of each player."""
         self._gossip.require_sound()
         return Report(
             process=os.getpid(),
@@ -381,7 +381,7 @@ def find_actor(namespace: str, run: str, index: int) -> Any:
 
 
 def fetch_plan(plan: Any) -> HostPlan:
-    """What the actor that calls it is made from, which may lie in Ray's object store.
+    """The plan of the calling actor, which may lie in Ray's object store.
 
     The actor sees no GPU from then on if it asked for none: else each would take the first one.
     """

@@ -15,13 +15,11 @@ from .host import Host, SideThread
 from .plan import HostPlan
 from .transport import Envelope, Outbox
 
-_IN_LOOP_S = 0.0005
-
-
-_IN_THREAD_S = 0.002
-
+_IN_LOOP_S, _IN_THREAD_S = 0.0005, 0.002
+"""Seconds of one slice of moves, in the event loop and in the thread."""
 
 _QUICK_S = 0.0005
+"""Seconds of a turn below which a hand-over to the thread costs more than the turn."""
 
 
 @final
@@ -29,14 +27,6 @@ class AsynchronousPlay:
     """Moves players at the ticks of Poisson clocks, or without pause, until it is stopped.
 
     No move waits for a message to be sent or to arrive: the outbox keeps the newest, and replaces what is older.
-
-    Arguments:
-        plan: what the actor is made from.
-        host: its players.
-        failures: who was set aside, and what ended play.
-        checkpointer: saves now and then.
-        outbox: takes what is published for other processes.
-        thread: in which models learn.
     """
 
     def __init__(
@@ -96,7 +86,7 @@ class AsynchronousPlay:
             spent = [spending(self._host.players[player]) for player in players]
             published = self._host.publications(players)
             if [spending(self._host.players[player]) for player in players] != spent:
-                self._checkpointer.save()  # before anybody hears of it: who is taken back has spent it all the same
+                self._checkpointer.save()  # before delivery, so that a crash cannot refund the privacy budget
             envelopes += self._host.deliver(published)
             for player in self._failures.aside.keys() & set(players):
                 self._clocks.stop(player)
@@ -107,7 +97,7 @@ class AsynchronousPlay:
         return envelopes
 
     def _next(self, now: float) -> list[Hashable]:
-        """Players whose turn it is and whose models learn at once, or one alone; nobody if no clock has ticked."""
+        """The next due players whose models can be batched, or a single one; empty if no clock has ticked."""
         if not self._turns:
             turns: dict[Hashable, list[Hashable]] = {}
             for player in self._clocks.due(now):
@@ -135,7 +125,7 @@ class AsynchronousPlay:
         await self._outbox.sent()
 
     def require_sound(self) -> None:
-        """Raises what has ended play, if nobody stopped it."""
+        """Raises the exception that ended play, unless play was stopped on request."""
         if self._playing is not None and self._playing.done() and not self._stopping.is_set():
             self._playing.result()
 
@@ -149,7 +139,7 @@ class AsynchronousPlay:
             self._start_clocks(p for p in self._host.players if p not in before)
 
     def _start_clocks(self, players: Iterable[Hashable]) -> None:
-        """Starts the clocks of those of these players who have not been set aside."""
+        """Starts the clocks of these players, except those that were set aside."""
         self._clocks.start([p for p in players if p not in self._failures.aside], time.monotonic())
 
     def _pause(self, player: Hashable) -> float:
@@ -172,8 +162,8 @@ def pause(player: Player, rate: float) -> float:
 class Clocks:
     """One clock a player, which ticks at the events of a Poisson process.
 
-    A process that cannot keep up serves the ticks late, each player once at a time, so that the clocks alone decide who
-    moves how often. When it is more than a mean period behind, all its clocks stop until it has caught up.
+    A process that cannot keep up serves the ticks late, each player once at a time, so that the clocks alone decide how
+    often each moves. When it is more than a mean period behind, all its clocks stop until it has caught up.
 
     Arguments:
         rate: ticks per second; None for players that take turns without pause.
@@ -194,7 +184,7 @@ class Clocks:
 
     def start(self, players: Iterable[Hashable], now: float) -> None:
         """Starts the clocks of players."""
-        taking_turns = self._rate is None and self._queue  # who joins them has to be where they are
+        taking_turns = self._rate is None and self._queue  # a newcomer with a later time would never get a turn
         begin = self._queue[0][0] if taking_turns else self._time(now)
         for player in players:
             self._schedule(player, begin)

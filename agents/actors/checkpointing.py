@@ -17,10 +17,8 @@ from .synchronous import SynchronousPlay
 _LEAST_SPACING = 20.0
 """Checkpoints take at most one part in so many of the time."""
 
-
 _ATTEMPTS = 5
 """Checkpoints that storage may refuse one after the other; the last refusal ends play."""
-
 
 _NUMBERS = 1 << 32
 """Sequence numbers that an incarnation has for itself; no player publishes as often."""
@@ -28,13 +26,7 @@ _NUMBERS = 1 << 32
 
 @final
 class Checkpointer:
-    """Saves and restores all that an actor's play depends on.
-
-    Arguments:
-        plan: what the actor is made from; without a store nothing is saved.
-        host: its players.
-        rounds: their synchronous play.
-        failures: what became of models that failed.
+    """Saves and restores all that an actor's play depends on. Nothing is saved if the plan has no store.
 
     `number` is that of the newest checkpoint. `incarnation` counts how often players have been taken back to one.
     """
@@ -78,7 +70,7 @@ class Checkpointer:
         return self._plan.store is not None and time.monotonic() - self._tried > self._spacing * 2**self._refused
 
     def attempt(self) -> None:
-        """Saves a checkpoint that nobody waits for. If storage refuses it, it is asked again later.
+        """Saves a periodic checkpoint. If storage refuses it, play goes on and it is tried again later.
 
         Raises:
             OSError: storage has refused for the last of several times in a row.
@@ -105,7 +97,7 @@ class Checkpointer:
         self._rounds.number = self.number  # in rounds checkpoints are numbered by them
         if not self._plan.synchronous:
             if self._plan.restarted():
-                self._rounds.held = []  # they may have been heard, and those who play publish soon
+                self._rounds.held = []  # they may have been heard, and new ones follow soon
             self._reincarnate(list(self._host.players.values()))
         self._plan.tell("restored", checkpoint=saved[0], incarnation=self.incarnation, process=os.getpid())
         return True
@@ -117,7 +109,7 @@ class Checkpointer:
             CheckpointError: it cannot be read.
         """
         store = self._plan.store
-        assert store is not None  # nobody goes back who saved nothing
+        assert store is not None  # the checkpoint was saved there
         tree = store.load(number)
         store.forget_after(number)
         self._load(tree)
@@ -169,7 +161,7 @@ class ModelFailures:
         plan: what the actor is made from.
         restart: takes a player back to its last checkpoint, or raises LookupError if there is none of it.
 
-    `aside` are the players that were set aside. `silent` are all who publish nothing: those set aside, and those taken
+    `aside` are the players that were set aside. `silent` are players that send nothing: those set aside, and those taken
     back to a checkpoint while storage refused to save their new numbers. `ended` is what ended asynchronous play, or
     None. `restarted` counts how often a model was taken back.
     """
@@ -189,7 +181,7 @@ class ModelFailures:
         return self._plan.policy == "skip"
 
     def meet(self, player: Hashable, error: ModelError) -> None:
-        """Does what the policy says of a player whose model failed.
+        """Applies the policy to a player whose model failed.
 
         Raises:
             ModelError: the error itself, in rounds whose policy is not `skip`: the same rows would raise it again.

@@ -24,19 +24,19 @@ def _raised(player: Hashable, error: ModelError) -> NoReturn:
 
 @final
 class Host:
-    """The players of one process. Whoever runs them decides when they move.
+    """The players of one process. The caller decides when they move.
 
     Arguments:
         blueprints_by_graph: for each graph in turn, the blueprints of the players.
-        absent: for each graph, who is not there.
+        absent: for each graph, the absent players.
         positions: player → position in the graph's order, for saved messages and the order of answers.
         graph_index: number of the graph in force.
-        silent: players who publish and answer nothing any more; looked at before each publication.
+        silent: players that no longer publish or answer; checked before each publication.
         failed: called with a player and the error of its model. If it returns, that player publishes or answers nothing
             this time, and the others go on. By default it raises the error.
         archive: keeps what the players have published; None keeps nothing.
 
-    `players` are those who are there, `sent` and `bytes` count what each has sent and has arrived.
+    `players` are the present ones. `sent` and `bytes` count the delivered messages of each sender.
     """
 
     def __init__(
@@ -64,11 +64,11 @@ class Host:
         self._counting = threading.Lock()
 
     def publications(self, players: Iterable[Hashable] | None = None, *, first: bool = False) -> list[Envelope]:
-        """What players publish by their next moves, not delivered to anybody yet.
+        """Moves players and returns what they publish, undelivered.
 
         Arguments:
             players: their names; all if left out.
-            first: whether they publish for the first time, and have heard nobody.
+            first: whether they publish for the first time, before any message has come.
         """
         names = [name for name in (self.players if players is None else players) if name not in self._silent]
         envelopes: list[Envelope] = []
@@ -80,7 +80,7 @@ class Host:
         return envelopes
 
     def deliver(self, envelopes: Iterable[Envelope]) -> list[Envelope]:
-        """Delivers envelopes to those who are here, and answers requests at once; returns the envelopes for others."""
+        """Delivers envelopes to local players, and answers requests at once; returns the envelopes for others."""
         others = []
         for envelope in envelopes:
             listener = self.players.get(envelope.listener)
@@ -109,7 +109,7 @@ class Host:
         """Notes that a message has arrived."""
         if envelope.message is not None:
             size = envelope.message.nbytes
-            with self._counting:  # those who are here and those elsewhere are counted in two threads
+            with self._counting:  # local and remote deliveries are counted in two threads
                 self.sent[envelope.sender] += 1
                 self.bytes[envelope.sender] += size
                 if self._archive is not None:
@@ -126,7 +126,7 @@ class Host:
         A player that comes back goes on from where it was.
 
         Returns:
-            The first publications of those who join, not delivered to anybody yet.
+            The first publications of the players that join, undelivered.
         """
         self.graph_index = graph_index
         here: dict[Hashable, Player] = {}
@@ -189,8 +189,8 @@ class Host:
             LookupError: the state has no such player.
         """
         position = self._positions[player]
-        everybody = [*state["players"], *state["away"]]  # it may have come back since
-        saved = next((one for place, one in everybody if place == position), None)
+        states = [*state["players"], *state["away"]]  # it may have come back since
+        saved = next((one for place, one in states if place == position), None)
         if saved is None:
             raise LookupError(f"the checkpoint has no player {player}")
         self._connect(player, state["graph_index"])  # the messages are those of its neighbours of then

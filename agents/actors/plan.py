@@ -42,7 +42,7 @@ class Log(Protocol):
 
 
 class Archive(Protocol):
-    """Where an actor keeps what its players have published, bounded, for whoever asks what can be learned from it."""
+    """Where an actor keeps what its players have published, bounded, for audits of privacy."""
 
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Takes note that a message has arrived."""
@@ -80,13 +80,13 @@ class HostPlan:
         index: number of the actor in its run.
         blueprints_by_graph: for each graph of the run in turn, the blueprints of the actor's players, absent ones
             included.
-        absent: for each graph, who is not there.
+        absent: for each graph, the absent players.
         homes: every player that these listen to or tell → number of its actor.
         positions: every player of `homes` and of the blueprints → its position in the graph's order.
         find: number of an actor → its handle; called in a thread.
-        put: stores a large content once for all who hear it, and returns what travels in its place.
-        restarted: whether the process was started again because the one before died. Nobody tells such an actor to
-            play, while one that a run is resumed with waits for the others.
+        put: stores a large content once for all its listeners, and returns what travels in its place.
+        restarted: whether the process was started again because the one before died. Such an actor plays at once,
+            while one of a resumed run waits for the others.
         shared: whether this process sees the files that the supervisor has written where checkpoints go.
         rate: moves per second of each player's Poisson clock; None moves without pause.
         synchronous: whether it plays in rounds.
@@ -138,7 +138,7 @@ class HostPlan:
 
 @dataclass(frozen=True)
 class Failure:
-    """A model that failed, so that it can be told where it happened and to whom.
+    """The failure of a model, as plain values for reports and checkpoints.
 
     Arguments:
         player: its name.

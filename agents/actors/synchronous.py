@@ -1,4 +1,4 @@
-"""Rounds: the laboratory beats time, and the players of one process do their part of each beat."""
+"""Play in rounds: the supervisor calls each phase (a beat), and the players of one process do their part of it."""
 
 import asyncio
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
@@ -23,14 +23,9 @@ class OutOfStepError(Exception):
 class SynchronousPlay:
     """The part that the players of one process have in rounds.
 
-    In a round all hear what the others have published last, answer those who ask, and move. No process sends anything:
+    In a round all hear what the others have published last, answer requests, and move. No process sends anything:
     each beat takes what the other processes have said, and returns what is for them. The next beat begins once all
     have returned. A beat that is asked for twice, because its answer was lost, is done once.
-
-    Arguments:
-        plan: what the actor is made from.
-        host: its players.
-        thread: in which models learn.
 
     `number` counts the rounds played. `held` is what the players have published, and others hear in the next round.
     """
@@ -54,7 +49,7 @@ class SynchronousPlay:
             self.number, self._answers = number, None
 
     async def answer(self, number: int, homes: Sequence[int], parcels: Iterable[Parcel]) -> list[Parcel]:
-        """Hears what the others say in a round, and answers those who ask. Only where players ask.
+        """Delivers the publications of a round, and answers the requests. Called only in games with pull gossip.
 
         Arguments:
             number: of the round, from 0.
@@ -75,7 +70,7 @@ class SynchronousPlay:
             return self._parcels(self._answers, homes)
 
     async def move(self, number: int, homes: Sequence[int], parcels: Iterable[Parcel]) -> list[Parcel]:
-        """Hears the answers, or what the others say if nobody asks, and moves; see `answer`.
+        """Delivers the answers, or without pull gossip the publications, and moves; see `answer`.
 
         Raises:
             ModelError: a model failed.
@@ -102,10 +97,10 @@ class SynchronousPlay:
             )
 
     async def _hear(self, said: Iterable[Envelope], parcels: Iterable[Parcel]) -> list[tuple[Hashable, Hashable]]:
-        """Delivers what was said here and elsewhere; returns who asks whom.
+        """Delivers what was said here and elsewhere; returns the requests as (asker, neighbour).
 
         Arguments:
-            said: by the players of this process, to each other and to others, who have heard it by now.
+            said: by the players of this process. Messages to other processes have arrived, and are only counted.
             parcels: from other processes.
         """
         requests: list[tuple[Hashable, Hashable]] = []

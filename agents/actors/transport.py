@@ -1,4 +1,4 @@
-"""How messages travel between the processes of players: addressed, packed, and sent without anybody waiting."""
+"""How messages travel between the processes of players: addressed, packed, and sent without blocking."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -14,8 +14,8 @@ class Envelope:
     """A message to one listener; without message it asks the listener to send one.
 
     Arguments:
-        sender: who sends.
-        listener: whom it is for.
+        sender: the sending player.
+        listener: the receiving player.
         message: what is sent, or None.
         shared: one dictionary for all envelopes of a message; `pack` keeps there where a large content lies.
     """
@@ -37,16 +37,14 @@ def envelopes_of(sender: Hashable, move: Move) -> Iterator[Envelope]:
 
 _Key: TypeAlias = tuple[Hashable, Hashable, bool]
 
-
 _BATCH_BYTES = 32_000_000
-
 
 _BACK_OFF_S = 0.1
 
 
 @final
 class Outbox:
-    """Sends envelopes to other processes; nobody waits for it.
+    """Sends envelopes to other processes without blocking the caller.
 
     At most one batch is on its way to each process. What is posted meanwhile waits, and a newer message replaces an
     older one of the same sender to the same listener: never more waits than there are edges. A batch holds at most
@@ -128,7 +126,7 @@ class Peers:
 
     Arguments:
         find: number of an actor → its handle, or LookupError; called in a thread.
-        put: stores a large content once for all who hear it, and returns what travels in its place.
+        put: stores a large content once for all its listeners, and returns what travels in its place.
     """
 
     def __init__(self, find: Callable[[int], Any], put: Callable[[Any], Any]) -> None:

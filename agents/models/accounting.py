@@ -16,10 +16,8 @@ from .protocol import State
 ORDERS = (*range(2, 65), 80, 96, 128, 192, 256, 512, 1024)
 """Orders α of the Rényi divergence at which steps are counted: whole ones, whose cost is a finite sum."""
 
-
 _LEAST_NOISE = 0.05
 """The noise multiplier of a budget that any noise keeps."""
-
 
 _SLACK = 1e-6
 """Share of the budget that a plan leaves over, so that rounding does not cost it its last step."""

@@ -315,7 +315,6 @@ def _principal(covariance: Array, count: int) -> Array:
 
 _HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)
 
-
 _SINGULAR = 1e-12
 """Smallest eigenvalue of a correlation matrix down to which conditionals can be computed in float64."""
 

@@ -124,7 +124,7 @@ class _Bench:
 
     @cached_property
     def _model(self) -> Any:
-        """A model that has learned from one batch, while what it touches besides was watched."""
+        """A model that has learned from one batch. Also records whether that changed the rows or a global generator."""
         kept = np.random.get_state(), random.getstate()  # noqa: NPY002
         try:
             np.random.seed(None)  # noqa: NPY002 - moved, so that a model that seeds it is seen
@@ -189,7 +189,7 @@ class _Bench:
 
     @cached_property
     def _gone_on(self) -> tuple[bool, bool]:
-        """Whether a state outlives that its model learns on, and whether a model that loaded it goes on alike."""
+        """Whether a state stays unchanged while its model learns on, and whether another model resumes from it."""
         model, other = self._model, self._factory()
         state = model.state()
         before = _frozen(state)

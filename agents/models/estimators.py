@@ -284,7 +284,7 @@ class Commons:
 
     Arguments:
         space: any variables.
-        family: the family of the players, whose mean statistics tell the laboratory what the pool is like; or None.
+        family: the family of the players, in whose mean statistics the pool is measured; or None.
     """
 
     def __init__(self, space: Space, family: ExponentialFamily | None = None) -> None:

@@ -28,7 +28,6 @@ class ExponentialFamilyModel:
     `JointTable` and `ConditionalGaussianModel` are this model with families of their own.
 
     Arguments:
-        family: the family.
         smoothing: pseudo-count λ of the conjugate prior on the own rows.
         step: η_t.
         mean: μ to start from, `[size]`; None to take it from the first `learn`.
@@ -117,7 +116,7 @@ class ExponentialFamilyModel:
 
     @property
     def kind(self) -> Hashable:
-        """The family: players who share that object generate at once. They learn as fast one by one.
+        """The family: players that share that object generate at once. They learn as fast one by one.
 
         None where rows may not fit their space, or the family draws its numbers in a way of its own.
         """
@@ -130,8 +129,8 @@ class ExponentialFamilyModel:
     ) -> Sequence[tuple[Batch] | None]:
         """What models of one family generate, to the last bit as one by one. See `Batchable`.
 
-        The rows of all players are drawn as one batch and cut into theirs, whose statistics are then known to all who
-        listen.
+        The rows of all players are drawn as one batch and cut into theirs, whose statistics are then known to all
+        listeners.
         """
         family: Any = self.family
         n = requests[0][0]
@@ -176,7 +175,7 @@ class ExponentialFamilyModel:
             self.accountant.load(state)
 
     def _mean_of(self, batch: Batch, own_rows: int) -> Array:
-        """What a source lets expect: E_μ[φ̄ | what the rows hold], of whole rows φ̄, of own rows smoothed.
+        """Expected statistics of a source: E_μ[φ̄ | what the rows hold], of whole rows φ̄, of own rows smoothed.
 
         Arguments:
             own_rows: the number of all own rows; 0 for rows of others.

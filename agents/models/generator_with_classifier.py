@@ -18,7 +18,7 @@ class GeneratorWithClassifier:
 
     Arguments:
         generator: any model.
-        classifier: a model with `class_probabilities`. Nobody asks it to generate. It may have latents that the
+        classifier: a model with `class_probabilities`. It never generates. It may have latents that the
             generator has not.
 
     Raises:

@@ -120,7 +120,7 @@ class HasParameters(Protocol):
 
 @runtime_checkable
 class HasMeanParameters(Protocol):
-    """Optional: mean parameters, for the laboratory's own instruments. They are never part of a message."""
+    """Optional: mean parameters, for measurements. They are never part of a message."""
 
     @property
     def mean_parameters(self) -> NDArray[np.float64]:
@@ -160,8 +160,8 @@ class Accountant(Protocol):
     A model that learns from the sources marked `own` with differential privacy has one as its attribute `accountant`.
     Without such an attribute, or with None, it has no budget. Once the budget is spent, `learn` changes nothing.
 
-    What is spent must be part of the model's own state, too. The laboratory sets `accountant` to None on copies that it
-    measures by and that nobody hears; they learn on without a budget.
+    What is spent must be part of the model's own state, too. Estimates of regret set `accountant` to None on clones
+    that publish nothing; these learn on without a budget.
     """
 
     budget: Privacy
@@ -270,10 +270,10 @@ _WAITING: "dict[int, WaitingFor]" = {}
 
 @final
 class WaitingFor:
-    """Within this block the thread waits for the models of some players; `busy_players` tells of whom.
+    """Within this block the thread waits for the models of some players; `busy_players` lists them.
 
     Arguments:
-        players: names those for whom it still waits. It may be called in another thread.
+        players: returns the players that are still awaited. It may be called in another thread.
         model: the one that is at work, if it is a single one.
     """
 
@@ -303,11 +303,10 @@ def busy_players() -> list[Hashable]:
 
 
 class Step(NamedTuple):
-    """How far a model is that learns.
+    """The progress of a call of `learn`.
 
     Arguments:
-        player: whose model it is.
-        model: the model.
+        player, model: the learner.
         number, steps: gradient steps taken, and those of this call of `learn`.
         seconds: that a step takes.
     """
@@ -328,7 +327,7 @@ def took_step(number: int, steps: int) -> None:
 
 
 def steps_taken() -> list[Step]:
-    """How far the models are that learn in this process now and have taken a step; see `took_step`."""
+    """The progress of the models that learn in this process now and have taken a step; see `took_step`."""
     found = []
     for waiting in list(_WAITING.values()):
         if waiting.number and waiting.model is not None:

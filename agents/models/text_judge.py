@@ -1,4 +1,4 @@
-"""What tells the kinds of texts and the languages of words, and how varied texts are. It measures players."""
+"""Measures of generated texts: their kinds, their variety, and the languages of words."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -31,7 +31,7 @@ _MISTAKEN = 0.05
 class TextJudge:
     """Tells the kinds of texts by their letters: logistic regression on tf-idf of up to four letters in a row.
 
-    It belongs to the laboratory, as `neural.Judge` does for images. Texts come as rows of bytes, `[n, length]`
+    It measures players, as `neural.Judge` does for images. Texts come as rows of bytes, `[n, length]`
     (`games.data.texts.text_variable`).
 
     A text can be of none of the kinds. It is, if a letter model of each kind (`NgramModel`) needs more bits for a byte

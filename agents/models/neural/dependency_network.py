@@ -34,7 +34,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
     Gibbs sweeps; then every network takes a gradient step on the rows in which its own variable was given, with the
     completed values of the others as inputs. A network never learns from a target that it has drawn itself and that
     nothing has answered to since: of completed values only those of latents count, and of these only where another
-    missing variable was drawn after them. As nobody observes latents, a model that has some also generates rows, from
+    missing variable was drawn after them. As latents are unobserved, a model that has some also generates rows, from
     which their networks alone learn, as the encoder does in symmetric equilibrium learning.
 
     A start fills in what is missing in the order of `space` (classes and vectors, latents, images), each variable from
@@ -51,7 +51,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         latents: name → number of bits that no data source observes.
         label: the variable that `class_probabilities` tells, a scalar categorical one; None: the first of them.
         architecture: makes the networks.
-        publish_latents: whether latents may travel to players who have the same ones.
+        publish_latents: whether latents may travel to players that have the same ones.
         learns: `all`, or the `classifier` p(label | what the row holds) alone, for comparison.
         sweeps: Gibbs sweeps over what is missing, after the start.
         class_sweeps: sweeps over which `class_probabilities` averages.

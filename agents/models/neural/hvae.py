@@ -50,7 +50,7 @@ class HVAE(TorchModel[Hierarchy]):
         label: the variable c, a scalar categorical one; None for a model without classes.
         class_prior: p(c), `uniform` or `learned`. Neighbours that share the class alone teach p(c) alone.
         architecture: makes the networks.
-        publish_latents: whether latents may travel to players who have the same ones.
+        publish_latents: whether latents may travel to players that have the same ones.
         learns: `all`, or the `classifier` q(c | x) alone, for comparison.
         corruption: of real rows, each time they are used: the probability with which a binary pixel flips, or the
             standard deviation of what is added to a real one.

@@ -500,7 +500,7 @@ class _Classifier(nn.Module):
 
 
 class _Convolution(nn.Conv2d):
-    """A 3×3 convolution by every second pixel, and SiLU, as a product of matrices: a crowd of those is fast, too."""
+    """A 3×3 convolution of stride 2, and SiLU, as a product of matrices, which stays fast in stacked networks."""
 
     def __init__(self, before: int, after: int) -> None:
         super().__init__(before, after, 3, stride=2, padding=1)

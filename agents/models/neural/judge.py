@@ -40,7 +40,7 @@ class JudgeError(ValueError):
 
 @final
 class Judge:
-    """A convolutional classifier of images. It belongs to the laboratory and is never part of a player.
+    """A convolutional classifier of images. It measures players and is never part of one.
 
     Two convolutions of 16 and 32 channels, a layer of 64 units, whose values are the `features`, and one output per
     class. Made by `Judge.train` or `Judge.cached`. It works on the CPU with one thread (`use_threads`), so that one

@@ -75,10 +75,10 @@ def torch_stream(rng: np.random.Generator, device: torch.device) -> torch.Genera
 
 @dataclass(frozen=True, eq=False)
 class Streams:
-    """The random streams of a crowd, whose networks `torch.func.vmap` computes at once. Each player draws from its own.
+    """The random streams of stacked networks, which `torch.func.vmap` computes at once. Each draws from its own.
 
     Arguments:
-        generators: one for each player of the crowd, in the order of `vmap`.
+        generators: one for each player, in the order of `vmap`.
         player: its position there, as a tensor that `vmap` takes apart.
     """
 
@@ -154,7 +154,7 @@ def initial_weights(seed: int) -> Iterator[None]:
     """Networks made on the CPU inside this block take their initial weights from the seed.
 
     Layers of torch draw from its global generator and accept no other. The block seeds that generator and restores it
-    at the end, so that nobody else sees a change.
+    at the end, so that other code sees no change.
 
     >>> with initial_weights(3):
     ...     first = torch.nn.Linear(2, 2)

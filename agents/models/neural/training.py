@@ -78,15 +78,15 @@ class TorchModel(ABC, Generic[Network]):
             The gradient of each part is clipped by itself. By default the whole network is one part, `all`.
         batch: rows of a minibatch.
         steps: gradient steps of a call of `learn`.
-        warmup: those of the first call, in which a player with rows learns from them alone, before anybody hears it;
+        warmup: those of the first call, in which a player with rows learns from them alone, before it publishes;
             None for `steps`. Not with a budget of privacy.
         rate: Adam's step size.
         decay: gradient steps after which the step size has halved (it falls like 1/t); None for a constant one.
         restart: whether the step size begins at `rate` again after the warm-up, when the first messages come. It
             changes nothing without `warmup` and `decay`.
         anew: whether each call of `learn` begins with the first weights, as if it were the first call.
-        epochs: in place of `steps` and `warmup`, how often a call reads as many rows as it has: who learns from fewer
-            rows then takes fewer steps. Not with a budget of privacy.
+        epochs: in place of `steps` and `warmup`, how often a call reads as many rows as it has, so that fewer rows
+            mean fewer steps. Not with a budget of privacy.
         chunk: rows that go through the network at a time. A minibatch is cut into such pieces, whose gradients are
             added, so that on a CPU the activations stay in the cache.
         seed: of the initial weights.
@@ -365,7 +365,7 @@ class TorchModel(ABC, Generic[Network]):
         return [to_batch(self.space, {name: rows[k] for name, rows in drawn.items()}) for k in range(len(models))]
 
     def get_parameters(self) -> dict[str, NDArray[Any]]:
-        """The numbers that the network has learned, by which it scales rows too; Adam's moments stay at home."""
+        """The numbers that the network has learned, by which it scales rows too; without Adam's moments."""
         frozen = {name for name, p in self.network.named_parameters() if not p.requires_grad}
         return {
             name: values.detach().cpu().numpy().copy()

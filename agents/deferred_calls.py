@@ -185,9 +185,10 @@ class DeferredCalls:
                         call.rows.keep(given)
 
     def _cancel(self, stages: "Sequence[Sequence[_Call]]") -> None:
-        """Makes rows that will never come say so."""
-        for call in (call for stage in stages for call in stage):
-            call.fail(ModelError(str(call.request.player), call.request.move, "play was interrupted"))
+        """Fails the promised rows of calls that will never run."""
+        for stage in stages:
+            for call in stage:
+                call.fail(ModelError(str(call.request.player), call.request.move, "play was interrupted"))
 
 
 def _players(requests: Sequence[Request]) -> list[Hashable]:
@@ -223,6 +224,6 @@ class _Call(NamedTuple):
     rows: _Rows | None
 
     def fail(self, error: ModelError) -> None:
-        """Rows that are not there say why from now on."""
+        """Makes the promised rows raise this error when they are read."""
         if self.rows is not None:
             self.rows.error = error

@@ -210,11 +210,7 @@ class Guard(Defence):
             "judged": list(self._judged.values()),
             "shares": list(self._shares.values()),
             "found": [
-                [
-                    [number, test.coefficient, test.p_value]
-                    for number, test in self._found.get(sender, {}).items()
-                    if test
-                ]
+                [[number, test.coefficient, test.p_value] for number, test in self._found.get(sender, {}).items()]
                 for sender in self._trust
             ],
         }

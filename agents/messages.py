@@ -189,16 +189,13 @@ class Mailbox:
             if self.memory.window is None:
                 self._came.setdefault(sender, []).append(message.sequence)
             if self.memory.budget is not None:
-                message = message._replace(keys=self._drawn(sender, message))
+                seed, *place = self._key
+                place += [crc32(str(sender).encode()), message.sequence]
+                rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=place))
+                message = message._replace(keys=rng.random(len(message.batch)))
             held = tuple(sorted((message, *held), key=lambda one: -one.sequence)) if held else (message,)
             self._received[sender] = held if self.memory.budget is None else _thinned(held, self.memory.budget)
             return True
-
-    def _drawn(self, sender: Hashable, message: Received) -> NDArray[np.float64]:
-        """The random numbers of a message's rows, `[n]`."""
-        seed, *place = self._key
-        place += [crc32(str(sender).encode()), message.sequence]
-        return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=place)).random(len(message.batch))
 
     def verified(
         self, passes: Callable[[Batch], NDArray[np.bool_]], *, commit: bool

@@ -24,6 +24,7 @@ _MOST_LOGGED = 10_000
 """Most moves that the log holds between two observations."""
 
 _LARGEST = 2**31 - 1
+"""The log holds int32; sequence numbers after a restart, or of an attack, may be larger."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,7 +176,11 @@ class Player:
                 own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
                 weighted = [(float(sum(len(one.batch) for one in received)), received) for _, received in weighted]
         else:
-            own, weighted = self._defended(self.defence, heard, commit=commit)
+            alpha = {j: (self.neighbours[j].alpha, received) for j, received in heard.items()}
+            defended = self.defence.weigh(Weights(self.self_weight, alpha), commit=commit)
+            if commit and defended.refused:
+                self.rejected["screened"] += defended.refused
+            own, weighted = defended.own, list(defended.heard.values())
         sources: list[tuple[Batch, float, bool]]
         if self.spec.stream is None or not commit:
             sources = [*self._own_sources(own)]
@@ -292,16 +297,6 @@ class Player:
         if self._own[0] != weight:
             self._own = weight, own_sources(self.data, weight)
         return self._own[1]
-
-    def _defended(
-        self, defence: Defence, heard: Mapping[Hashable, Sequence[Received]], *, commit: bool
-    ) -> tuple[float, list[tuple[float, Sequence[Received]]]]:
-        """α as the player's defence changes it; messages that it leaves out are counted in `rejected`."""
-        alpha = {j: (self.neighbours[j].alpha, received) for j, received in heard.items()}
-        weights = defence.weigh(Weights(self.self_weight, alpha), commit=commit)
-        if commit and weights.refused:
-            self.rejected["screened"] += weights.refused
-        return weights.own, list(weights.heard.values())
 
     def _note(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
         """Adds a row to the log: number of the move, graph, messages written before, and those that it learns from.

@@ -1,6 +1,7 @@
 """Functions, protocols and arguments of released versions that have no successor of their shape."""
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any, Protocol, final, runtime_checkable
 
 from .. import games
@@ -133,7 +134,7 @@ def player(
     Arguments are those that `Player` had; `clone` makes another model of the same kind, for estimates of regret.
     """
     spec = PlayerSpec(
-        model=clone or _NoClone(model),
+        model=clone or partial(_no_clone, type(model).__name__),
         data=data if data is None or isinstance(data, Batch) else tuple(data),
         holdout=holdout,
         samples=samples,
@@ -168,15 +169,8 @@ def judge(call: Callable[..., Any], *arguments: Any, folder: object = None, **op
     return call(*arguments, **options)
 
 
-@final
-class _NoClone:
-    """Stands for a function that makes models, which a player without `clone` does not have."""
-
-    def __init__(self, model: GenerativeModel) -> None:
-        self._name = type(model).__name__
-
-    def __call__(self) -> GenerativeModel:
-        raise ValueError(f"nobody said how to make another {self._name}; give `Player` a `PlayerSpec` with `model`")
+def _no_clone(name: str) -> GenerativeModel:
+    raise ValueError(f"nobody said how to make another {name}; give `Player` a `PlayerSpec` with `model`")
 
 
 def next_tick(player: Player, rate: float) -> float:

@@ -95,7 +95,8 @@ class Speaker:
             rows: makes n rows by the model; None while that knows nothing.
         """
         gossip = self._gossip
-        if number % gossip.every if gossip.every is not None else number:
+        due = number == 0 if gossip.every is None else number % gossip.every == 0
+        if not due:
             return Move(number, {})
         requests = self._chosen("neighbours", neighbours) if gossip.pulls else ()
         told = tuple[Hashable, ...]()

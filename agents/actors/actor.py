@@ -28,13 +28,7 @@ T = TypeVar("T")
 
 @final
 class Instruments:
-    """Measures players, and sets aside those whose models fail at it, if that is the policy.
-
-    Arguments:
-        host: the players.
-        failures: what becomes of models that fail.
-        thread: in which models learn.
-    """
+    """Measures players, and sets aside those whose models fail at it, if that is the policy."""
 
     def __init__(self, host: Host, failures: ModelFailures, thread: SideThread) -> None:
         self._host, self._failures, self._thread = host, failures, thread

@@ -5,6 +5,7 @@ import heapq
 import time
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable
+from contextlib import suppress
 from typing import final
 
 from ..evaluation import spending
@@ -61,7 +62,8 @@ class AsynchronousPlay:
         while not self._stopping.is_set() and self._failures.ended is None:
             wait = 0.0 if self._turns else self._clocks.wait(time.monotonic())
             if wait is None or wait > 0:
-                await self._sleep(1.0 if wait is None else min(wait, 1.0))
+                with suppress(TimeoutError):  # a sleep that `stop` cuts short
+                    await asyncio.wait_for(self._stopping.wait(), 1.0 if wait is None else min(wait, 1.0))
             else:
                 if self._quick and not self._thread.busy:
                     self._outbox.post(self._moves(_IN_LOOP_S))
@@ -146,12 +148,6 @@ class AsynchronousPlay:
         rate = self._plan.rate
         return 0.0 if rate is None else pause(self._host.players[player], rate)
 
-    async def _sleep(self, seconds: float) -> None:
-        try:
-            await asyncio.wait_for(self._stopping.wait(), seconds)
-        except TimeoutError:
-            return
-
 
 def pause(player: Player, rate: float) -> float:
     """Seconds to the next tick of a Poisson clock with `rate` ticks a second, from the player's own random stream."""
@@ -184,7 +180,7 @@ class Clocks:
 
     def start(self, players: Iterable[Hashable], now: float) -> None:
         """Starts the clocks of players."""
-        taking_turns = self._rate is None and self._queue  # a newcomer with a later time would never get a turn
+        taking_turns = self._rate is None and self._queue  # a newcomer with a later time would miss turns
         begin = self._queue[0][0] if taking_turns else self._time(now)
         for player in players:
             self._schedule(player, begin)

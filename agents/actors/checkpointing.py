@@ -161,7 +161,7 @@ class ModelFailures:
         plan: what the actor is made from.
         restart: takes a player back to its last checkpoint, or raises LookupError if there is none of it.
 
-    `aside` are the players that were set aside. `silent` are players that send nothing: those set aside, and those taken
+    `aside` are the players that were set aside. `silent` players send nothing: those set aside, and those taken
     back to a checkpoint while storage refused to save their new numbers. `ended` is what ended asynchronous play, or
     None. `restarted` counts how often a model was taken back.
     """

@@ -107,7 +107,8 @@ class SynchronousPlay:
         for envelope in said:
             here = envelope.listener in self._host.players
             if envelope.message is None:
-                requests += [(envelope.sender, envelope.listener)] * here
+                if here:
+                    requests.append((envelope.sender, envelope.listener))
             elif here:
                 self._host.deliver([envelope])
             elif self._plan.homes[envelope.listener] != self._plan.index:

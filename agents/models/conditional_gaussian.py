@@ -99,7 +99,15 @@ class ConditionalGaussian(PartialFamily):
     """
 
     def __init__(self, space: Space, *, shared: bool, components: int | None = None) -> None:
-        self.label, self._blocks = _parted(space)
+        classes = [v for v in space if v.kind == "categorical"]
+        self._blocks = tuple(v for v in space if v.kind != "categorical")
+        if len(classes) > 1 or any(v.shape for v in classes) or not self._blocks:
+            raise SpaceError(
+                f"a conditional Gaussian has at most one categorical variable, a scalar, and at least one real one; "
+                f"the space has {', '.join(f'{v.name} ({v.kind}, shape {v.shape})' for v in space)}"
+            )
+        require_real(Space(self._blocks), "a conditional Gaussian")
+        self.label: Variable | None = classes[0] if classes else None
         self.space = space
         ends = np.cumsum([0, *(int(np.prod(v.shape, dtype=int)) for v in self._blocks)])
         self._columns = {v.name: np.arange(ends[k], ends[k + 1]) for k, v in enumerate(self._blocks)}
@@ -289,19 +297,6 @@ class ClassGaussians:
     def _covariance(self, c: int) -> Array:
         found: Array = self.covariances[0 if len(self.covariances) == 1 else c]
         return found
-
-
-def _parted(space: Space) -> tuple[Variable | None, tuple[Variable, ...]]:
-    """The class, if there is one, and the real variables."""
-    classes = [v for v in space if v.kind == "categorical"]
-    blocks = tuple(v for v in space if v.kind != "categorical")
-    if len(classes) > 1 or any(v.shape for v in classes) or not blocks:
-        raise SpaceError(
-            f"a conditional Gaussian has at most one categorical variable, a scalar, and at least one real one; "
-            f"the space has {', '.join(f'{v.name} ({v.kind}, shape {v.shape})' for v in space)}"
-        )
-    require_real(Space(blocks), "a conditional Gaussian")
-    return (classes[0] if classes else None), blocks
 
 
 def _principal(covariance: Array, count: int) -> Array:

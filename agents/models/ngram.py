@@ -388,6 +388,7 @@ class Contexts:
             self._first.append(first)
             self._totals.append(np.add.reduceat(np.append(counts, 0.0), first[:-1]) * (first[1:] > first[:-1]))
             self._kinds.append(np.diff(np.concatenate([[0], np.cumsum(counts > 0)])[first]).astype(np.float64))
+            # a context with its next symbol is the context of the next position, one depth further
             moved = np.full_like(numbers, _UNSEEN)
             found = np.full_like(numbers, _UNSEEN)
             found[here] = place
@@ -480,15 +481,13 @@ class Spellings:
         given = [v.name in batch.space for v in self._space]
         known: dict[int, list[int]] = {}
         for symbol in seen.tolist() if not all(given) else []:
-            known.setdefault(self._part(symbol, given), []).append(symbol)
+            spellings = zip(self._sizes, self._places, given, strict=True)
+            given_part = sum(symbol // place % size * place for size, place, kept in spellings if kept)
+            known.setdefault(given_part, []).append(symbol)
         found = {}
         for symbol in np.unique(self.encode(batch)).tolist():
             found[symbol] = np.array(known.get(symbol) or self._all_ways(symbol, given), np.int64)
         return found
-
-    def _part(self, symbol: int, given: list[bool]) -> int:
-        parts = zip(self._sizes, self._places, given, strict=True)
-        return sum(symbol // place % size * place for size, place, kept in parts if kept)
 
     def _all_ways(self, symbol: int, given: list[bool]) -> list[int]:
         parts = list(zip(self._sizes, self._places, given, strict=True))

@@ -17,6 +17,9 @@ Array: TypeAlias = NDArray[np.float64]
 
 _FEATURES = 64
 
+_TEXT, _ORDER = "text", 5
+"""Variable and order of the letter models of a `TextJudge`."""
+
 _MOST = 500
 """Texts that are compared with each other."""
 
@@ -87,7 +90,9 @@ class TextJudge:
         classifier = LogisticRegression(C=30.0, max_iter=1000).fit(counts, targets[kept])
         rows = np.asarray(texts)
         parts = [rows[kept][targets[kept] == kind] for kind in np.unique(targets[kept])]
-        judge = cls(letters, classifier, projection, classes, [_letters_of(part) for part in parts])
+        space = Space((text_variable(rows.shape[1], _TEXT),))
+        kinds = [_taught(NgramModel(space, order=_ORDER), space.batch({_TEXT: part})) for part in parts]
+        judge = cls(letters, classifier, projection, classes, kinds)
         judge._most = float(np.quantile(judge._bits(rows[held]), 1 - _MISTAKEN))
         told = judge.classes(rows[held])
         judge.accuracy = float((told == targets[held]).mean())
@@ -139,16 +144,6 @@ class TextJudge:
         """
         found = self._projection.transform(self._letters.transform(decode_texts(texts)))
         return np.asarray(found, np.float32)
-
-
-_TEXT, _ORDER = "text", 5
-
-
-def _letters_of(texts: NDArray[Any]) -> NgramModel:
-    """A letter model that has learned these texts."""
-    model = NgramModel(Space((text_variable(texts.shape[1], _TEXT),)), order=_ORDER)
-    model.learn([Source(model.space.batch({_TEXT: texts}), 1.0)], np.random.default_rng(0))  # whole rows: nothing drawn
-    return model
 
 
 def distinct_ngrams(texts: Sequence[str], n: int = 2) -> float:
@@ -272,7 +267,7 @@ class LanguageIdentifier:
             for c in range(classes):
                 here = np.flatnonzero((labels == c) & written[v.name])
                 words = _only(batch, v).select(here) if len(here) else _respelled(batch, v, labels == c, written, rng)
-                models[v.name].append(None if words is None else _taught((v,), words))
+                models[v.name].append(None if words is None else _taught(NgramModel(Space((v,))), words))
         return cls(models, classes)
 
     @property
@@ -331,8 +326,7 @@ def _only(batch: Batch, variable: Variable) -> Batch:
     return batch.restrict(Space((variable,)))
 
 
-def _taught(scripts: tuple[Variable, ...], words: Batch) -> NgramModel:
-    model = NgramModel(Space(scripts))
+def _taught(model: NgramModel, words: Batch) -> NgramModel:
     model.learn([Source(words, 1.0)], np.random.default_rng(0))  # whole rows: nothing is drawn
     return model
 
@@ -354,7 +348,7 @@ def _respelled(
         some = np.flatnonzero(rows & here)[:_RESPELLED]
         if name != into.name and len(both) and len(some):
             scripts = (batch.space[name], into)
-            model = _taught(scripts, batch.restrict(Space(scripts)).select(both))
+            model = _taught(NgramModel(Space(scripts)), batch.restrict(Space(scripts)).select(both))
             return _only(model.complete(_only(batch, scripts[0]).select(some), rng), into)
     return None
 

@@ -10,7 +10,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from ....games import Variable
-from .tensors import HALF_LOG_TAU, Rows, draw_bits, draw_classes, length
+from .tensors import HALF_LOG_TAU, Rows, draw_bits, draw_classes, length, normal
 
 Seen: TypeAlias = Mapping[str, Tensor]
 """Which variables of each row a network may look at: name → `[n]`, booleans."""
@@ -147,7 +147,7 @@ class FlatConditional(nn.Module):
         if self._target.kind == "binary":
             return draw_bits(found, stream).view(shape)
         mean, log_sigma = _mean_and_spread(found)
-        return (mean + log_sigma.exp() * _normal(mean, stream)).view(shape)
+        return (mean + log_sigma.exp() * normal(mean.shape, stream)).view(shape)
 
     def _entries(self, found: Tensor) -> Tensor:
         return found.reshape(-1, cast("int", self._target.categories))
@@ -213,11 +213,11 @@ class ImageConditional(nn.Module):
         vector, planes = self.inputs(rows, seen)
         if self._code:
             mean, log_variance = self._code_given(vector, planes)
-            vector = torch.cat([mean + torch.exp(0.5 * log_variance) * _normal(mean, stream), vector], dim=1)
+            vector = torch.cat([mean + torch.exp(0.5 * log_variance) * normal(mean.shape, stream), vector], dim=1)
         found: Tensor = self.decoder(vector, planes)
         if self.log_sigma is None:
             return draw_bits(found, stream)
-        return found + self.log_sigma.exp() * _normal(found, stream) if noise else found
+        return found + self.log_sigma.exp() * normal(found.shape, stream) if noise else found
 
     def _code_given(self, vector: Tensor, planes: Tensor | None) -> tuple[Tensor, Tensor]:
         """Mean and log-variance of h before x is seen: `[n, code]` each."""
@@ -407,7 +407,3 @@ def _gaussian_losses(values: Tensor, mean: Tensor, log_sigma: Tensor) -> Tensor:
     scaled = (values - mean) * torch.exp(-log_sigma)
     each: Tensor = 0.5 * scaled.square() + log_sigma + HALF_LOG_TAU
     return each.sum(1)
-
-
-def _normal(like: Tensor, stream: torch.Generator) -> Tensor:
-    return torch.randn(like.shape, generator=stream, device=like.device)

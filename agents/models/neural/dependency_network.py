@@ -99,7 +99,11 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         if learns not in ("all", "classifier"):
             raise ValueError(f"learns is {learns!r}, expected 'all' or 'classifier'")
         space = _arranged(variables, latents or {}, publish_latents)
-        self._label = _class_label(space, label)
+        if label is not None and label not in space.labels:
+            raise SpaceError(
+                f"label is {label!r}, expected a scalar categorical variable: {', '.join(space.labels) or 'none here'}"
+            )
+        self._label = label or next(iter(space.labels), None)
         if learns == "classifier" and self._label is None:
             raise SpaceError("a model that learns its classifier alone needs a scalar categorical variable")
         self._has_latents, self._alone = bool(latents), self._label if learns == "classifier" else None
@@ -380,16 +384,6 @@ def _arranged(variables: Space, latents: Mapping[str, int], publish: bool) -> Sp
         raise SpaceError(f"images have sides {sides}, expected the same for all of them; resize them, or flatten one")
     hidden = [Variable(name, "binary", (bits,), publish=publish) for name, bits in latents.items()]
     return Space((*(v for v in variables if not is_image(v)), *hidden, *images))
-
-
-def _class_label(space: Space, label: str | None) -> str | None:
-    """The scalar categorical variable that a model tells: `label`, or the first; None where there is none."""
-    classes = space.labels
-    if label is not None and label not in classes:
-        raise SpaceError(
-            f"label is {label!r}, expected a scalar categorical variable: {', '.join(classes) or 'none here'}"
-        )
-    return label or next(iter(classes), None)
 
 
 def _planes_first(v: Variable) -> Variable:

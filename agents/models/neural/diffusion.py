@@ -10,6 +10,7 @@ from torch import Tensor, nn
 
 from ....games import Space, SpaceError
 from ....games.privacy import PrivacyError
+from .conditional_networks import is_image
 from .pretrained import PretrainedError, loading
 from .steps import RowLosses
 from .tensors import Rows, draw_classes, joined
@@ -72,7 +73,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         pixels: tuple[float, float] = (0.0, 1.0),
         **training: Any,
     ) -> None:
-        images = [v for v in space if v.kind in ("binary", "real") and len(v.shape) in (2, 3)]
+        images = [v for v in space if is_image(v)]
         classes = [v for v in space if v.kind == "categorical" and not v.shape]
         if len(images) != 1 or len(classes) > 1 or len(space.names) != 1 + len(classes):
             raise SpaceError(

@@ -86,7 +86,16 @@ class HVAE(TorchModel[Hierarchy]):
         sweeps: int = 0,
         **training: Any,
     ) -> None:
-        _require(image, latents, label)
+        if image.kind not in ("binary", "real") or len(image.shape) != 2:
+            raise SpaceError(f"the image is {image}, expected a binary or real variable of shape (rows, columns)")
+        if image.low is not None or image.high is not None:
+            raise SpaceError(
+                f"variable {image.name!r} has bounds, but Gaussian pixels know none; declare it without them"
+            )
+        if not latents or any(bits < 1 for bits in latents.values()):
+            raise SpaceError(f"latents are {dict(latents)}, expected at least one name with a number of bits above 0")
+        if label is not None and (label.kind != "categorical" or label.shape):
+            raise SpaceError(f"the label is {label}, expected a scalar categorical variable")
         if class_prior not in ("uniform", "learned"):
             raise ValueError(f"class_prior is {class_prior!r}, expected 'uniform' or 'learned'")
         if learns == "classifier" and label is None:
@@ -221,14 +230,3 @@ class HVAE(TorchModel[Hierarchy]):
 
     def _chunks(self, batch: Batch) -> Iterator[Rows]:
         return cut(to_tensors(self.space, batch, self.device), _CHUNK)
-
-
-def _require(image: Variable, latents: Mapping[str, int], label: Variable | None) -> None:
-    if image.kind not in ("binary", "real") or len(image.shape) != 2:
-        raise SpaceError(f"the image is {image}, expected a binary or real variable of shape (rows, columns)")
-    if image.low is not None or image.high is not None:
-        raise SpaceError(f"variable {image.name!r} has bounds, but Gaussian pixels know none; declare it without them")
-    if not latents or any(bits < 1 for bits in latents.values()):
-        raise SpaceError(f"latents are {dict(latents)}, expected at least one name with a number of bits above 0")
-    if label is not None and (label.kind != "categorical" or label.shape):
-        raise SpaceError(f"the label is {label}, expected a scalar categorical variable")

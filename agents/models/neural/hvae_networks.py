@@ -324,14 +324,12 @@ class Hierarchy(nn.Module):
             else:
                 top = whole[name] = self._draw_top(whole, torch.zeros(n, bits, device=stream.device), stream)
                 drawn.append(lambda top=top: _log_bits(self._top_logits(whole, top), top))  # type: ignore[misc]
-        if self._image not in whole:
-            found = self._decode(whole)
-            if self.log_sigma is None:
-                whole[self._image] = draw_bits(found, stream)
-            else:
-                noise = normal(found.shape, stream)
-                whole[self._image] = found + self.log_sigma.exp() * noise
-            drawn.append(partial(self._log_pixels, found, whole[self._image]))
+        found = self._decode(whole)
+        if self.log_sigma is None:
+            whole[self._image] = draw_bits(found, stream)
+        else:
+            whole[self._image] = found + self.log_sigma.exp() * normal(found.shape, stream)
+        drawn.append(partial(self._log_pixels, found, whole[self._image]))
         return whole, drawn
 
     def _log_shares(self, classes: Tensor) -> Tensor:

@@ -89,7 +89,8 @@ class Judge:
         held, kept = order[: len(order) // 10], order[len(order) // 10 :]
         with initial_weights(seed):
             network = _Network(pictures.shape[1], pictures.shape[2], classes)
-        network.standardise(pictures[kept])
+        network.centre.fill_(float(pictures[kept].mean(dtype=np.float64)))
+        network.spread.fill_(float(pictures[kept].std(dtype=np.float64)) or 1.0)
         steps = -(-len(kept) // _BATCH)
         total = steps * (epochs or max(_EPOCHS, -(-_STEPS // steps)))
         rows, classes_of = torch.as_tensor(pictures), torch.as_tensor(targets)
@@ -304,12 +305,6 @@ class _Network(nn.Module):
         self.output = nn.Linear(self.width, classes)
         self.register_buffer("centre", torch.zeros(()))
         self.register_buffer("spread", torch.ones(()))
-
-    def standardise(self, images: NDArray[np.float32]) -> None:
-        """Sets the affine map of pixels from these images."""
-        spread = float(images.std(dtype=np.float64))
-        self.centre = torch.tensor(float(images.mean(dtype=np.float64)), dtype=torch.float32)
-        self.spread = torch.tensor(spread or 1.0, dtype=torch.float32)
 
     def features(self, images: Tensor) -> Tensor:
         """`[n, width]`."""

@@ -40,11 +40,10 @@ def loading(what: str, name: Any, extra: str) -> Iterator[None]:
         cause = " ".join(str(error).split())
         if not isinstance(name, str | Path):
             raise PretrainedError(f"{what} cannot be made with the settings {name}: {cause:.300}") from error
-        here = Path(str(name)).exists()
         remedy = (
             f"it needs the files that save_pretrained writes, with weights as safetensors; the folder has "
-            f"{', '.join(sorted(f.name for f in Path(str(name)).iterdir())[:8]) or 'none'}"
-            if here and Path(str(name)).is_dir()
+            f"{', '.join(sorted(f.name for f in Path(name).iterdir())[:8]) or 'none'}"
+            if Path(name).is_dir()
             else "there is no such folder, and the hub did not give it. Either name a folder that save_pretrained "
             "wrote, or download it where there is a connection (`hf download NAME`) and set HF_HOME to that cache"
         )

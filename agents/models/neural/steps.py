@@ -324,8 +324,12 @@ class PrivateSteps:
                 )
             learned.add(each.part)
             weight = 1.0 if each.count is None else size / max(each.count, 1.0)
+            clipper = clippers[each.part]
             for gradients in self._of_rows(each, weight):
-                _clip(clippers[each.part], gradients)
+                for p, gradient in zip(clipper.params, gradients, strict=True):
+                    p.grad_sample = gradient
+                clipper.signal_skip_step(do_skip=True)  # clip and sum only: noise comes once, after the last rows
+                clipper.pre_step()
         for part, clipper in clippers.items():
             _add_noise(clipper, list(self._parts[part].values()))
 
@@ -361,20 +365,9 @@ class PrivateSteps:
         for rows in cut(losses.rows, chunk):
             gradients = list(of_rows(parameters, rows).values())
             finite = torch.stack([g.reshape(length(rows), -1).sum(1).isfinite() for g in gradients]).all(0)
-            yield gradients if bool(finite.all()) else [_where_finite(g, finite) for g in gradients]
-
-
-def _where_finite(gradients: Tensor, finite: Tensor) -> Tensor:
-    """Zeros for rows whose gradient is not finite."""
-    return torch.where(finite.view(-1, *[1] * (gradients.dim() - 1)), gradients, torch.zeros_like(gradients))
-
-
-def _clip(clipper: Any, gradients: Iterable[Tensor]) -> None:
-    """Clips gradients of single rows and adds them to the sum."""
-    for p, gradient in zip(clipper.params, gradients, strict=True):
-        p.grad_sample = gradient
-    clipper.signal_skip_step(do_skip=True)  # more rows may follow, so that noise comes later
-    clipper.pre_step()
+            if not bool(finite.all()):
+                gradients = [torch.where(finite.view(-1, *[1] * (g.dim() - 1)), g, 0.0) for g in gradients]
+            yield gradients
 
 
 def _add_noise(clipper: Any, parameters: list[nn.Parameter]) -> None:

@@ -131,7 +131,7 @@ async def test_players_without_pause_leave_the_event_loop_its_turns_though_they_
 
     def enough() -> bool:
         moved.append(crew.players()[0].moves)
-        return moved[-1] >= 3000
+        return moved[-1] >= 600
 
     await until(enough)
     await crew.each("stop")

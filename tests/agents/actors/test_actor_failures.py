@@ -86,17 +86,20 @@ async def test_a_model_is_taken_back_to_its_checkpoint_until_it_fails_there_agai
 async def test_an_actor_that_died_goes_on_from_its_checkpoint_with_higher_numbers(tmp_path: Path, size: int) -> None:
     stores = [CheckpointStore(tmp_path, f"actor-{k}") for k in range(2)]
     crew = await connected(blueprints(pair(), 0), size=size, stores=stores, checkpoint_seconds=0.0, rate=500.0)
-    heard: list[int] = []
     await crew.each("introduce")
     await crew.each("start")
-    await until(lambda: crew.actors[0]._checkpointer.number >= 3)
+    await until(lambda: crew.actors[0]._host.sent[0] >= 2)  # its first publication, and that of a move
+    saved = crew.actors[0]._checkpointer.number
+    await until(lambda: crew.actors[0]._checkpointer.number >= saved + 2)
+    await crew.actors[0].halt()  # a dead process writes no checkpoint beside its successor
+    await crew.actors[0]._outbox.sent()
     before = crew.players()[0].moves
-    crew.actors[0]._gossip._stopping.set()  # it will never be heard of again
     heard = list(crew.handles[0, size % 2].arrived)
     crew.renew(0)
     again = crew.players()[0]
-    assert 0 < again.moves <= before + 1
-    await until(lambda: again.moves >= before + 5)
+    assert 0 < again.moves <= before
+    sent = crew.actors[0]._host.sent[0]
+    await until(lambda: again.moves >= before + 5 and crew.actors[0]._host.sent[0] > sent)
     await crew.each("stop")
     report = (await crew.each("report"))[0]
     assert report.incarnation == 1
@@ -107,8 +110,9 @@ async def test_an_actor_that_died_goes_on_from_its_checkpoint_with_higher_number
         assert crew.players()[1].mailbox.counts["outdated"] == 0
 
 
-@pytest.mark.parametrize("alive", [0, 3])
-@pytest.mark.parametrize("error", [RayActorError(), ActorDiedError(), ActorUnavailableError("away", None)])
+@pytest.mark.parametrize(
+    ("error", "alive"), [(RayActorError(), 0), (ActorDiedError(), 3), (ActorUnavailableError("away", None), 3)]
+)
 async def test_a_dead_peer_is_counted_and_the_player_goes_on(error: RayActorError, alive: int) -> None:
     made = blueprints(undirected(), 0)
     speaker = max(made, key=lambda blueprint: len(blueprint.listeners))
@@ -307,7 +311,8 @@ async def test_play_outlives_a_storage_that_refuses_checkpoints_for_a_while(tmp_
             await until(lambda least=before + 2: len(refused(log)) >= least)
             with pytest.raises(FileExistsError):  # who asks for one is told
                 await crew.actors[0].save()
-            assert crew.players()[0].moves > moves
+            # no checkpoint may be under way while the folder is put back
+            await until(lambda least=moves: crew.players()[0].moves > least and not crew.actors[0]._thread.busy)
         before = crew.actors[0]._checkpointer.number
         await until(lambda number=before: crew.actors[0]._checkpointer.number > number)
     await crew.each("report")

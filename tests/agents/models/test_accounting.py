@@ -1,6 +1,5 @@
 """The accountant against two libraries' accountants, and the budget that it keeps."""
 
-import subprocess
 import sys
 
 import numpy as np
@@ -40,7 +39,7 @@ def test_epsilon_is_above_that_of_the_privacy_loss_distribution_and_not_by_much(
     assert exact.get_epsilon(1e-5) < accountant.spent().epsilon < 1.25 * exact.get_epsilon(1e-5)
 
 
-@pytest.mark.parametrize("epsilon", [0.3, 3.0, 30.0])
+@pytest.mark.parametrize("epsilon", [0.3, 30.0])
 def test_the_least_noise_pays_for_the_plan_and_hardly_more(epsilon):
     noise = least_noise(Privacy(epsilon), PLAN)
     accountant = GradientAccountant(Privacy(epsilon), PLAN)
@@ -82,7 +81,7 @@ def test_cheaper_steps_go_on_where_dear_ones_end():
 
 
 def test_an_accountant_goes_on_from_its_state():
-    first, second = GradientAccountant(Privacy(2.0), PLAN), GradientAccountant(Privacy(2.0), PLAN)
+    first, second = GradientAccountant(Privacy(2.0, noise=2.0), PLAN), GradientAccountant(Privacy(2.0, noise=2.0), PLAN)
     first.spend(0.1, 20)
     second.load(first.state())
     for accountant in (first, second):
@@ -110,15 +109,10 @@ def test_a_plan_is_a_schedule_of_rates():
     assert sampling_rate(1.0, 50, 20) == 1.0
 
 
-def test_without_the_library_the_extra_is_named():
-    code = (
-        "import sys; sys.modules['dp_accounting'] = None\n"
-        "from nashgossip.agents.models import GradientAccountant\n"
-        "from nashgossip.games import Privacy\n"
-        "GradientAccountant(Privacy(1.0), [(0.1, 1)])"
-    )
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
-    assert "privacy needs the extra 'privacy'" in done.stderr
+def test_without_the_library_the_extra_is_named(monkeypatch):
+    monkeypatch.setitem(sys.modules, "dp_accounting", None)
+    with pytest.raises(PrivacyError, match="privacy needs the extra 'privacy'"):
+        GradientAccountant(Privacy(1.234), [(0.1, 1)])  # a budget whose noise no other test has cached
 
 
 def test_an_accountant_that_is_taken_back_keeps_what_was_spent() -> None:

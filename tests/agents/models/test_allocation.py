@@ -1,5 +1,8 @@
 """Allocation of rows: sums, bounds and no bias, whatever the weights."""
 
+from types import SimpleNamespace
+from typing import Any
+
 import numpy as np
 import pytest
 from hypothesis import given, settings
@@ -39,13 +42,11 @@ def test_whole_shares_are_met_exactly(counts: list[int], seed: int) -> None:
     [([0.5, 0.3, 0.2], 7), ([0.05, 0.05, 0.9], 3), ([1 / 3, 1 / 3, 1 / 3], 1), ([0.99, 0.0, 0.01], 10)],
 )
 def test_shares_are_met_on_average(weights: list[float], n: int) -> None:
-    rng = np.random.default_rng(11)
-    draws = 20_000
-    counts = np.array([allocate(weights, n, rng) for _ in range(draws)])
-    expected = n * np.array(weights)
-    fraction = expected - np.floor(expected)  # the count is one of two neighbours: Bernoulli around the floor
-    error = np.sqrt(fraction * (1 - fraction) / draws)
-    assert (np.abs(counts.mean(axis=0) - expected) <= 4 * error + 1e-9).all()
+    """One uniform number decides. A count has two jumps in it, so a grid of midpoints errs by one cell at most."""
+    cells = 1000
+    grid: Any = SimpleNamespace(random=iter((np.arange(cells) + 0.5) / cells).__next__)
+    counts = np.array([allocate(weights, n, grid) for _ in range(cells)])
+    assert (np.abs(counts.mean(axis=0) - n * np.array(weights)) <= 1 / cells).all()
 
 
 def test_one_stream_one_allocation() -> None:

@@ -7,15 +7,25 @@ import pytest
 
 from nashgossip.agents.models import TextJudge
 from nashgossip.agents.models.text_judge import distinct_ngrams, self_similarity
+from nashgossip.games import Dataset
 from nashgossip.games.data.texts import encode_texts, load_python_texts
 
 
-@pytest.mark.slow
-def test_it_tells_the_kinds_of_texts_that_it_has_not_seen() -> None:
-    known, others = (load_python_texts(part=part, length=120, rows=600) for part in ("players", "base"))
+@pytest.fixture(scope="module")
+def known() -> Dataset:
+    return load_python_texts(part="players", length=120, rows=600)
+
+
+@pytest.fixture(scope="module")
+def judge(known: Dataset) -> TextJudge:
     assert known.labels is not None
+    return TextJudge.train(known.batch["text"], known.labels, classes=3, seed=0)
+
+
+@pytest.mark.slow
+def test_it_tells_the_kinds_of_texts_that_it_has_not_seen(judge: TextJudge) -> None:
+    others = load_python_texts(part="base", length=120, rows=600)
     assert others.labels is not None
-    judge = TextJudge.train(known.batch["text"], known.labels, classes=3, seed=0)
     assert judge.accuracy > 0.95
     assert (judge.classes(others.batch["text"]) == others.labels).mean() > 0.95
     shares = judge.shares(others.batch["text"])
@@ -25,9 +35,7 @@ def test_it_tells_the_kinds_of_texts_that_it_has_not_seen() -> None:
 
 
 @pytest.mark.slow
-def test_texts_of_strangers_are_of_none_of_the_kinds() -> None:
-    known = load_python_texts(length=120, rows=600)
-    judge = TextJudge.train(known.batch["text"], known.labels, classes=3, seed=0)
+def test_texts_of_strangers_are_of_none_of_the_kinds(known: Dataset, judge: TextJudge) -> None:
     assert judge.known(known.batch["text"]).mean() > 0.9
     rng, words = np.random.default_rng(0), ["football", "minister", "prices", "goals", "summer", "recipe", "butter"]
     strange = encode_texts([" ".join(rng.choice(words, 15)) for _ in range(50)], 120)

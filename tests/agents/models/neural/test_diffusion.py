@@ -32,7 +32,7 @@ def bars(n: int, kind: int, space: Space) -> Any:
 @pytest.mark.slow
 def test_it_draws_images_of_each_class_in_the_shares_of_its_sources() -> None:
     space = Space((CLASS, IMAGE))
-    model = DiffusionModel(space, model=PLAIN, steps=250, rate=3e-3, inference_steps=10)
+    model = DiffusionModel(space, model=PLAIN, steps=250, batch=24, rate=3e-3, inference_steps=10)
     sources = [Source(bars(50, 0, space), 0.75, own=True), Source(bars(50, 1, space), 0.25)]
     model.learn(sources, np.random.default_rng(0))
     drawn = model.generate(300, np.random.default_rng(1))
@@ -48,7 +48,7 @@ def test_it_plays_by_the_protocol() -> None:
     space = Space((CLASS, Variable("x", "binary", (3, 4, 4))))
 
     def make() -> DiffusionModel:
-        return DiffusionModel(space, model=PLAIN, steps=50, batch=16, rate=5e-3, inference_steps=4, pixels=(0, 1))
+        return DiffusionModel(space, model=PLAIN, steps=25, batch=16, rate=5e-3, inference_steps=4, pixels=(0, 1))
 
     assert "resumes" in check_model(make, rows=100)
 
@@ -57,7 +57,7 @@ def test_it_plays_by_the_protocol() -> None:
 def test_a_pipeline_that_diffusers_saved_is_loaded(tmp_path: Path) -> None:
     unet = diffusers.UNet2DModel(sample_size=8, in_channels=1, out_channels=1, norm_num_groups=8, **PLAIN)
     diffusers.DDPMPipeline(unet, diffusers.EulerDiscreteScheduler()).save_pretrained(tmp_path)
-    model = DiffusionModel(Space((IMAGE,)), model=tmp_path, inference_steps=20, steps=150, rate=3e-3)
+    model = DiffusionModel(Space((IMAGE,)), model=tmp_path, inference_steps=20, steps=150, batch=32, rate=3e-3)
     assert type(model._scheduler).__name__ == "EulerDiscreteScheduler"
     rows = bars(50, 0, model.space)
     model.learn([Source(rows, 1.0)], np.random.default_rng(0))

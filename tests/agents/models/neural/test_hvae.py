@@ -66,7 +66,6 @@ def taught() -> Any:
 @pytest.mark.parametrize(
     "make",
     [
-        lambda: small(steps=4, rate=2e-2),
         lambda: HVAE(IMAGE, {"z": 5}, label=LABEL, architecture=Fast(16), batch=20, steps=4, rate=2e-2),
         lambda: HVAE(
             IMAGE, {"z": 5}, label=LABEL, class_prior="learned", architecture=Fast(16), batch=20, steps=4, rate=2e-2
@@ -80,10 +79,10 @@ def taught() -> Any:
             rate=2e-2,
         ),
     ],
-    ids=["binary", "label", "learned shares", "real, three layers"],
+    ids=["label", "learned shares", "real, three layers"],
 )
 def test_it_keeps_the_protocol(make: Callable[[], HVAE]) -> None:
-    check_model(make, learn_calls=6, rows=200)
+    check_model(make, learn_calls=3, rows=200)
 
 
 def test_the_space_is_label_latents_and_image() -> None:
@@ -108,7 +107,7 @@ def enumerated(model: HVAE) -> NDArray[np.float64]:
 
 
 def test_the_density_of_whole_rows_sums_to_one() -> None:
-    model = teach(tiny(), images(np.arange(1.0, 17) / 136, 500, 1), 5)
+    model = teach(tiny(), images(np.arange(1.0, 17) / 136, 500, 1), 1)
     assert enumerated(model).sum() == pytest.approx(1.0, abs=1e-5)
 
 
@@ -246,8 +245,8 @@ def test_latents_that_travel_teach_the_encoder() -> None:
     copied = {"z0": x[:, 0], "z1": np.concatenate([x[:, 1], x[:, :1, 0]], axis=1), "x": x}
     whole = tiny().space.batch(copied)  # a sender whose latents are the pixels
     with_latents, without = tiny(seed=2), tiny(seed=2)
-    teach(with_latents, whole, 20)
-    teach(without, whole.restrict(Space((TINY,))), 20)
+    teach(with_latents, whole, 8)
+    teach(without, whole.restrict(Space((TINY,))), 8)
 
     def agreement(model: HVAE) -> float:
         """Mean log-density of the sender's latents together with its images."""

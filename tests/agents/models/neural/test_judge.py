@@ -1,6 +1,5 @@
 """The judge: right on digits it has not seen, one seed one judge, and a cache that is fast and not gullible."""
 
-import time
 from pathlib import Path
 from typing import Any
 
@@ -8,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from nashgossip.agents.models.neural import Judge, JudgeError
+from nashgossip.agents.models.neural import Judge, JudgeError, frechet_distance, two_sample_test
 from nashgossip.games import Dataset, load_dataset
 from nashgossip.games.data import DatasetNotFound, load_digits
 
@@ -66,8 +65,20 @@ def test_what_it_says_of_an_image_does_not_depend_on_the_others(digits: Dataset,
     np.testing.assert_allclose(judge.features(x)[1500:1510], judge.features(x[1500:1510]), rtol=1e-4, atol=1e-4)
 
 
-@pytest.mark.parametrize(("rows", "columns"), [(6, 6), (7, 9), (15, 20), (28, 28)])
-@pytest.mark.parametrize("kind", [np.float64, np.float32, np.uint8])
+def test_other_digits_are_farther_than_more_of_the_same(digits: Dataset, judge: Judge) -> None:
+    features, low = judge.features(digits.batch["x"]), np.asarray(digits.labels) < 5
+    half = np.random.default_rng(0).random(len(features)) < 0.5
+    same = frechet_distance(features[low & half], features[low & ~half])
+    other = frechet_distance(features[low & half], features[~low & ~half])
+    assert other > 5 * same
+    rng = np.random.default_rng(1)
+    assert two_sample_test(features[low & half], features[~low & ~half], rng).p_value < 1e-6
+    assert two_sample_test(features[low & half], features[low & ~half], rng).p_value > 1e-3
+
+
+@pytest.mark.parametrize(
+    ("rows", "columns", "kind"), [(6, 6, np.float64), (7, 9, np.uint8), (15, 20, np.float32), (28, 28, np.uint8)]
+)
 def test_images_of_other_sizes_and_types(rows: int, columns: int, kind: Any) -> None:
     x, labels = images(300, rows, columns)
     if kind is np.uint8:
@@ -126,19 +137,17 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def cached(digits: Dataset, seed: int = 0, rows: int = 300) -> Judge:
     x, labels = digits.batch["x"][:rows], np.asarray(digits.labels)[:rows]
-    return Judge.cached(x, labels, classes=10, seed=seed, epochs=60)
+    return Judge.cached(x, labels, classes=10, seed=seed, epochs=1)
 
 
 def kept(folder: Path) -> list[Path]:
     return list(folder.glob("nashgossip/judges/**/output.pkl"))
 
 
-def test_a_second_judge_costs_nothing(digits: Dataset, folder: Path) -> None:
-    began = time.process_time()
+def test_a_second_judge_costs_nothing(digits: Dataset, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first = cached(digits)
-    trained_at = time.process_time()
+    monkeypatch.setattr(Judge, "train", lambda *_, **__: pytest.fail("it was trained again"))
     second = cached(digits)
-    assert time.process_time() - trained_at < (trained_at - began) / 5
     assert second.features(digits.batch["x"]).tobytes() == first.features(digits.batch["x"]).tobytes()
     assert second.accuracy == first.accuracy
     assert len(kept(folder)) == 1

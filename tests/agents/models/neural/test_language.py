@@ -45,15 +45,24 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
     )
 
 
-@pytest.mark.parametrize("sampler", ["gumbel", "cumulative"])
-def test_the_probabilities_of_all_texts_sum_to_one_and_draws_follow_them(sampler: str) -> None:
-    model = LanguageModel(over(2), model={**GPT, "initializer_range": 1.0}, sampler=sampler, chunk=4000)
+def of_two_bytes(**options: Any) -> LanguageModel:
+    return LanguageModel(over(2), model={**GPT, "initializer_range": 1.0}, chunk=4000, **options)
+
+
+@pytest.fixture(scope="module")
+def all_texts() -> tuple[Any, Any]:
+    """All texts of up to two bytes, and their probabilities, which do not depend on the sampler."""
     first, second = np.divmod(np.arange(256 * 256), 256)
     possible = (first > 0) | (second == 0)  # behind its end a text has zeros alone
     rows = over(2).batch({"text": np.stack([first, second], 1)[possible]})
-    p = np.exp(model.log_density(rows))
+    return rows, np.exp(of_two_bytes().log_density(rows))
+
+
+@pytest.mark.parametrize("sampler", ["gumbel", "cumulative"])
+def test_the_probabilities_of_all_texts_sum_to_one_and_draws_follow_them(sampler: str, all_texts: Any) -> None:
+    rows, p = all_texts
     assert p.sum() == pytest.approx(1.0, abs=1e-4)
-    drawn = model.generate(4000, np.random.default_rng(0))["text"]
+    drawn = of_two_bytes(sampler=sampler).generate(4000, np.random.default_rng(0))["text"]
     expected = np.bincount(rows["text"][:, 0], p, 256) * 4000
     counts = np.bincount(drawn[:, 0], minlength=256)
     many = expected > 5

@@ -7,8 +7,7 @@ import pytest
 from scipy.linalg import sqrtm
 from scipy.stats import binom
 
-from nashgossip.agents.models.neural import Judge, frechet_distance, two_sample_test
-from nashgossip.games.data import load_digits
+from nashgossip.agents.models.neural import frechet_distance, two_sample_test
 
 # --- the Fréchet distance ------------------------------------------------------------------------------------
 
@@ -117,19 +116,3 @@ def test_one_stream_gives_one_answer() -> None:
 def test_samples_too_small_to_be_halved_are_refused() -> None:
     with pytest.raises(ValueError, match="a sample has 3 rows, expected at least 4; generate more"):
         two_sample_test(np.zeros((3, 1)), np.zeros((9, 1)), np.random.default_rng(0))
-
-
-# --- both, in the eyes of a judge ----------------------------------------------------------------------------
-
-
-def test_other_digits_are_farther_than_more_of_the_same() -> None:
-    digits = load_digits()
-    judge = Judge.train(digits.batch["x"], digits.labels, classes=10, seed=0)
-    features, low = judge.features(digits.batch["x"]), np.asarray(digits.labels) < 5
-    half = np.random.default_rng(0).random(len(features)) < 0.5
-    same = frechet_distance(features[low & half], features[low & ~half])
-    other = frechet_distance(features[low & half], features[~low & ~half])
-    assert other > 5 * same
-    rng = np.random.default_rng(1)
-    assert two_sample_test(features[low & half], features[~low & ~half], rng).p_value < 1e-6
-    assert two_sample_test(features[low & half], features[low & ~half], rng).p_value > 1e-3

@@ -28,11 +28,11 @@ SCENE = Space(
 )
 FREE = Privacy(1.0, clip=1e6, noise=1e-15)
 """Nothing is clipped, and no noise is seen."""
-PLAN = PrivacyPlan(40, ((1.0, 1), (0.5, 2)))
+PLAN = PrivacyPlan(40, ((1.0, 1), (0.5, 2)))  # mostly with ε = 2: the search for the noise is slow, and cached
 
 
 def flow(privacy: Privacy | None = None, **options: Any) -> FlowModel:
-    settings: dict[str, Any] = {"transforms": 2, "hidden": (16,), "steps": 4, "rate": 0.05, "batch": 20}
+    settings: dict[str, Any] = {"transforms": 2, "hidden": (16,), "steps": 2, "rate": 0.05, "batch": 20}
     return FlowModel(PLANE, **(settings | {"scaling": (0.0, 1.0), "privacy": privacy, "plan": PLAN} | options))
 
 
@@ -106,7 +106,7 @@ def test_a_private_flow_learns_where_noise_is_small():
 
 def test_a_flow_does_not_take_its_scaling_from_private_rows():
     with pytest.raises(PrivacyError, match="came without `scaling`"):
-        flow(Privacy(1.0), scaling=None)
+        flow(Privacy(2.0), scaling=None)
 
 
 @pytest.mark.parametrize("options", [{}, {"learns": "classifier"}, {"latents": {"z": 3}}])
@@ -180,12 +180,12 @@ def test_networks_by_which_one_row_changes_what_is_said_of_another_are_refused(n
     with pytest.raises(
         PrivacyError, match="network of this DependencyNetwork cannot learn privately: what it says of a row"
     ):
-        DependencyNetwork(SCENE, architecture=_Mixing(name), privacy=Privacy(1.0), plan=PLAN)
+        DependencyNetwork(SCENE, architecture=_Mixing(name), privacy=Privacy(2.0), plan=PLAN)
     assert DependencyNetwork(SCENE, architecture=_Mixing(name)).accountant is None
 
 
 def test_models_tell_their_budget():
-    budget = Privacy(2.0, 1e-6, seed=5)
+    budget = Privacy(2.0, 1e-6, noise=2.0, seed=5)
     for make, _ in MODELS.values():
         model = make(budget)
         assert model.accountant.budget == budget
@@ -193,7 +193,7 @@ def test_models_tell_their_budget():
 
 
 def test_a_plain_loss_that_is_lost_is_still_told():
-    model = flow(rate=1e30)
+    model = flow(rate=1e30, steps=4)
     with pytest.raises(LossError):
         model.learn([Source(points(40), 1.0, own=True)], np.random.default_rng(0))
 

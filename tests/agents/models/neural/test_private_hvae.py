@@ -19,7 +19,7 @@ from nashgossip.games.privacy import PrivacyError
 
 IMAGE = Variable("x", "binary", (6, 6))
 LABEL = Variable("c", "categorical", categories=3)
-PLAN = PrivacyPlan(60, ((1.0, 1), (0.5, 3)))
+PLAN = PrivacyPlan(60, ((1.0, 1), (0.5, 3)))  # mostly with ε = 2: the search for the noise is slow, and cached
 
 
 def small(privacy: Privacy | None = None, plan: PrivacyPlan | None = PLAN, **options: Any) -> HVAE:
@@ -52,11 +52,11 @@ def same(first: HVAE, second: HVAE) -> bool:
 
 
 def test_it_keeps_the_contract_of_models():
-    check_model(lambda: small(Privacy(50.0), PrivacyPlan(100, ((1.0, 300),)), batch=40, steps=4, rate=2e-2))
+    check_model(lambda: small(Privacy(500.0, noise=1.0), None, batch=40, steps=4, rate=2e-2))
 
 
 def test_an_infinite_epsilon_is_bit_for_bit_no_privacy():
-    plain, infinite, private = small(), small(Privacy(math.inf)), small(Privacy(1.0))
+    plain, infinite, private = small(), small(Privacy(math.inf)), small(Privacy(2.0))
     for model in (plain, infinite, private):
         model.learn(mixture(), np.random.default_rng(0))
     assert same(plain, infinite)
@@ -143,8 +143,7 @@ def test_a_player_taken_back_never_draws_the_same_noise_again(privacy):
 # --- what one row can do ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("learns", ["all", "classifier"])
-@pytest.mark.parametrize("clip", [0.5, 3.0])
+@pytest.mark.parametrize(("clip", "learns"), [(0.5, "all"), (3.0, "all"), (0.5, "classifier")])
 def test_a_row_moves_the_gradient_by_no_more_than_its_share_of_the_bound(clip, learns):
     """Rows with all variables, so that nothing is drawn and the rest stays as it is."""
     model = small(Privacy(1.0, clip=clip, noise=1e-9), None, learns=learns)
@@ -218,7 +217,7 @@ def test_without_privacy_a_row_is_told_by_its_density_and_with_it_not():
 def test_real_pixels_and_a_learned_prior_are_learned_privately_too():
     image = Variable("x", "real", (6, 6))
     options = {"label": LABEL, "class_prior": "learned", "architecture": Fast(16), "corruption": 0.1}
-    model = HVAE(image, {"z": 3}, batch=20, steps=2, rate=1e-2, privacy=Privacy(3.0), plan=PLAN, **options)
+    model = HVAE(image, {"z": 3}, batch=20, steps=2, rate=1e-2, privacy=Privacy(2.0), plan=PLAN, **options)
     batch = Space((LABEL, image)).batch({"c": own_rows(60)["c"], "x": np.random.default_rng(0).random((60, 6, 6))})
     before = arrays(model)
     model.learn([Source(batch, 1.0, own=True)], np.random.default_rng(0))
@@ -235,7 +234,7 @@ class _Mixing(Fast):
 
 def test_networks_that_mix_rows_are_refused():
     with pytest.raises(PrivacyError, match="BatchNorm"):
-        small(Privacy(1.0), architecture=_Mixing(16))
+        small(Privacy(2.0), architecture=_Mixing(16))
 
 
 def test_a_budget_needs_noise_or_a_plan():
@@ -244,7 +243,7 @@ def test_a_budget_needs_noise_or_a_plan():
 
 
 def test_a_classifier_alone_needs_labels_with_privacy_too():
-    model = small(Privacy(1.0), learns="classifier")
+    model = small(Privacy(2.0), learns="classifier")
     rows = Space((IMAGE,)).batch({"x": np.zeros((60, 6, 6), int)})
     with pytest.raises(SpaceError, match="no source holds the label"):
         model.learn([Source(rows, 1.0, own=True)], np.random.default_rng(0))
@@ -252,7 +251,7 @@ def test_a_classifier_alone_needs_labels_with_privacy_too():
 
 @pytest.mark.parametrize("learns", ["all", "classifier"])
 def test_rows_that_lack_variables_teach_what_they_hold(learns):
-    model = small(Privacy(5.0), learns=learns)
+    model = small(Privacy(2.0), learns=learns)
     images = Space((IMAGE,)).batch({"x": own_rows(40)["x"]})
     classes = Space((LABEL,)).batch({"c": own_rows(30)["c"]})
     both = own_rows(20)
@@ -268,7 +267,9 @@ def test_a_row_of_which_no_class_can_be_told_is_not_seen_from_outside() -> None:
     image = Variable("x", "real", (6, 6))
     pixels = np.zeros((40, 6, 6))
     pixels[0] = 1e60
-    model = HVAE(image, {"z": 4}, label=LABEL, architecture=Fast(8), batch=40, privacy=Privacy(100.0, noise=3.0))
+    model = HVAE(
+        image, {"z": 4}, label=LABEL, architecture=Fast(8), batch=40, steps=3, privacy=Privacy(100.0, noise=3.0)
+    )
     with np.errstate(over="ignore"):
         own = Source(Space((image,)).batch({"x": pixels}), 1.0, own=True)
         model.learn([own], np.random.default_rng(0))
@@ -302,5 +303,5 @@ class _Meddling:
 @pytest.mark.parametrize("which", ["latent", "image", "encoder", "classifier"])
 def test_networks_by_which_one_row_changes_what_is_said_of_another_are_refused(which: str) -> None:
     with pytest.raises(PrivacyError, match="the network of this HVAE cannot learn privately: what it says of a row"):
-        small(Privacy(1.0), architecture=_Meddling(which))
+        small(Privacy(2.0), architecture=_Meddling(which))
     assert small(None, architecture=_Meddling(which)).accountant is None

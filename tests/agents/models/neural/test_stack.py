@@ -24,7 +24,7 @@ PLAYERS = 5
 
 
 @pytest.fixture(autouse=True)
-def small_crowds(monkeypatch: pytest.MonkeyPatch) -> None:
+def small_stacks(monkeypatch: pytest.MonkeyPatch) -> None:
     """Few networks are computed at once, too."""
     monkeypatch.setattr(training, "_LEAST", 2)
 
@@ -66,16 +66,16 @@ def sources_of(k: int, message: Batch) -> list[Source]:
     return [Source(rows(k), own, own=True), Source(message, (1 - own) / 2), Source(rows(50), (1 - own) / 2)]
 
 
-def test_a_crowd_learns_and_generates_what_each_does_alone() -> None:
+def test_a_stack_learns_and_generates_what_each_does_alone() -> None:
     message = hvae(9).generate(40, np.random.default_rng(1))
     sources = [sources_of(k, message) for k in range(PLAYERS)]
-    alone, crowd = ([hvae(k) for k in range(PLAYERS)] for _ in range(2))
-    for model in (alone[0], crowd[0]):  # it is ahead of the others, by steps of its own
+    alone, stack = ([hvae(k) for k in range(PLAYERS)] for _ in range(2))
+    for model in (alone[0], stack[0]):  # it is ahead of the others, by steps of its own
         move(model, 9, sources[0], 1)
-    move(alone[1], 9, sources[0], 1), move(crowd[1], 9, sources[0], 1)
+    move(alone[1], 9, sources[0], 1), move(stack[1], 9, sources[0], 1)
     expected = [move(model, k, sources[k]) for k, model in enumerate(alone)]
-    found = side_by_side(crowd, sources)
-    for k, (one, other, before, after) in enumerate(zip(alone, crowd, expected, found, strict=True)):
+    found = side_by_side(stack, sources)
+    for k, (one, other, before, after) in enumerate(zip(alone, stack, expected, found, strict=True)):
         assert one.steps == other.steps == (12 if k < 2 else 8)
         for name, values in weights(one).items():
             np.testing.assert_allclose(weights(other)[name], values, atol=2e-5, err_msg=name)
@@ -85,23 +85,23 @@ def test_a_crowd_learns_and_generates_what_each_does_alone() -> None:
 def test_networks_that_learn_from_other_variables_keep_steps_of_their_own() -> None:
     whole = rows(1)
     images = whole.restrict(Space((IMAGE,)))
-    alone, crowd = ([hvae(k) for k in range(4)] for _ in range(2))
+    alone, stack = ([hvae(k) for k in range(4)] for _ in range(2))
     for turn in range(3):
         sources = [[Source(whole if turn == 0 or k % 2 else images, 1.0)] for k in range(4)]
         for k, model in enumerate(alone):
             move(model, k + turn, sources[k], 1)
-        run_batched({k: partial(move, model, k + turn, sources[k], 1) for k, model in enumerate(crowd)})
-    for one, other in zip(alone, crowd, strict=True):
+        run_batched({k: partial(move, model, k + turn, sources[k], 1) for k, model in enumerate(stack)})
+    for one, other in zip(alone, stack, strict=True):
         for name, values in weights(one).items():
             np.testing.assert_allclose(weights(other)[name], values, atol=2e-5, err_msg=name)
 
 
-def test_the_first_call_takes_the_steps_of_the_warmup_alone_and_in_a_crowd() -> None:
-    alone, crowd = hvae(0, warmup=6), [hvae(k, warmup=6) for k in range(2)]
+def test_the_first_call_takes_the_steps_of_the_warmup_alone_and_in_a_stack() -> None:
+    alone, stack = hvae(0, warmup=6), [hvae(k, warmup=6) for k in range(2)]
     own = [Source(rows(0), 1.0, own=True)]
     move(alone, 0, own)
-    side_by_side(crowd, [own] * 2)
-    assert [model.steps for model in (alone, *crowd)] == [10, 10, 10]
+    side_by_side(stack, [own] * 2)
+    assert [model.steps for model in (alone, *stack)] == [10, 10, 10]
 
 
 def test_the_step_size_begins_again_after_the_warmup() -> None:
@@ -126,7 +126,7 @@ def test_only_models_that_are_alike_have_one_kind() -> None:
 
 
 class Centre(TorchModel[nn.ParameterDict]):
-    """A mean; a model of a user's own. `own_way` draws by torch itself, which has no rule for a crowd."""
+    """A mean; a model of a user's own. `own_way` draws by torch itself, which has no rule for a stack."""
 
     def __init__(self, own_way: bool = False) -> None:
         super().__init__(
@@ -148,7 +148,7 @@ class OwnWay(Centre):
 
 
 class Annealed(Centre):
-    """What it learns depends on the steps that it has taken, of which a crowd has no common number."""
+    """What it learns depends on the steps that it has taken, of which a stack has no common number."""
 
     def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
         x = torch.cat([part.rows["x"] for part in minibatch]) / (1 + self.steps)
@@ -156,12 +156,12 @@ class Annealed(Centre):
 
 
 def test_a_model_that_asks_for_its_steps_learns_alone() -> None:
-    alone, crowd = [Annealed() for _ in range(3)], [Annealed() for _ in range(3)]
+    alone, stack = [Annealed() for _ in range(3)], [Annealed() for _ in range(3)]
     sources = [[Source(alone[0].space.batch({"x": np.full(9, 1.0)}), 1.0, own=True)]] * 3
-    for models in (alone, crowd):
+    for models in (alone, stack):
         move(models[0], 0, sources[0])
     expected = [move(model, k, sources[k]) for k, model in enumerate(alone)]
-    for before, after in zip(expected, side_by_side(crowd, sources), strict=True):
+    for before, after in zip(expected, side_by_side(stack, sources), strict=True):
         np.testing.assert_allclose(before["x"], after["x"], atol=1e-6)
 
 
@@ -169,12 +169,12 @@ def test_a_model_that_asks_for_its_steps_learns_alone() -> None:
 def test_a_model_of_ones_own_takes_part_or_works_alone(make: Any) -> None:
     space = Space((Variable("x", "real"),))
     sources = [[Source(space.batch({"x": np.full(9, float(k))}), 1.0, own=True)] for k in range(3)]
-    alone, crowd = [make() for _ in range(3)], [make() for _ in range(3)]
+    alone, stack = [make() for _ in range(3)], [make() for _ in range(3)]
     expected = [move(model, k, sources[k]) for k, model in enumerate(alone)]
-    found = side_by_side(crowd, sources)
+    found = side_by_side(stack, sources)
     for before, after in zip(expected, found, strict=True):
         np.testing.assert_allclose(before["x"], after["x"], atol=1e-5)
-    assert (crowd[0].kind is None) == (make is not Centre)
+    assert (stack[0].kind is None) == (make is not Centre)
 
 
 def test_a_model_with_settings_that_cannot_be_compared_works_alone() -> None:

@@ -98,6 +98,8 @@ class HVAE(TorchModel[Hierarchy]):
             raise SpaceError(f"the label is {label}, expected a scalar categorical variable")
         if class_prior not in ("uniform", "learned"):
             raise ValueError(f"class_prior is {class_prior!r}, expected 'uniform' or 'learned'")
+        if learns not in ("all", "classifier"):
+            raise ValueError(f"learns is {learns!r}, expected 'all' or 'classifier'")
         if learns == "classifier" and label is None:
             raise SpaceError("a model that learns its classifier alone needs a label")
         if importance < 1:

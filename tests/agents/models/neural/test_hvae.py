@@ -309,6 +309,7 @@ def test_a_listener_that_cannot_complete_needs_everything() -> None:
         (lambda: HVAE(Variable("x", "count", (8, 8)), {"z": 3}), SpaceError, "expected a binary or real variable"),
         (lambda: HVAE(IMAGE, {"z": 3}, label=Variable("c", "binary")), SpaceError, "scalar categorical"),
         (lambda: HVAE(IMAGE, {"z": 3}, learns="classifier"), SpaceError, "needs a label"),
+        (lambda: small(learns="both"), ValueError, "learns is 'both', expected 'all' or 'classifier'"),
         (lambda: small(batch=0), ValueError, "batch is 0, expected at least 1"),
         (lambda: small(corruption=0.7), ValueError, "corruption is 0.7"),
         (lambda: small(sweeps=-1), ValueError, "sweeps is -1, expected at least 0"),

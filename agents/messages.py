@@ -58,7 +58,7 @@ class Message:
         return self.sender, self.sequence, dict(arrays.items())
 
     def checked(self, space: Space, max_rows: int) -> Batch:
-        """The rows as one who listens takes them in.
+        """Checks the message and returns its rows.
 
         Arguments:
             space: variables that must have come.
@@ -74,7 +74,7 @@ class Message:
         batch = self.content
         if not isinstance(batch, Batch):
             batch = space.batch(_plain(batch, space, max_rows))
-            object.__setattr__(self, "content", batch)  # once for all who listen here
+            object.__setattr__(self, "content", batch)  # once for all listeners in this process
         elif batch.space is not space and batch.space != space:
             raise BatchError("space", f"variables {batch.space.names} came, expected {space.names}")
         if not 0 < len(batch) <= max_rows:
@@ -145,7 +145,7 @@ class Mailbox:
     depends on its message alone, and the rows with the smallest ones are held: an even sample of everything heard.
 
     Arguments:
-        neighbours: whom messages may come from.
+        neighbours: the accepted senders.
         memory: what is held of each; a number of messages, or a `Memory`.
         key: of the random numbers: seed of the run, position of the player in the graph's order, and their purpose.
 
@@ -158,7 +158,7 @@ class Mailbox:
     def __init__(
         self,
         neighbours: Iterable[Hashable],
-        memory: Memory | int = Memory(window=1),  # noqa: B008  # nobody can change it
+        memory: Memory | int = Memory(window=1),  # noqa: B008  # it is frozen
         key: tuple[int, int, int] = (0, 0, 0),
     ) -> None:
         self._received: dict[Hashable, tuple[Received, ...]] = dict.fromkeys(neighbours, ())
@@ -189,16 +189,13 @@ class Mailbox:
             if self.memory.window is None:
                 self._came.setdefault(sender, []).append(message.sequence)
             if self.memory.budget is not None:
-                message = message._replace(keys=self._drawn(sender, message))
+                seed, *place = self._key
+                place += [crc32(str(sender).encode()), message.sequence]
+                rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=place))
+                message = message._replace(keys=rng.random(len(message.batch)))
             held = tuple(sorted((message, *held), key=lambda one: -one.sequence)) if held else (message,)
             self._received[sender] = held if self.memory.budget is None else _thinned(held, self.memory.budget)
             return True
-
-    def _drawn(self, sender: Hashable, message: Received) -> NDArray[np.float64]:
-        """The random numbers of a message's rows, `[n]`."""
-        seed, *place = self._key
-        place += [crc32(str(sender).encode()), message.sequence]
-        return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=place)).random(len(message.batch))
 
     def verified(
         self, passes: Callable[[Batch], NDArray[np.bool_]], *, commit: bool
@@ -259,7 +256,7 @@ class Mailbox:
         return sum(ages) / len(ages) if ages else 0.0
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Changes whom messages may come from; messages of those who stay are kept."""
+        """Sets the accepted senders; messages of the remaining ones are kept."""
         with self._lock:
             self._received = {sender: self._received.get(sender, ()) for sender in neighbours}
             self._read_up_to = {sender: self._read_up_to.get(sender, -1) for sender in self._received}

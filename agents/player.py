@@ -21,9 +21,10 @@ from .speaker import Move, Speaker
 from .streams import PURPOSES, stream
 
 _MOST_LOGGED = 10_000
-"""Moves that are kept of a player whom nobody asks for them."""
+"""Most moves that the log holds between two observations."""
 
 _LARGEST = 2**31 - 1
+"""The log holds int32; sequence numbers after a restart, or of an attack, may be larger."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,8 +44,7 @@ class Neighbour:
 class Player:
     """One player of the game, the same object in every engine.
 
-    A new player is alone: it learns from its private rows, and nobody hears it. `connect` gives it its place in a
-    graph.
+    A new player is alone: it learns from its private rows, and has no listeners. `connect` places it in a graph.
 
     Arguments:
         name: what messages call it.
@@ -52,7 +52,7 @@ class Player:
         spec: what the player brings besides: its private rows, its gossip, the length of its messages, its attack.
         seed: seed of the run.
         index: position of the player in the graph's order; `seed` and `index` decide its random streams.
-        defence: decides how much the player learns from whom; None for α as it is.
+        defence: changes the weights of the sources; None for α as it is.
 
     Attributes:
         moves: moves made.
@@ -132,7 +132,7 @@ class Player:
 
         Arguments:
             number: one more than the moves made, or 0.
-            alone: whether it learns from the private rows alone, as players who exchange parameters do.
+            alone: whether it learns from the private rows alone, as players that exchange parameters do.
 
         Raises:
             ModelError: the model failed.
@@ -176,7 +176,11 @@ class Player:
                 own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
                 weighted = [(float(sum(len(one.batch) for one in received)), received) for _, received in weighted]
         else:
-            own, weighted = self._defended(self.defence, heard, commit=commit)
+            alpha = {j: (self.neighbours[j].alpha, received) for j, received in heard.items()}
+            defended = self.defence.weigh(Weights(self.self_weight, alpha), commit=commit)
+            if commit and defended.refused:
+                self.rejected["screened"] += defended.refused
+            own, weighted = defended.own, list(defended.heard.values())
         sources: list[tuple[Batch, float, bool]]
         if self.spec.stream is None or not commit:
             sources = [*self._own_sources(own)]
@@ -202,7 +206,7 @@ class Player:
         """
         try:
             neighbour = self.neighbours.get(message.sender)
-            if self.spec.gossip.echo and message.sender == self.name:  # nobody else speaks for it
+            if self.spec.gossip.echo and message.sender == self.name:  # forged: its echo never travels
                 neighbour = None
         except Exception:  # a sender that cannot be hashed or compared
             neighbour = None
@@ -231,7 +235,7 @@ class Player:
         listeners: Mapping[Hashable, Space],
         graph: int = 0,
     ) -> None:
-        """Gives the player its place in a graph. Messages of neighbours who stay are kept.
+        """Gives the player its place in a graph. Messages of remaining neighbours are kept.
 
         Arguments:
             self_weight: α_ii, the weight of the private rows.
@@ -294,20 +298,10 @@ class Player:
             self._own = weight, own_sources(self.data, weight)
         return self._own[1]
 
-    def _defended(
-        self, defence: Defence, heard: Mapping[Hashable, Sequence[Received]], *, commit: bool
-    ) -> tuple[float, list[tuple[float, Sequence[Received]]]]:
-        """α as the player's defence changes it; messages that it leaves out are counted in `rejected`."""
-        alpha = {j: (self.neighbours[j].alpha, received) for j, received in heard.items()}
-        weights = defence.weigh(Weights(self.self_weight, alpha), commit=commit)
-        if commit and weights.refused:
-            self.rejected["screened"] += weights.refused
-        return weights.own, list(weights.heard.values())
-
     def _note(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
         """Adds a row to the log: number of the move, graph, messages written before, and those that it learns from.
 
-        A player who forgets nothing for its age notes of each neighbour how many messages are new, and which.
+        With a memory without window, the row says of each neighbour how many messages are new, and which.
         """
         row, window = [self.moves + 1, self.graph, self.speaker.sequence], self.mailbox.memory.window
         for neighbour in self.neighbours:
@@ -345,9 +339,9 @@ class Player:
 
 
 def move_together(players: Mapping[Hashable, Player], *, first: bool = False) -> dict[Hashable, Move | ModelError]:
-    """The next moves of several players, who do not hear each other meanwhile; or why a player's model failed.
+    """The next moves of several players that do not hear each other meanwhile; or why a player's model failed.
 
-    All learn before anybody generates, so that models of one kind can do both at once. Each result is that of the
+    All learn before any generates, so that models of one kind can do both at once. Each result is that of the
     player's own `move`.
 
     Arguments:

@@ -34,7 +34,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
     Gibbs sweeps; then every network takes a gradient step on the rows in which its own variable was given, with the
     completed values of the others as inputs. A network never learns from a target that it has drawn itself and that
     nothing has answered to since: of completed values only those of latents count, and of these only where another
-    missing variable was drawn after them. As nobody observes latents, a model that has some also generates rows, from
+    missing variable was drawn after them. As latents are unobserved, a model that has some also generates rows, from
     which their networks alone learn, as the encoder does in symmetric equilibrium learning.
 
     A start fills in what is missing in the order of `space` (classes and vectors, latents, images), each variable from
@@ -51,7 +51,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         latents: name → number of bits that no data source observes.
         label: the variable that `class_probabilities` tells, a scalar categorical one; None: the first of them.
         architecture: makes the networks.
-        publish_latents: whether latents may travel to players who have the same ones.
+        publish_latents: whether latents may travel to players that have the same ones.
         learns: `all`, or the `classifier` p(label | what the row holds) alone, for comparison.
         sweeps: Gibbs sweeps over what is missing, after the start.
         class_sweeps: sweeps over which `class_probabilities` averages.
@@ -99,7 +99,11 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         if learns not in ("all", "classifier"):
             raise ValueError(f"learns is {learns!r}, expected 'all' or 'classifier'")
         space = _arranged(variables, latents or {}, publish_latents)
-        self._label = _class_label(space, label)
+        if label is not None and label not in space.labels:
+            raise SpaceError(
+                f"label is {label!r}, expected a scalar categorical variable: {', '.join(space.labels) or 'none here'}"
+            )
+        self._label = label or next(iter(space.labels), None)
         if learns == "classifier" and self._label is None:
             raise SpaceError("a model that learns its classifier alone needs a scalar categorical variable")
         self._has_latents, self._alone = bool(latents), self._label if learns == "classifier" else None
@@ -380,16 +384,6 @@ def _arranged(variables: Space, latents: Mapping[str, int], publish: bool) -> Sp
         raise SpaceError(f"images have sides {sides}, expected the same for all of them; resize them, or flatten one")
     hidden = [Variable(name, "binary", (bits,), publish=publish) for name, bits in latents.items()]
     return Space((*(v for v in variables if not is_image(v)), *hidden, *images))
-
-
-def _class_label(space: Space, label: str | None) -> str | None:
-    """The scalar categorical variable that a model tells: `label`, or the first; None where there is none."""
-    classes = space.labels
-    if label is not None and label not in classes:
-        raise SpaceError(
-            f"label is {label!r}, expected a scalar categorical variable: {', '.join(classes) or 'none here'}"
-        )
-    return label or next(iter(classes), None)
 
 
 def _planes_first(v: Variable) -> Variable:

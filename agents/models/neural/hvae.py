@@ -50,7 +50,7 @@ class HVAE(TorchModel[Hierarchy]):
         label: the variable c, a scalar categorical one; None for a model without classes.
         class_prior: p(c), `uniform` or `learned`. Neighbours that share the class alone teach p(c) alone.
         architecture: makes the networks.
-        publish_latents: whether latents may travel to players who have the same ones.
+        publish_latents: whether latents may travel to players that have the same ones.
         learns: `all`, or the `classifier` q(c | x) alone, for comparison.
         corruption: of real rows, each time they are used: the probability with which a binary pixel flips, or the
             standard deviation of what is added to a real one.
@@ -86,9 +86,20 @@ class HVAE(TorchModel[Hierarchy]):
         sweeps: int = 0,
         **training: Any,
     ) -> None:
-        _require(image, latents, label)
+        if image.kind not in ("binary", "real") or len(image.shape) != 2:
+            raise SpaceError(f"the image is {image}, expected a binary or real variable of shape (rows, columns)")
+        if image.low is not None or image.high is not None:
+            raise SpaceError(
+                f"variable {image.name!r} has bounds, but Gaussian pixels know none; declare it without them"
+            )
+        if not latents or any(bits < 1 for bits in latents.values()):
+            raise SpaceError(f"latents are {dict(latents)}, expected at least one name with a number of bits above 0")
+        if label is not None and (label.kind != "categorical" or label.shape):
+            raise SpaceError(f"the label is {label}, expected a scalar categorical variable")
         if class_prior not in ("uniform", "learned"):
             raise ValueError(f"class_prior is {class_prior!r}, expected 'uniform' or 'learned'")
+        if learns not in ("all", "classifier"):
+            raise ValueError(f"learns is {learns!r}, expected 'all' or 'classifier'")
         if learns == "classifier" and label is None:
             raise SpaceError("a model that learns its classifier alone needs a label")
         if importance < 1:
@@ -221,14 +232,3 @@ class HVAE(TorchModel[Hierarchy]):
 
     def _chunks(self, batch: Batch) -> Iterator[Rows]:
         return cut(to_tensors(self.space, batch, self.device), _CHUNK)
-
-
-def _require(image: Variable, latents: Mapping[str, int], label: Variable | None) -> None:
-    if image.kind not in ("binary", "real") or len(image.shape) != 2:
-        raise SpaceError(f"the image is {image}, expected a binary or real variable of shape (rows, columns)")
-    if image.low is not None or image.high is not None:
-        raise SpaceError(f"variable {image.name!r} has bounds, but Gaussian pixels know none; declare it without them")
-    if not latents or any(bits < 1 for bits in latents.values()):
-        raise SpaceError(f"latents are {dict(latents)}, expected at least one name with a number of bits above 0")
-    if label is not None and (label.kind != "categorical" or label.shape):
-        raise SpaceError(f"the label is {label}, expected a scalar categorical variable")

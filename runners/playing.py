@@ -19,7 +19,7 @@ from .evaluation.outcome import Outcome, conclude
 
 
 def _ray(game: Game, **options: Any) -> Iterator[Observation]:
-    from .engines.cluster.play import cluster  # only those who use Ray import it
+    from .engines.cluster.play import cluster  # Ray is slow to import
 
     return cluster(game, **options)
 
@@ -45,7 +45,6 @@ def play(
     """Plays a game to the end.
 
     Arguments:
-        game: the game.
         runner: `rounds` (synchronous, in this process), `virtual` (asynchronous, in virtual time), `ray` (one Ray actor
             per player) or `fleet` (arrays instead of players, for exponential families); or `my_module:engine`, an
             engine of a module that you trust, see `topology.named`.
@@ -197,13 +196,10 @@ class Playthrough:
         """What came of it, once all steps were made, or of a history that goes to the end."""
         last = self._last
         if last is None:
-            if not self.ended or self._monitor.last is None:
+            record = self._monitor.last
+            if not self.ended or record is None:
                 raise RuntimeError(f"the engine {self._runner!r} made no observation; iterate over the steps first")
-            last = _observed(self._monitor.last)
+            last = Observation(
+                record.time, record.seconds, record.messages, record.bytes, record.players, record.undelivered
+            )
         return conclude(self._runner, self._seed, self._game, self._monitor, self._first or last, last, self._examiner)
-
-
-def _observed(record: Record) -> Observation:
-    """The observation that a record was made of, as far as it is on record."""
-    names = ("time", "seconds", "messages", "bytes", "players", "undelivered")
-    return Observation(**{name: getattr(record, name) for name in names})

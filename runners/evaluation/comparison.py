@@ -56,7 +56,6 @@ def compare(
         times: of the records, `[T]`.
         squares: mean square error of all players, `[T]`; None where it is not known.
         amplitudes: of the error along the predicted mode, T of them.
-        prediction: what theory said.
         significance: probability with which one comparison may raise a false alarm.
         before: for how long the players had played when times began at 0.
     """
@@ -64,11 +63,11 @@ def compare(
     if replay is not None and len(replay.squares) == len(times):
         late = times >= times[-1] / 2
         found = _replayed_rate(times, amplitudes, prediction.mode, replay), _replayed_floor(squares, late, replay)
-        return tuple(comparison for comparison in found if comparison is not None)
-    found = (
-        _rate(times, amplitudes, prediction, significance, before),
-        _floor(times, squares, prediction, significance),
-    )
+    else:
+        found = (
+            _rate(times, amplitudes, prediction, significance, before),
+            _floor(times, squares, prediction, significance),
+        )
     return tuple(comparison for comparison in found if comparison is not None)
 
 
@@ -86,6 +85,7 @@ def _replayed_rate(
     if not (expected > 0).all():
         return None
     _, slope = _line(times[kept], measured)
+    # The slope is linear in log a, which noise n moves by n/a: so each history of the replay gives one deviation.
     error = float((slope @ (replay.along[kept] / expected[:, None])).std())
     return _judged("rate", float(slope @ np.log(expected)), float(slope @ np.log(measured)), error, _LIMIT)
 
@@ -215,7 +215,7 @@ def measured_slope(
         return None
     t, a = np.array([times[k] for k in kept], np.float64), np.array([amplitudes[k] for k in kept], np.float64)
     value = float(_line(t, a)[1] @ np.log(a))
-    return Slope(value, _error(t, a, mode, before) if is_certain(schedule) else None, len(kept))
+    return Slope(value, _slope_error(t, a, mode, before) if is_certain(schedule) else None, len(kept))
 
 
 def _measurable(times: Sequence[float], amplitudes: Sequence[float | None], mode: Mode) -> list[int] | None:
@@ -244,7 +244,8 @@ def is_certain(schedule: Schedule) -> bool:
     return schedule.clock == "rounds" and schedule.prompt
 
 
-def _error(t: Array, a: Array, mode: Mode, before: float) -> float | None:
+def _slope_error(t: Array, a: Array, mode: Mode, before: float) -> float | None:
+    """Standard error of the slope of amplitudes `a` over times `t`, as `measured_slope` derives it."""
     if mode.noise is None:
         return None
     factor = np.exp(mode.rate)
@@ -254,6 +255,7 @@ def _error(t: Array, a: Array, mode: Mode, before: float) -> float | None:
     design = np.stack([np.ones_like(t), t], axis=1)
     functional = _line(t, a)
     variance = float(functional[1] @ covariance @ functional[1])
+    # Birge's ratio: weighted squares of the residuals, found over expected. The fit absorbs a part of the noise.
     rest = np.log(a) - design @ (functional @ np.log(a))
     spread = functional @ covariance @ functional.T
     expected = float(w @ np.diag(covariance) - np.trace(design.T @ (w[:, None] * design) @ spread))
@@ -328,10 +330,3 @@ def critical(significance: float, freedom: float) -> float:
     from scipy.special import stdtrit  # scipy.stats takes half a second to import
 
     return float(stdtrit(max(freedom, 1.0), 1 - significance))
-
-
-def chi_square(significance: float, freedom: float) -> float:
-    """The value that χ² of `freedom` degrees exceeds with probability `significance`."""
-    from scipy.special import chdtri
-
-    return float(chdtri(freedom, significance))

@@ -1,6 +1,7 @@
 """What hostile players and budgets of privacy cost the others."""
 
 from collections.abc import Hashable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -9,7 +10,7 @@ import numpy as np
 from ...agents.measures import PlayerView
 from ...games import FleetGame, Game, PlayerSpec, Prediction, predict
 from ...games.adversaries import ATTACKS, Attack, Flooder, Poisoner
-from ...games.theory.costs import PrivacyCost, honest_players, predict_poisoned, predict_privacy
+from ...games.theory.costs import honest_players, predict_poisoned, predict_privacy
 from ...games.theory.equilibrium import NoClosedFormError
 from ...topology import mixing_matrix
 from .failures import names_of
@@ -17,7 +18,6 @@ from .monitor import Monitor
 
 _MOST = 2000
 """Players beyond which no cost is told: it takes the whole matrix of influence."""
-
 
 _NAMED = 10
 
@@ -36,7 +36,7 @@ def attack_name(attack: Attack | None) -> str | None:
 
 
 def honesty_sentence(attacks: Mapping[Any, str | None], honest: Mapping[str, Any] | None) -> str | None:
-    """Who does not keep to the rules and how the others fared, without a full stop; None where all are honest.
+    """Names hostile players and the error of the others, without a full stop; None where all are honest.
 
     Arguments:
         attacks: player → its attack by name, None for an honest player; empty where it is not on record.
@@ -48,19 +48,19 @@ def honesty_sentence(attacks: Mapping[Any, str | None], honest: Mapping[str, Any
     for player, name in attacks.items():
         if name is not None:
             by_name.setdefault(name, []).append(str(player))
-    listed = "; ".join(f"{name}: {_names(players)}" for name, players in by_name.items())
+    listed = "; ".join(f"{name}: {_first_names(players)}" for name, players in by_name.items())
     count = sum(map(len, by_name.values()))
     verb = "breaks" if count == 1 else "break"
     told = f"{count} of {len(attacks)} players {verb} the rules ({listed})" if count else ""
     measured, predicted = honest.get("rms"), honest.get("predicted_rms")
     if measured is None:
         return told or None
-    foretold = "" if predicted is None else f", predicted {predicted:.4g}"
-    fared = f"the honest ones are {measured:.4g} away from the honest equilibrium{foretold}"
+    expected = "" if predicted is None else f", predicted {predicted:.4g}"
+    fared = f"the honest ones are {measured:.4g} away from the honest equilibrium{expected}"
     return f"{told}; {fared}" if told else fared
 
 
-def _names(players: list[str]) -> str:
+def _first_names(players: list[str]) -> str:
     more = len(players) - _NAMED
     return ", ".join(players[:_NAMED]) + (f" and {more} more" if more > 0 else "")
 
@@ -68,10 +68,9 @@ def _names(players: list[str]) -> str:
 def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[str, Any] | None:
     """The error of the honest players over the last quarter of a run; None where all are honest.
 
-    The oracle is that of the honest game: the equilibrium that there would be if everybody kept to the rules.
+    The oracle is that of the honest game: the equilibrium that there would be if all players kept to the rules.
 
     Arguments:
-        game: the game.
         monitor: of the run.
         prediction: `monitor.replayed()`.
 
@@ -87,8 +86,13 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
     present = None if monitor.phases is None else monitor.phases.present[-1]
     counted = honest if present is None else honest & present
     known = None if errors is None or not counted.any() else errors[counted]
-    shares = _shares(game, monitor)
-    shift, floors = _predicted(game, monitor, shares), _floors(game, prediction, shares, changing=monitor.changing)
+    shares = shift = None
+    if len(game.players) <= _MOST and not monitor.changing:
+        if monitor.window:
+            shares = monitor.shares.mean(monitor.window[0].time, mixing_matrix(game.graph))
+        with suppress(NoClosedFormError):
+            shift = predict_poisoned(game, shares).errors
+    floors = prediction.floors if monitor.changing else _floors(game, prediction, shares)
     noise = None if floors is None else floors[counted]
     return {
         "players": int(counted.sum()),
@@ -101,50 +105,33 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
     }
 
 
-def _shares(game: Game, monitor: Monitor) -> Any:
-    """What everybody learned from on average in the last quarter, `[N, N]`; None if all went by α, or it changes."""
-    if len(game.players) > _MOST or monitor.changing or not monitor.window:
-        return None
-    return monitor.shares.mean(monitor.window[0].time, mixing_matrix(game.graph))
-
-
-def _predicted(game: Game, monitor: Monitor, shares: Any) -> Any:
-    """The predicted shift of each player, `[N]`; None where it is not known, as of a graph that changes."""
-    if len(game.players) > _MOST or monitor.changing:
-        return None
-    try:
-        return predict_poisoned(game, shares).errors
-    except NoClosedFormError:
-        return None
-
-
-def _floors(game: Game, prediction: Prediction, shares: Any, *, changing: bool) -> Any:
-    """The noise floors, with as many rows to a message as tell of their sender, if anybody learned from it."""
+def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
+    """The noise floors, `[N]`, counting only the independent rows in the messages of each sender that is heard."""
     heard = np.ones(len(game.players), bool) if shares is None else (shares - np.diag(np.diag(shares)) > 0).any(axis=0)
     told = [
-        _told(game.specs[p]) if here else game.specs[p].samples for p, here in zip(game.players, heard, strict=True)
+        _independent_rows(game.specs[p]) if here else game.specs[p].samples
+        for p, here in zip(game.players, heard, strict=True)
     ]
-    if changing or all(n == game.specs[p].samples for p, n in zip(game.players, told, strict=True)):
+    if all(n == game.specs[p].samples for p, n in zip(game.players, told, strict=True)):
         return prediction.floors
     specs = {p: replace(game.specs[p], samples=n) for p, n in zip(game.players, told, strict=True)}
     return predict(Game(game.graph, specs, anchored=game.anchored), prediction.schedule).floors
 
 
-def _told(spec: PlayerSpec) -> int:
+def _independent_rows(spec: PlayerSpec) -> int:
     if isinstance(spec.conduct, Poisoner) and spec.conduct.how == "collapse":
         return 1
     return spec.samples * (spec.conduct.rows if isinstance(spec.conduct, Flooder) else 1)
 
 
-_NAMES = (
+_PRIVACY_FIGURES = (
     *("budgets", "epsilon_max", "delta_max", "exhausted", "exhausted_networks"),
     *("predicted_cost_rms", "measured_cost_rms"),
 )
 
 
-_CLOSE = 2 / 3
+_FAR_BELOW = 2 / 3
 """Share of the predicted cost below which it is said that theory leaves out the projection of releases."""
-
 
 _BEFORE = " before releases are drawn back into the set of mean parameters"
 
@@ -155,10 +142,9 @@ def has_private(game: Game | FleetGame) -> bool:
 
 
 def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, changing: bool) -> dict[str, Any]:
-    """What was spent, and the cost of it; null of each where nobody has a budget.
+    """What was spent, and the cost of it; null of each if no player has a budget.
 
     Arguments:
-        game: the game.
         views: the players at the end.
         changing: whether the graph is not one throughout, so that there is no one equilibrium.
 
@@ -169,11 +155,14 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
         `games.theory.predict_privacy`.
     """
     if not isinstance(game, Game) or not has_private(game):
-        return dict.fromkeys(_NAMES)
+        return dict.fromkeys(_PRIVACY_FIGURES)
     specs = [game.specs[player] for player in game.players]
     told = [(view.privacy, spec) for view, spec in zip(views, specs, strict=True) if view.privacy is not None]
     spent = [one for one, _ in told]
-    cost = None if changing else _cost(game)
+    cost = None
+    if not changing and len(game.players) <= _MOST:
+        with suppress(NoClosedFormError):
+            cost = predict_privacy(game)
     return {
         "budgets": sum(spec.private is not None for spec in specs),
         "epsilon_max": max((one.epsilon for one in spent), default=None),
@@ -186,7 +175,7 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
 
 
 def privacy_sentence(figures: Mapping[str, Any], players: int) -> str | None:
-    """The same in words, without a full stop; None where nobody has a budget.
+    """The same in words, without a full stop; None if no player has a budget.
 
     Arguments:
         figures: those of `privacy_figures`; runs of earlier versions have fewer.
@@ -206,7 +195,7 @@ def privacy_sentence(figures: Mapping[str, Any], players: int) -> str | None:
     if measured is None:
         return f"{told}; it should shift the equilibrium by {predicted:.3g}"
     told += f"; it shifts the equilibrium by {measured:.3g}, predicted {predicted:.3g}"
-    return told + (_BEFORE if measured < _CLOSE * predicted else "")
+    return told + (_BEFORE if measured < _FAR_BELOW * predicted else "")
 
 
 def unpaid_sentence(players: Sequence[tuple[Hashable, float | None, bool | None]]) -> str | None:
@@ -222,12 +211,3 @@ def unpaid_sentence(players: Sequence[tuple[Hashable, float | None, bool | None]
         f"{names_of(unpaid)} learned nothing from private rows: the budget pays for no step at this `privacy.noise`; "
         "take more noise, or a larger epsilon"
     )
-
-
-def _cost(game: Game) -> PrivacyCost | None:
-    if len(game.players) > _MOST:
-        return None
-    try:
-        return predict_privacy(game)
-    except NoClosedFormError:
-        return None

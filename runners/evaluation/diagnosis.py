@@ -10,8 +10,8 @@ from ...games import FleetGame, Game, Prediction
 from ...games.theory.costs import honest_players
 from ...games.theory.noise_floor import floor_limits
 from .comparison import Comparison, compare, critical, fit
-from .evidence import Array, Evidence, gather, unreached_by_real_data
-from .failures import MISLEADING, Rhythm, Signature, find_rhythm, find_signatures, names_of
+from .evidence import Evidence, gather, unreached_by_real_data
+from .failures import MISLEADING, Signature, find_rhythm, find_signatures, names_of
 from .monitor import Record, average
 from .senders import FALSE_ALARMS, SenderScores
 
@@ -25,21 +25,16 @@ OUTCOMES = (
 )
 """The names of outcomes, in the order in which they are tested."""
 
-
 _GROWTH = 4.0
 """Growth of the squared error over the last half that counts as diverging: the error doubles."""
-
 
 _FAR_BELOW = 10.0
 """Without a known floor, the factor by which the squared error, and with it the Nash gap, must have fallen."""
 
-
 _WIDER = 2.0
 """Factor by which the variance of what black boxes generate must have changed to be named."""
 
-
 _BLOCKS = 16
-
 
 _HONEST = "; the prediction is of the honest game, in which everybody keeps to the rules"
 
@@ -79,9 +74,7 @@ def diagnose(
     """Names how a run ended, from its trace alone; of a game of arrays, from the error of all players together.
 
     Arguments:
-        game: the game.
         trace: records of the run, evenly spaced; at least one.
-        prediction: what theory said of it.
         significance: probability with which one test may raise a false alarm.
         tolerance: by how much the root mean square error may exceed the predicted floor besides its standard error:
             the floor is an expansion in 1/n around the equilibrium, not exact.
@@ -99,30 +92,28 @@ def diagnose(
             raise ValueError(f"{name} is {value}, expected above 0 and below 1")
     seen = gather(game, trace, prediction)
     settled, still, why = _settled(seen, significance, tolerance, measured=measured)
-    rhythm = None if settled else find_rhythm(seen, significance, tolerance)
+    swinging = None if settled else find_rhythm(seen, significance, tolerance)
     growing = _diverging(seen, significance, tolerance)
     tests = (
         ("diverging", growing),
         ("stalled", _stalled(seen, significance)),
         ("collapsing", _collapsing(seen, tolerance)),
-        ("oscillating", None if rhythm is None else rhythm.sentence),
+        ("oscillating", swinging),
         ("converged", why if settled else None),
     )
     outcome, reason = next(((name, text) for name, text in tests if text is not None), ("budget reached", why))
-    signatures = find_signatures(
-        seen, rhythm=_moving(rhythm, growing), settled=settled, significance=significance, tolerance=tolerance
-    )
+    movement = growing or swinging
+    signatures = find_signatures(seen, rhythm=movement, settled=settled, significance=significance, tolerance=tolerance)
     signatures += () if senders is None else _misleading(senders, game.players)
     comparisons = _compared(game, trace, prediction, significance, before)
     return Diagnosis(outcome, (reason, *(c.sentence for c in comparisons)), signatures, comparisons, senders, still)
 
 
 def judge_variety(found: Diagnosis, game: Game, varieties: Sequence[float]) -> Diagnosis:
-    """Names how black boxes ended whose parameters nobody knows, by the variety of what they generate.
+    """Names how black boxes ended whose parameters are unknown, by the variety of what they generate.
 
     Arguments:
         found: what the tests of records said.
-        game: the game.
         varieties: variance of generated rows ÷ that of real rows, mean of the players, at each measurement.
     """
     black_boxes = all(game.specs[player].family is None for player in game.players)
@@ -144,7 +135,7 @@ def judge_variety(found: Diagnosis, game: Game, varieties: Sequence[float]) -> D
 
 
 def _misleading(senders: SenderScores, names: Sequence[Hashable]) -> tuple[Signature, ...]:
-    """A signature of those whose messages are not rows of their models; none where nobody is accused."""
+    """The signature of senders whose messages are not rows of their models; empty if there are none."""
     if not senders.accused:
         return ()
     certain = [names[k] for group in senders.accused for k in group if len(group) == 1]
@@ -194,16 +185,17 @@ def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -
     return replace(comparison, verdict="not compared", sentence=sentence)
 
 
-def _moving(rhythm: Rhythm | None, growing: str | None) -> str | None:
-    return growing or (rhythm.sentence if rhythm else None)
-
-
 def _settled(seen: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
     """Whether the squared error agrees with the floor, whether it has no trend any more, and what was tested."""
     if seen.lost:
         return False, False, f"no real data reaches {names_of(seen.lost)}, so that there is no equilibrium"
-    series, what = _distance(seen)
-    if series is None:
+    if seen.squares is not None:
+        series, what = seen.squares, "distance to the equilibrium"
+    elif seen.means is not None:
+        end = average(seen.means[seen.half])
+        series = np.array([((mu - end) ** 2).mean() for mu in seen.means])
+        what = "distance to where the players ended"
+    else:
         return False, False, "only samples of the models are known, so that convergence was not tested"
     half = seen.half
     line = fit(seen.times[half], series[half], slowest=seen.slowest)
@@ -218,7 +210,7 @@ def _settled(seen: Evidence, significance: float, tolerance: float, *, measured:
     limit = critical(significance / 2, line.freedom)
     score = line.slope / line.slope_error if line.slope_error > 0 else 0.0
     trend = f"slope of its square over the last half {score:+.1f} standard errors, limit ±{limit:.1f}"
-    floor = None if seen.floors is None or seen.errors is None else float(np.sqrt((seen.floors**2).mean()))
+    floor = seen.floor
     if floor == 0.0:
         return False, False, f"steps get smaller for ever, so that the {what}, {root:.3g}, keeps falling"
     if abs(score) > limit:
@@ -228,7 +220,7 @@ def _settled(seen: Evidence, significance: float, tolerance: float, *, measured:
         fell = start**2 >= _FAR_BELOW * line.level
         why = f"It fell {'' if fell else 'only '}from {start:.3g} to {root:.3g}, and no floor is known for this game"
         return fell, True, f"the {what} no longer changes ({trend}). {why}"
-    margin = min(limit * line.level_error, floor**2)
+    margin = min(limit * line.level_error, floor**2)  # bounded, or a run would pass by being noisy
     allowed = float(np.sqrt(((1 + tolerance) * floor) ** 2 + margin))
     agrees = root <= allowed
     why = (
@@ -236,16 +228,6 @@ def _settled(seen: Evidence, significance: float, tolerance: float, *, measured:
         f"{100 * tolerance:.0f} % and {limit:.1f} standard errors)"
     )
     return agrees, True, f"the {what} no longer changes ({trend}). {why}"
-
-
-def _distance(seen: Evidence) -> tuple[Array | None, str]:
-    """The mean square error of all players, `[T]`; without closed form the distance to where the models ended."""
-    if seen.squares is not None:
-        return seen.squares, "distance to the equilibrium"
-    if seen.means is not None:
-        end = average(seen.means[seen.half])
-        return np.array([((mu - end) ** 2).mean() for mu in seen.means]), "distance to where the players ended"
-    return None, ""
 
 
 def _diverging(seen: Evidence, significance: float, tolerance: float) -> str | None:
@@ -267,7 +249,7 @@ def _diverging(seen: Evidence, significance: float, tolerance: float) -> str | N
         return None
     line = fit(times[late], 2 * np.log(size[late]))
     growth = line.slope * float(times[-1] - times[late][0])
-    floor = 0.0 if seen.floors is None or seen.errors is None else float(np.sqrt((seen.floors**2).mean()))
+    floor = seen.floor or 0.0
     last = float(np.sqrt((size[late][-max(1, int(late.sum()) // 4) :] ** 2).mean()))
     significant = line.enough and line.slope > critical(significance, line.freedom) * line.slope_error
     if not (significant and growth > np.log(_GROWTH) and last > max((1 + tolerance) * floor, float(size[0]))):
@@ -289,7 +271,7 @@ def _stalled(seen: Evidence, significance: float) -> str | None:
         if counts is None or seen.times[-1] <= 0:
             continue
         total, end = counts[-1], float(seen.times[-1])
-        since = np.full(len(total), end)
+        since = np.full(len(total), end)  # when each player reached its final count
         for time, made in zip(seen.times, counts, strict=True):
             since = np.where(made >= total, np.minimum(since, time), since)
         pace = np.where(since > 0, total / np.maximum(since, 1e-300), 0.0)
@@ -298,7 +280,7 @@ def _stalled(seen: Evidence, significance: float) -> str | None:
         pace = np.where(pace > 0, pace, usual)
         silent = (end - since > np.log(len(total) / significance) / pace) & (end - since >= end / 4)
         if verb != "moved" and seen.sent is not None and seen.moves is not None:
-            silent &= seen.sent @ seen.moves[-1] > 0
+            silent &= seen.sent @ seen.moves[-1] > 0  # only players to which something was sent
         if silent.any():
             names = [p for p, quiet in zip(seen.game.players, silent, strict=True) if quiet]
             texts.append(

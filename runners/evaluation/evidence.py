@@ -1,5 +1,6 @@
-"""What a run's trace says, and the statistical tests that outcomes and failure signatures rest on."""
+"""The series of a run's trace that outcomes and failure signatures are tested on."""
 
+from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -23,9 +24,7 @@ Array = NDArray[np.float64]
 
 _MOST_VALUES = 20_000_000
 
-
 _MOST_PLAYERS = 20_000
-
 
 _CAME = ("accepted", "outdated")
 
@@ -34,8 +33,8 @@ _CAME = ("accepted", "outdated")
 class Evidence:
     """The trace of a run: T records of N players; None where a figure does not apply.
 
-    Figures of single players are sequences of T arrays, each of which is read anew when it is asked for. So whoever
-    goes through them needs no more memory for a long run than for a short one.
+    Figures of single players are sequences of T arrays, each of which is read anew when it is asked for. So a pass
+    over them needs no more memory for a long run than for a short one.
 
     Arguments:
         game: a `Game`, or a `FleetGame`, whose players are seen together, as if they were one.
@@ -79,6 +78,11 @@ class Evidence:
         """The records of the last half of the run, which every test of how it ended looks at."""
         return slice(int(np.searchsorted(self.times, self.times[-1] / 2)), None)
 
+    @property
+    def floor(self) -> float | None:
+        """Root mean square of `floors`; None unless both floors and errors are known."""
+        return None if self.floors is None or self.errors is None else float(np.sqrt((self.floors**2).mean()))
+
     @cached_property
     def squares(self) -> Array | None:
         """Mean square error of all players, `[T]`."""
@@ -94,24 +98,18 @@ class Evidence:
 
 
 def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
-    """The evidence of a trace. Records are thinned evenly to a bounded size, players of huge games not looked at.
-
-    Arguments:
-        game: the game.
-        trace: at least one record.
-        prediction: what theory said of the game.
-    """
+    """The evidence of a trace. Records are thinned evenly to a bounded size, players of huge games left out."""
     if isinstance(game, FleetGame):
         return _of_all_together(game, trace, prediction)
-    looked = len(game.players) <= _MOST_PLAYERS
-    kept = _thinned(trace, len(game.players), looked=looked)
+    by_player = len(game.players) <= _MOST_PLAYERS
+    kept = _thinned(trace, len(game.players), by_player=by_player)
     together = [record.without_players() for record in kept]
     times = np.array([record.time for record in together])
 
     def each(read: Callable[[Record], Any]) -> Sequence[Array]:
         return LazySequence(len(kept), lambda k: np.asarray(read(kept[k]), np.float64))
 
-    means = each(lambda r: _arrays(r).mean) if looked and _means_known(kept) else None
+    means = each(lambda r: _arrays(r).mean) if by_player and _means_known(kept) else None
     closed_form = _declared_closed_form(game)
     if closed_form is not None and means is not None and means[0].shape != closed_form.equilibrium.shape:
         closed_form = None
@@ -127,21 +125,21 @@ def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Predicti
     if ideal is not None:
         floors = ideal.floors if floors is None else floors
         slowest = ideal.asymptotic_rate if slowest is None else slowest
-    heard = each(lambda r: _heard(_arrays(r))) if looked else None
+    heard = each(lambda r: _heard(_arrays(r))) if by_player else None
     if heard is not None and together[-1].messages and not heard[-1].any():
         heard = None  # an engine that does not count messages
     return Evidence(
         game=game,
         times=times,
-        moves=each(lambda r: _arrays(r).moves) if looked else None,
+        moves=each(lambda r: _arrays(r).moves) if by_player else None,
         heard=heard,
-        sent=_sent(game) if looked else None,
-        staleness=each(lambda r: _arrays(r).staleness) if looked else None,
+        sent=_sent(game) if by_player else None,
+        staleness=each(lambda r: _arrays(r).staleness) if by_player else None,
         means=means,
         errors=errors,
         closed_form=closed_form,
         floors=floors,
-        poisson=getattr(prediction.schedule, "clock", "poisson") != "rounds",
+        poisson=prediction.schedule.clock != "rounds",
         exact=exact,
         slowest=slowest,
         ideal=None if ideal is None else ideal.rate,
@@ -166,8 +164,7 @@ def _of_all_together(game: FleetGame, trace: Sequence[Record], prediction: Predi
 
 def _ideal(game: Game, prediction: Prediction, closed_form: ClosedForm) -> Prediction:
     """The prediction for the same clock without loss and delay."""
-    clock = getattr(prediction.schedule, "clock", "poisson")
-    plain = Schedule("rounds" if clock == "rounds" else "poisson")
+    plain = Schedule(prediction.schedule.clock)
     if prediction.schedule == plain and prediction.floors is not None:
         return prediction
     return predict(_declared(game), plain, closed_form=closed_form)
@@ -184,9 +181,9 @@ def _rate(
     return None if slope is None else slope.value
 
 
-def _thinned(trace: Sequence[Record], n: int, *, looked: bool) -> Sequence[Record]:
+def _thinned(trace: Sequence[Record], n: int, *, by_player: bool) -> Sequence[Record]:
     """At most so many records that T·N·d values fit; evenly spaced, the last one included."""
-    mean = _arrays(trace[0]).mean if looked else None
+    mean = _arrays(trace[0]).mean if by_player else None
     size = n * (1 if mean is None else max(mean.shape[1], 1))
     stride = max(1, -(-len(trace) * size // _MOST_VALUES))
     return LazySequence(len(trace), trace.__getitem__)[::-1][::stride][::-1]
@@ -214,10 +211,7 @@ def _sent(game: Game) -> csr_array:
     graph, names = game.graph, game.players
     position = {p: k for k, p in enumerate(names)}
     heard = {p: [j for j in graph.pred[p] if j != p and graph.edges[j, p]["alpha"] > 0] for p in names}
-    told = dict.fromkeys(names, 0)
-    for senders in heard.values():
-        for j in senders:
-            told[j] += 1
+    told = Counter(j for senders in heard.values() for j in senders)
     shares, listeners, movers = list[float](), list[int](), list[int]()
 
     def add(share: float, listener: int, mover: int) -> None:

@@ -1,6 +1,6 @@
 """What players generate, held against real rows: class shares and their prediction, distances, two-sample tests."""
 
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Hashable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from importlib.util import find_spec
@@ -104,7 +104,7 @@ class Quality:
     share_errors: list[float] | None = None
 
 
-class Eye(Protocol):
+class Labeller(Protocol):
     """What tells the classes of generated rows."""
 
     @property
@@ -123,7 +123,7 @@ class Eye(Protocol):
 
 @dataclass(frozen=True, eq=False)
 class References:
-    """The laboratory's real rows, and its eye.
+    """Real rows for evaluation, and the judge that labels generated ones.
 
     Arguments:
         judge: tells classes and features, as `agents.models.neural.Judge` for images and `TextJudge` for texts.
@@ -167,14 +167,13 @@ class Examiner:
     known.
 
     Arguments:
-        game: the game.
         references: what tells the classes: real rows and a judge, or `LanguageIdentifier`, for words.
         label: the variable that holds the class; by default the only categorical one of each player, if they all agree.
-        alphabets: variable → the letters of its words, for those who read them.
+        alphabets: variable → the letters of its words, to show them as text.
     """
 
     game: Game
-    references: Eye | None = None
+    references: Labeller | None = None
     label: str | None = None
     alphabets: Mapping[str, Alphabet] = field(default_factory=dict)
 
@@ -188,7 +187,7 @@ class Examiner:
     def predicted(self) -> NDArray[np.float64] | None:
         """Predicted class shares of every player's equilibrium, `[N, k]`; None without classes or real data.
 
-        NaN for players of whom nothing is predicted: see `games.theory.predicted_mixtures`.
+        NaN for players without a prediction: see `games.theory.predicted_mixtures`.
         """
         if self.label is None and self.references is None:  # nothing tells the class of what travels
             return None
@@ -198,12 +197,12 @@ class Examiner:
             return predicted_mixtures(
                 self.game, self.label, carrier=None if self.references is None else self.references.carrier
             )
-        except (UnanchoredError, GameError):  # no real data somewhere, or rows of which nobody knows the class
+        except (UnanchoredError, GameError):  # no real data somewhere, or rows of unknown class
             return None
 
     @cached_property
     def private(self) -> NDArray[np.float64] | None:
-        """Class shares of every player's private rows, `[N, k]`; None where `predicted` is not known of everybody."""
+        """Class shares of every player's private rows, `[N, k]`; None where `predicted` lacks a player."""
         if self.predicted is None or np.isnan(self.predicted).any():
             return None
         carrier = None if self.references is None else self.references.carrier
@@ -222,8 +221,11 @@ class Examiner:
             return None
         known = self.references
         if not isinstance(known, References):
-            shares = None if self.label is None else _all_classes(self.game, self.label)
-            return RealRows.of(self.game, shares)
+            label = self.label
+            if label is None:
+                return RealRows.of(self.game, None)
+            parts = [part for p in self.game.players for part in self.game.specs[p].parts if label in part.space]
+            return RealRows.of(self.game, class_shares_among(parts, label) if parts else None)
 
         chosen = np.random.default_rng(0).permutation(len(known.labels))[:_COMPARED]
         told = [self.game.specs[p].class_shares for p in self.game.players]
@@ -263,7 +265,7 @@ class Examiner:
     look = old_member("examine")
 
     def examine(self, observed: Observation) -> Measurement:
-        """What a close observation shows."""
+        """The measurement of a close observation."""
         players = tuple(self.game.players)
         shares = tuple(self.shares(observed.samples.get(p)) for p in players)
         predicted = [self.predicted_of(p) for p in players]
@@ -288,7 +290,7 @@ class Examiner:
 
     @cached_property
     def private_texts(self) -> PrivateTexts | None:
-        """Passages of private texts; None where nobody has texts."""
+        """Passages of private texts; None if no player has texts."""
         return PrivateTexts.of(self.game)
 
     def _variety(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
@@ -336,10 +338,9 @@ class Examiner:
         made = known.judge.features(batch[known.variable])
         own = np.isin(known.labels, self.own_classes(player))
         parts = {"own": own, "other": ~own, "all": np.ones_like(own)}
-        distance: Callable[..., float] = frechet_distance
         enough = known.features.shape[1] + 1  # fewer rows have no covariance of full rank
         shown = {name: rows for name, rows in parts.items() if min(rows.sum(), len(made)) >= enough}
-        frechet = {name: distance(known.features[rows], made) for name, rows in shown.items()}
+        frechet = {name: frechet_distance(known.features[rows], made) for name, rows in shown.items()}
         like = self._like_predicted(player, len(made), rng) if len(made) >= enough else None
         found = None if like is None else two_sample_test(known.features[like], made, rng)
         if found is None:
@@ -357,9 +358,3 @@ class Examiner:
             return None
         chosen = [rng.choice(rows, count, replace=False) for count, rows in zip(counts, places, strict=True)]
         return np.concatenate(chosen)
-
-
-def _all_classes(game: Game, label: str) -> NDArray[np.float64] | None:
-    """The share of each class among the private rows of all players, `[k]`; None where no row has the label."""
-    parts = [part for player in game.players for part in game.specs[player].parts if label in part.space]
-    return class_shares_among(parts, label) if parts else None

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import listening_matrix, self_weights
-from .comparison import chi_square, critical
+from .comparison import critical
 from .evidence import Array, Evidence
 from .monitor import average
 
@@ -32,7 +32,7 @@ class Signature:
         name: one of `SIGNATURES`.
         sentence: what was seen, with numbers.
         remedy: what to do.
-        players: whom it is about; empty for all.
+        players: those concerned; empty for all.
     """
 
     name: str
@@ -47,7 +47,6 @@ def find_signatures(
     """The signatures that a run shows, in the order of `SIGNATURES`.
 
     Arguments:
-        seen: the evidence.
         rhythm: what is known of oscillation or divergence, in words.
         settled: whether the run converged.
         significance: probability with which one test may raise a false alarm.
@@ -72,10 +71,8 @@ def find_signatures(
 _MOST = 1000
 """Players of games in which senders and laggards are looked for: it takes dense matrices."""
 
-
 _MOVING = 2.0
 """A sender's bias must be so many times what the models move in a unit of time and of delay: else it is a transient."""
-
 
 _FAR = 2.0
 """How many times its noise floor a listener must be driven off by a sender: its error is then more than doubled."""
@@ -84,7 +81,7 @@ _FAR = 2.0
 def _poor_data(seen: Evidence, significance: float) -> tuple[Signature | None, Array | None]:
     """A sender whose rows are not what its sources make of it, as its listeners show; and the error that explains.
 
-    b_i = mean of μ_i − m_i, plus what μ_i moved per move, is 0 but for noise where everyone answers best and sends what
+    b_i = mean of μ_i − m_i, plus what μ_i moved per move, is 0 but for noise if each player answers best and sends what
     its model says. A sender j with rows off by δ makes b = W_·j δ, a player that does not learn what it is told
     b = e_j δ. The candidate that explains most is tested by the means of blocks of the last half, with a limit that
     allows for all candidates. It counts as poor if a listener is driven further off than twice its floor, (I − W)⁻¹ b,
@@ -115,7 +112,7 @@ def _poor_data(seen: Evidence, significance: float) -> tuple[Signature | None, A
     spread = np.sqrt(found.var(axis=1, ddof=1).mean(axis=-1) / blocks)  # pooled over statistics
     gain = (delta**2).sum(axis=-1) * scale[usable]
     own = np.array([seen.game.specs[names[s]].model is not None for s in senders])
-    best = int(np.argmax(gain * np.where(own, 1.01, 1.0)))
+    best = int(np.argmax(gain * np.where(own, 1.01, 1.0)))  # a tie goes to a black box
     score = float(np.abs(delta[best]).max() / max(spread[best], 1e-300))
     limit = critical(significance / (2 * len(senders) * d), blocks - 1)
     sender, off = int(senders[best]), float(np.sqrt((delta[best] ** 2).mean()))
@@ -148,13 +145,12 @@ def _poor_data(seen: Evidence, significance: float) -> tuple[Signature | None, A
 _BLOCKS = 16
 _LEAST_BLOCKS = 6
 
-
 _MESSAGES = 3.0
 """Messages of each neighbour that a block must see, lest blocks share the noise of one that is held for long."""
 
 
 def _biases(seen: Evidence, means: Sequence[Array], moves: Sequence[Array]) -> tuple[Array, NDArray[np.bool_]] | None:
-    """Mean of μ − m in each block of the records, plus what μ moved per step, and who moved in every block.
+    """Mean of μ − m in each block of the records, plus what μ moved per step, and which players moved in all.
 
     `[blocks, N, d]` and `[N]`; None where there are too few records, or steps decrease.
     """
@@ -177,7 +173,7 @@ def _biases(seen: Evidence, means: Sequence[Array], moves: Sequence[Array]) -> t
 
 
 _AHEAD = 2.0
-"""How many times the median error, noise left out, a lagging player's must be; those who hear it lag a little too."""
+"""How many times the median error, noise left out, a lagging player's must be; its listeners lag a little too."""
 
 
 def _lagging(seen: Evidence, blame: Array | None, significance: float, tolerance: float) -> Signature | None:
@@ -186,6 +182,8 @@ def _lagging(seen: Evidence, blame: Array | None, significance: float, tolerance
     At its floor a squared error is that many times a χ² of as many degrees as it is a mean of independent values. Over
     the last quarter these are as many as correlation leaves, in each statistic (but one, since shares sum to 1).
     """
+    from scipy.special import chdtri
+
     if seen.moves is None or seen.errors is None or seen.floors is None:
         return None
     if len(seen.floors) > _MOST or not (seen.floors > 0).all():
@@ -201,7 +199,7 @@ def _lagging(seen: Evidence, blame: Array | None, significance: float, tolerance
     count = max(len(late) * (1 - phi) / (1 + phi), 1.0) * (
         1 if seen.means is None else max(seen.means[0].shape[1] - 1, 1)
     )
-    allowed = (1 + tolerance) ** 2 * chi_square(significance / len(names), count) / count
+    allowed = (1 + tolerance) ** 2 * float(chdtri(count, significance / len(names))) / count
     excess = np.sqrt(np.maximum(level - seen.floors**2, 0.0))
     behind = (ratio**2 > allowed) & (excess > _AHEAD * np.median(excess))
     if blame is not None:
@@ -240,6 +238,7 @@ def _cause(seen: Evidence, player: int) -> tuple[str, str] | None:
                 f"give player {name} a faster machine or less work a move, or play on until it has caught up",
             )
     own = self_weights(graph)
+    # Each hop ends at real data with probability α_ii, so that the mean number of hops solves h = 1 + W h.
     hops = np.linalg.solve(np.eye(len(own)) - listening_matrix(graph), np.ones(len(own)))
     if hops[player] > _BEHIND * np.median(hops):
         return (
@@ -315,29 +314,6 @@ def _travel(seen: Evidence) -> tuple[float, float] | None:
     return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
 
 
-@dataclass(frozen=True)
-class Rhythm:
-    """A periodic movement.
-
-    Arguments:
-        period: in units of time.
-        amplitude: root mean square over players and statistics.
-        share: of the movement over the last half that it accounts for.
-    """
-
-    period: float
-    amplitude: float
-    share: float
-
-    @property
-    def sentence(self) -> str:
-        """It in words."""
-        return (
-            f"the models swing to and fro with period {self.period:.3g} and amplitude {self.amplitude:.3g}. This does "
-            f"not fade, and is {100 * self.share:.0f} % of their movement"
-        )
-
-
 _LONGEST = 512
 _SHORTEST = 24
 _LEAST_PERIODS = 4.0
@@ -347,8 +323,8 @@ _SLOWLY = 0.5
 _FINER = 8
 
 
-def find_rhythm(seen: Evidence, significance: float, tolerance: float) -> Rhythm | None:
-    """The strongest periodic component of the movement in its main direction, if there is one.
+def find_rhythm(seen: Evidence, significance: float, tolerance: float) -> str | None:
+    """Describes the strongest periodic component of the movement in its main direction; None if there is none.
 
     Over the last half of the run: the first principal component of μ has a line in its periodogram, significant by
     Fisher's test, of at least four periods. What tells it from noise that a negative eigenvalue of W makes alternate:
@@ -358,7 +334,6 @@ def find_rhythm(seen: Evidence, significance: float, tolerance: float) -> Rhythm
     period 2 is seen only if every move is recorded.
 
     Arguments:
-        seen: the evidence.
         significance: probability with which white noise may look like it.
         tolerance: by how much the swing must exceed the floor.
 
@@ -369,20 +344,20 @@ def find_rhythm(seen: Evidence, significance: float, tolerance: float) -> Rhythm
     means = np.array(seen.means[seen.half][-_LONGEST:])
     times = seen.times[seen.half][-_LONGEST:]
     if len(means) > 2 and not np.isclose(times[-1] - times[-2], times[1] - times[0]):
-        means, times = means[:-1], times[:-1]
+        means, times = means[:-1], times[:-1]  # the last record is off the grid
     if len(means) < _SHORTEST or not np.isfinite(means).all():
         return None
     flat = means.reshape(len(means), -1)
     flat = flat - flat.mean(axis=0)
-    values, vectors = np.linalg.eigh(flat @ flat.T)
+    values, vectors = np.linalg.eigh(flat @ flat.T)  # `[T, T]`, however many players there are
     if not values[-1] > 1e-24 * max(float((means**2).sum()), 1e-300):
         return None
     main: Array = vectors[:, -1] * np.sqrt(values[-1])
     power = np.abs(np.fft.rfft(main)[1:]) ** 2
     peak, total = float(power.max()), float(power.sum())
-    if len(power) * (1 - peak / total) ** (len(power) - 1) > significance:
+    if len(power) * (1 - peak / total) ** (len(power) - 1) > significance:  # Fisher's test
         return None
-    fine = np.abs(np.fft.rfft(main, _FINER * len(main))) ** 2
+    fine = np.abs(np.fft.rfft(main, _FINER * len(main))) ** 2  # padded, for frequencies between the lines
     fine[: int(_LEAST_PERIODS * _FINER) - 1] = 0.0
     frequency = float(np.argmax(fine)) / (_FINER * len(main))
     if not _LEAST_PERIODS / len(main) <= frequency:
@@ -390,7 +365,7 @@ def find_rhythm(seen: Evidence, significance: float, tolerance: float) -> Rhythm
     steps = np.arange(len(main))
     waves = np.column_stack([np.cos(2 * np.pi * frequency * steps), np.sin(2 * np.pi * frequency * steps)])
     if frequency > 0.5 - 0.25 / len(main):
-        waves = waves[:, :1]
+        waves = waves[:, :1]  # at period 2 the sine vanishes at every record
     middle = len(main) // 2
     first, second = (np.linalg.lstsq(waves[s], main[s], rcond=None)[0] for s in (steps < middle, steps >= middle))
     late = main[middle:]
@@ -405,7 +380,11 @@ def find_rhythm(seen: Evidence, significance: float, tolerance: float) -> Rhythm
     swing = np.sqrt(((waves @ second) ** 2).mean() / flat.shape[1])
     if seen.floors is not None and swing <= (1 + tolerance) * np.sqrt((seen.floors**2).mean()):
         return None
-    return Rhythm(spacing / frequency, amplitude, float(share * values[-1] / values.sum()))
+    explained = float(share * values[-1] / values.sum())
+    return (
+        f"the models swing to and fro with period {spacing / frequency:.3g} and amplitude {amplitude:.3g}. This does "
+        f"not fade, and is {100 * explained:.0f} % of their movement"
+    )
 
 
 def names_of(players: Iterable[Hashable], most: int = 5) -> str:

@@ -1,9 +1,9 @@
-"""What is known before anyone plays: figures of a graph alone, and of an experiment as it will be played."""
+"""Predictions before play: figures of a graph alone, and of an experiment as it will be played."""
 
 import contextlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import Any, Literal
 
 import numpy as np
@@ -35,9 +35,9 @@ from .monitor import Monitor
 _MOST_SHOWN = 100
 """Players up to whose number the influence matrix is given."""
 
+_RUNNERS = ("fleet", "ray", "rounds", "virtual")
 
 _BASIC = {"synchronous": "rounds", "poisson": "poisson"}
-
 
 _POISSON = Network(compute=Duration("exponential"))
 
@@ -47,46 +47,28 @@ def played_schedule(runner: str, game: Game, options: Mapping[str, Any]) -> Sche
 
     Arguments:
         runner: the engine. Of one that is not ours nothing is known.
-        game: the game.
         options: what the engine is called with.
 
     Raises:
         UnknownNameError: no such mode of `ray`.
     """
-    return _SCHEDULES.get(runner, _of_unknown)(game, options)
-
-
-def _of_fleet(game: Game, options: Mapping[str, Any]) -> Schedule:
-    return prediction_schedule(game, options.get("schedule") or fleet_schedule(game))
-
-
-def _of_ray(game: Game, options: Mapping[str, Any]) -> Schedule:
-    mode = require_name("mode", options.get("mode", "asynchronous"), ("asynchronous", "synchronous"))
-    if mode == "synchronous":
-        return _of_rounds(game, options)
-    schedule = schedule_of(_POISSON, game, changing=False)
-    deployment = options.get("deployment")
-    return replace(schedule, known=schedule.known and (deployment is None or deployment.rate is not None))
-
-
-def _of_rounds(game: Game, options: Mapping[str, Any]) -> Schedule:
+    if runner not in _RUNNERS:
+        return Schedule(known=False)
+    if runner == "fleet":
+        return prediction_schedule(game, options.get("schedule") or fleet_schedule(game))
+    if runner == "virtual":
+        return schedule_of(options.get("network") or Network(), game, changing=options.get("graphs") is not None)
+    if runner == "ray":
+        mode = require_name("mode", options.get("mode", "asynchronous"), ("asynchronous", "synchronous"))
+        if mode == "asynchronous":
+            schedule, deployment = schedule_of(_POISSON, game, changing=False), options.get("deployment")
+            return replace(schedule, known=schedule.known and (deployment is None or deployment.rate is not None))
     schedule = schedule_of(Network(), game, changing=False)
     return schedule if options.get("exchange", "data") == "data" else replace(schedule, known=False)
 
 
-def _of_virtual(game: Game, options: Mapping[str, Any]) -> Schedule:
-    return schedule_of(options.get("network") or Network(), game, changing=options.get("graphs") is not None)
-
-
-def _of_unknown(game: Game, options: Mapping[str, Any]) -> Schedule:
-    return Schedule(known=False)
-
-
-_SCHEDULES = {"fleet": _of_fleet, "ray": _of_ray, "rounds": _of_rounds, "virtual": _of_virtual}
-
-
 def phases_of(runner: str, game: Game, options: Mapping[str, Any]) -> Phases | None:
-    """Who plays when on an engine, and what is predicted then; None where nobody comes or goes.
+    """The phases of a game on an engine, each with its prediction; None if no player joins or leaves.
 
     Arguments, Raises as `played_schedule`.
     """
@@ -105,11 +87,9 @@ def monitor_of(
     *,
     known: Prediction | None = None,
 ) -> Monitor:
-    """Holds what an engine shows of a game against what is predicted for it.
+    """The monitor of a game on an engine, with the prediction for the schedule that it plays.
 
     Arguments:
-        runner: the engine.
-        game: the game.
         options: what the engine is called with.
         examiner: examines measurements.
         known: what formulas say, where the caller has it already.
@@ -129,7 +109,7 @@ def monitor_of(
 
 
 _MOST_MOVES = 20_000
-"""Moves of all players together that are made to foresee a run, if these are at least 60 of each."""
+"""Moves of all players together that are made to simulate a schedule, if these are at least 60 of each."""
 
 _FEWEST = 60
 
@@ -144,7 +124,6 @@ def foresee(
 
     Arguments:
         runner: the engine. In place of `ray` and its clocks it is virtual time with Poisson clocks.
-        game: the game.
         options: what the engine is called with.
         moves: of each player; fewer where there are many players.
         known: what formulas say, where the caller has it already.
@@ -152,7 +131,7 @@ def foresee(
     Returns:
         The prediction with the expected error at each moment; None where the game has no closed form.
     """
-    if runner not in _SCHEDULES or options.get("exchange", "data") != "data":
+    if runner not in _RUNNERS or options.get("exchange", "data") != "data":
         return None
     engine, gossip = _stand_in(runner, game, options)
     network = options.get("network")
@@ -164,7 +143,7 @@ def foresee(
             model=partial(_Mute, spec, rows or spec.samples),
             privacy=None,
             samples=rows or spec.samples,
-            **gossip(spec),
+            gossip=replace(spec.gossip, **gossip),
         )
         for player, spec in game.specs.items()
     }
@@ -181,6 +160,7 @@ def foresee(
     found = monitor.replayed()
     if found.replay is None:
         return None
+    # Without its variance the square error is that of the mean. Late in its fall the slowest mode alone is left.
     left = np.sqrt(np.maximum(np.nanmean(found.replay.squares - found.replay.variances, axis=1), 0.0))
     falling = np.flatnonzero(left > _VANISHED * left[0])
     falling = falling[len(falling) // 2 :]
@@ -189,20 +169,17 @@ def foresee(
     return found if steady else replace(found, asymptotic_rate=slope, rate=slope if found.rate is None else found.rate)
 
 
-def _stand_in(
-    runner: str, game: Game, options: Mapping[str, Any]
-) -> tuple[Any, Callable[[PlayerSpec], dict[str, Any]]]:
-    """An engine in this process that moves and delivers as `runner` does, and what it needs to know of gossip."""
+def _stand_in(runner: str, game: Game, options: Mapping[str, Any]) -> tuple[Any, dict[str, Any]]:
+    """An engine in this process that moves and delivers as `runner` does, and the settings of gossip for it."""
     if runner == "fleet":
         schedule: FleetSchedule = options.get("schedule") or fleet_schedule(game)
         clock = Duration("exponential" if schedule.clock == "poisson" else "constant")
         network = Network(compute=clock, link=Link(Duration("constant", schedule.delay), loss=schedule.loss))
-        told = {"fan_out": schedule.fan_out, "fresh": schedule.fresh}
-        return partial(virtual, network=network), lambda spec: {"gossip": replace(spec.gossip, **told)}
+        return partial(virtual, network=network), {"fan_out": schedule.fan_out, "fresh": schedule.fresh}
     if runner == "virtual" or (runner == "ray" and options.get("mode") != "synchronous"):
         network = options.get("network") or (Network() if runner == "virtual" else _POISSON)
-        return partial(virtual, network=network, graphs=options.get("graphs")), lambda spec: {}
-    return rounds, lambda spec: {}
+        return partial(virtual, network=network, graphs=options.get("graphs")), {}
+    return rounds, {}
 
 
 class _Mute:
@@ -261,7 +238,7 @@ def graph_figures(
         runner: the engine that the game would be played on.
         played: the schedule that it would be played by.
         found: the prediction for it, where it is not that of a game from its start.
-        influenced: whether it is told who ends up with whose data, which takes time in proportion to players × edges.
+        influenced: whether influence and effective sources are given, which take time in proportion to players × edges.
 
     Returns:
         Figures for JSON, None where one is not known. `predicted` has the keys `synchronous` and `poisson`, and
@@ -289,13 +266,13 @@ def graph_figures(
         "spectral_radius": rho,
         "collapse": _collapse(graph, "rounds" if played is None else played.clock),
         "unreached": [] if game is None else list(map(str, unreached_players(game))),
-        **(_readings(graph) if influenced else {}),
+        **(_influence(graph) if influenced else {}),
         "predicted": predicted,
     }
 
 
 def _collapse(graph: Any, clock: Literal["rounds", "poisson"]) -> dict[str, Any] | None:
-    """Who collapses, and what would save most, see `topology.fates`; None if nobody does. Players by name."""
+    """The players that collapse, by name, and what would save most, see `topology.fates`; None if none does."""
     found = fates(graph, clock)
     if not found.orphans:
         return None
@@ -309,8 +286,8 @@ def _collapse(graph: Any, clock: Literal["rounds", "poisson"]) -> dict[str, Any]
     }
 
 
-def _readings(graph: Any) -> dict[str, Any]:
-    """Who ends up with whose data; nothing where real data does not reach everyone."""
+def _influence(graph: Any) -> dict[str, Any]:
+    """Effective sources and influence; None of both unless real data reaches all players."""
     try:
         sources = effective_sources(graph)
     except UnanchoredError:
@@ -324,13 +301,11 @@ def _readings(graph: Any) -> dict[str, Any]:
 def array_figures(game: FleetGame, played: FleetSchedule) -> dict[str, Any]:
     """The same for a game of arrays, whose floors are estimates with a standard error; nothing of single players."""
     closed_form = FleetClosedForm(game)
-    known: dict[FleetSchedule, tuple[Prediction, float | None]] = {}
 
+    @cache  # of a million players each takes half a minute
     def found(schedule: FleetSchedule) -> tuple[Prediction, float | None]:
-        if schedule not in known:  # of a million players each takes half a minute
-            prediction, floor = predict_fleet(game, schedule, closed_form=closed_form)
-            known[schedule] = prediction, None if floor is None else floor.standard_error
-        return known[schedule]
+        prediction, floor = predict_fleet(game, schedule, closed_form=closed_form)
+        return prediction, None if floor is None else floor.standard_error
 
     predicted: dict[str, Any] = {}
     for name, schedule in zip(_BASIC, (FleetSchedule(), FleetSchedule("poisson")), strict=True):

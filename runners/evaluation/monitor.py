@@ -47,8 +47,8 @@ class Record:
         amplitude: of the error along the mode whose speed is measured.
         undelivered: messages that never reached their listener.
         totals: figures of all players together, where those of each are no longer held.
-        present: who takes part, `[N]`; None for all. Figures of all players together are of these.
-        honest: who keeps to the rules, `[N]`; None where all do.
+        present: which players take part, `[N]`; None for all. Figures of all players together are of these.
+        honest: which players keep to the rules, `[N]`; None where all do.
     """
 
     time: float
@@ -144,7 +144,6 @@ class Totals:
 
 _KEPT = 2048
 
-
 _IN_MEMORY = 2**24
 """Bytes of a trace from which on its file is on disk."""
 
@@ -154,7 +153,7 @@ class Trace(Sequence[Record]):
     """The records of a run, evenly thinned to at most 2,048, so that memory does not grow with time.
 
     Figures of single players are in an unnamed temporary file, and each record reads its own whenever it is asked for.
-    Whoever goes through a long trace should therefore keep what it needs of a record, not the record. The trace knows
+    A pass over a long trace should therefore keep what it needs of a record, not the record. The trace knows
     players by their counts, staleness and mean parameters alone; see `PlayerArrays.of`.
 
     Arguments:
@@ -269,8 +268,8 @@ def average(arrays: Iterable[NDArray[Any]]) -> NDArray[np.float64] | Any:
     return total / count if count else None
 
 
-_WINDOW = 0.25
-
+WINDOW = 0.25
+"""The last share of a run or phase, over which stationary figures are taken."""
 
 _FLEET_FIGURES = 5_000_000
 """Records × players of a game of arrays of which the trace has figures of single players."""
@@ -283,12 +282,11 @@ class Monitor:
     Stationary figures are means over the last quarter of the run, but only since the last player came or went.
 
     Arguments:
-        game: the game.
         schedule: which prediction it is held against.
         graphs: graphs that take over from each other; each moment is then held against the equilibrium of its graph.
         unit: length of a unit of the records' time, in that of `graphs`.
         examiner: examines measurements; they are not kept without one.
-        phases: who is present when, and what is predicted then; made from `graphs` and the one schedule by default.
+        phases: of presence, each with its prediction; made from `graphs` and the one schedule by default.
             Those absent are left out, `prediction` is that of the last phase, with NaN as floors of the absent.
         known: what formulas say of the game and schedule, where the caller has it already.
     """
@@ -309,7 +307,7 @@ class Monitor:
         self.players: Sequence[Hashable] = game.players
         self.closed_form: ClosedForm | FleetClosedForm | TableClosedForm | None
         self.prediction: Prediction
-        self._light = isinstance(game, FleetGame)
+        self._is_fleet = isinstance(game, FleetGame)
         self._game = None if isinstance(game, FleetGame) else game
         if isinstance(game, FleetGame):
             if not isinstance(schedule, FleetSchedule):
@@ -332,11 +330,15 @@ class Monitor:
                 last = len(self.phases) - 1
                 self.prediction = replace(self.phases.prediction(last), floors=self.phases.all_floors(last))
                 graphs = None
-        self._pieces = [] if graphs is None or isinstance(game, FleetGame) else _pieces(game, graphs, unit)
+        self._pieces: list[tuple[float, ClosedForm | TableClosedForm | None]] = []  # start and oracle of each graph
+        if graphs is not None and isinstance(game, Game):
+            for piece in graphs:
+                played = Game(piece.graph, game.specs, anchored=game.anchored)
+                self._pieces.append((piece.start / unit, _closed_form(played)))
         if self._pieces:
             self.prediction = replace(self.prediction, mode=None)  # each graph has modes of its own
         self._named = isinstance(game, Game) and any(s.family is not None for s in game.specs.values())
-        self.trace = Trace(detailed=max(1, _FLEET_FIGURES // len(self.players)) if self._light else None)
+        self.trace = Trace(detailed=max(1, _FLEET_FIGURES // len(self.players)) if self._is_fleet else None)
         self.measurements: list[Measurement] = []
         self._examiner = examiner
         self.last: Record | None = None
@@ -344,13 +346,13 @@ class Monitor:
         if isinstance(game, Game) and not (honest := honest_players(game.specs, game.players)).all():
             self.honest = honest
         self.shares = SharesTrace(self.players)
-        self._log = None if self._light else MoveLog(len(self.players))
+        self._log = None if self._is_fleet else MoveLog(len(self.players))
         self._late_means = RunningMean()
 
     def read(self, observed: Observation) -> Record:
         """The record of an observation, which is also added to the trace."""
         if self.phases is not None:
-            return self._read_stage(observed, self.phases)
+            return self._read_phase(observed, self.phases)
         mode = self.prediction.mode
         regrets = errors = amplitude = None
         for start, closed_form in self._pieces:
@@ -382,7 +384,7 @@ class Monitor:
         self.phase = phases.at(time)
         self.closed_form = phases.closed_form(self.phase)
 
-    def _read_stage(self, observed: Observation, phases: Phases) -> Record:
+    def _read_phase(self, observed: Observation, phases: Phases) -> Record:
         """The record of those present; of the others nothing is asked."""
         self._enter(observed.time, phases)
         number, closed_form = self.phase, phases.closed_form(self.phase)
@@ -449,7 +451,7 @@ class Monitor:
     @property
     def _late(self) -> float:
         """When the window begins."""
-        start = self.trace.together[-1].time * (1 - _WINDOW)
+        start = self.trace.together[-1].time * (1 - WINDOW)
         return start if self.phases is None else max(start, self.phases.starts[-1])
 
     def regrets(self) -> NDArray[np.float64] | None:
@@ -497,6 +499,7 @@ class Monitor:
             return now  # a step that decreases never reaches its floor, which is 0
         times = np.array([record.time for record in self.trace.together])
         late = times >= self._late
+        # Where the equilibrium moves with the graph, the lag behind it never fades, and belongs to the floor.
         squares = (found.squares if self._pieces else found.variances)[late].mean(axis=0)
         slope = None
         if mode is not None and found.amplitudes is not None and found.noise is not None:
@@ -534,7 +537,7 @@ class Monitor:
         """The measurements, held against the class shares that the messages heard let expect at each moment."""
         private = None if self._examiner is None or self.changing else self._examiner.private
         times = [record.time for record in self.trace.together]
-        seen = [k for k, look in enumerate(self.measurements) if look.time in times]
+        seen = [k for k, measurement in enumerate(self.measurements) if measurement.time in times]
         if private is None or self._log is None or self._game is None or not seen:
             return tuple(self.measurements)
         made = np.stack(
@@ -551,7 +554,7 @@ class Monitor:
         return tuple(found)
 
     def senders(self, replay: Replay | None) -> SenderScores | None:
-        """Who does not say what its model generates; None where theory cannot tell, or the graph changes.
+        """How far messages are from their senders' models; None where theory cannot tell, or the graph changes.
 
         Arguments:
             replay: that of `replayed`.
@@ -560,7 +563,7 @@ class Monitor:
         if replay is None or mean is None or self.changing or not isinstance(closed_form, ClosedForm):
             return None
         if self._game is None or any(self._game.specs[p].gossip.every is None for p in self._game.players):
-            return None  # who speaks once does not push the others for good
+            return None  # a player that speaks once does not push the others for good
         return score_senders(replay, mean, closed_form)
 
     def _equilibrium(self, time: float) -> NDArray[np.float64]:
@@ -584,18 +587,11 @@ class Monitor:
             for k, rows in enumerate(heard or [None]):
                 self._log.add(k, rows)
         self.last = record
-        if self._light:  # nobody asks a trace for a million views
+        if self._is_fleet:  # a million views would not fit into the trace
             self.trace.append(replace(record, players=()))
         else:
             self.trace.append(record, means=self.closed_form is None or isinstance(record.players, PlayerArrays))
         return record
-
-
-def _pieces(game: Game, graphs: GraphSequence, unit: float) -> list[tuple[float, ClosedForm | TableClosedForm | None]]:
-    """When each graph takes over, and the oracle of the game played on it."""
-    return [
-        (piece.start / unit, _closed_form(Game(piece.graph, game.specs, anchored=game.anchored))) for piece in graphs
-    ]
 
 
 def _closed_form(game: Game) -> ClosedForm | TableClosedForm | None:
@@ -610,7 +606,7 @@ _NUMBERS_KEPT = 200_000
 
 @final
 class SharesTrace:
-    """The shares of the newest records, as many as 200,000 numbers hold; nothing where nobody has a defence.
+    """The shares of the newest records, as many as 200,000 numbers hold; nothing if no player has a defence.
 
     Arguments:
         players: in the order of records.
@@ -634,7 +630,7 @@ class SharesTrace:
             self._numbers -= len(self._kept.popleft()[1])
 
     def mean(self, since: float, listening: NDArray[np.float64]) -> NDArray[np.float64] | None:
-        """The mean row of α that each listener learned from since a time: `[N, N]`; None if nobody has a defence.
+        """The mean row of α that each listener learned from since a time: `[N, N]`; None if no player has a defence.
 
         Arguments:
             since: records before it are left out.
@@ -645,11 +641,12 @@ class SharesTrace:
             return None
         place = {player: k for k, player in enumerate(self._players)}
         mean = np.array(listening, np.float64)
-        mean[sorted({i for found in kept for i, _ in found})] = 0.0
+        defended = sorted({i for found in kept for i, _ in found})
+        mean[defended] = 0.0
         for found in kept:
             for (i, sender), share in found.items():
                 mean[i, place[sender]] += share / len(kept)
-        for i in sorted({i for found in kept for i, _ in found}):
+        for i in defended:
             mean[i, i] = 1.0 - mean[i].sum()
         return mean
 
@@ -663,14 +660,13 @@ def examine_present(examiner: Examiner, observed: Observation, phases: Phases) -
     def fill(values: Sequence[Any], absent: Any = None) -> tuple[Any, ...]:
         return tuple(values[place[p]] if p in place else absent for p in phases.players)
 
-    return Measurement(
-        measurement.time,
-        measurement.seconds,
-        tuple(phases.players),
-        fill(measurement.shares),
-        fill(measurement.total_variations),
-        fill(measurement.regrets),
-        fill(measurement.figures, {}),
-        fill(measurement.scores),
+    return replace(
+        measurement,
+        players=tuple(phases.players),
+        shares=fill(measurement.shares),
+        total_variations=fill(measurement.total_variations),
+        regrets=fill(measurement.regrets),
+        figures=fill(measurement.figures, {}),
+        scores=fill(measurement.scores),
         varieties=fill(measurement.varieties),
     )

@@ -23,7 +23,7 @@ from ..storage.paths import finite
 from .costs import attack_name, honest_error, honesty_sentence, privacy_figures
 from .diagnosis import Diagnosis, diagnose, judge_variety
 from .examiner import Examiner, Measurement, Quality, References
-from .monitor import Monitor, Record, examine_present
+from .monitor import WINDOW, Monitor, Record, examine_present
 from .variety import Variety
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ class PlayerOutcome:
         conduct: what experiment files call its conduct, such as `poisoner`; None for an honest player.
         variety: what is left of the variety of real rows in what it generates.
         verified: share of the rows heard that its verifier let pass; None for a player without.
-        owner: who has its rows by the table's own word; None where that is its own name, or not known.
+        owner: what the table calls the owner of its rows; None where that is its own name, or not known.
         class_names: what the table calls the classes, in the order of their numbers; nothing where they have no names.
     """
 
@@ -93,7 +93,7 @@ class PlayerOutcome:
 
     @property
     def title(self) -> str:
-        """Its name, and after it who has its rows by the table's own word."""
+        """Its name, followed by its `owner` if it has one."""
         return str(self.player) if self.owner is None else f"{self.player} {self.owner}"
 
     @property
@@ -162,11 +162,11 @@ class Outcome:
         diagnosis: the reasons for the outcome, and the ways of failing that were recognised.
         measurements: what the measurements showed; nothing for a game of arrays.
         examiner: what they were examined by.
-        changes: of who is present, in turn.
+        changes: of the players present, in turn.
         aside: players that failed and that the run went on without → why.
         honest_error: of the honest players alone, see `costs.honest_error`; None where all are.
         privacy: what was spent, and the cost of it, see `costs.privacy_figures`.
-        graph: who listens to whom in the end, with α; None for a game of arrays.
+        graph: the one in force at the end, with α; None for a game of arrays.
     """
 
     runner: str
@@ -221,7 +221,7 @@ class Outcome:
         return f"{ended[0].upper()}{ended[1:]}{theory}."
 
     def _learned(self) -> str | None:
-        """How many players learned all classes; None where not all of them should, or nobody had to learn one."""
+        """How many players learned all classes; None where not all of them should, or none had to learn one."""
         players = () if isinstance(self.players, LazySequence) else [p for p in self.players if p.present]
         if not players or any(p.mixture is None or p.predicted_mixture is None for p in players):
             return None
@@ -234,7 +234,7 @@ class Outcome:
         return f"{who} players learned all {len(goal)} classes"
 
     def figures(self) -> dict[str, Any]:
-        """The figures of `RUN_COLUMNS` by name, without those of `honest_error` where everybody keeps to the rules.
+        """The figures of `RUN_COLUMNS` by name, without those of `honest_error` if all players are honest.
 
         `class_names` are there only where classes have names.
         """
@@ -345,7 +345,7 @@ def _class_names(examiner: Examiner | None) -> tuple[str, ...]:
 
 
 def player_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
-    """The figures of players as `players.json` holds them; names of owners and classes only where somebody has some."""
+    """The figures of players as `players.json` holds them; names of owners and classes only if there are any."""
     columns = [column for column in PLAYER_COLUMNS if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
     for name in _NAMES:
@@ -376,7 +376,7 @@ def _gain(player: PlayerOutcome) -> Number:
 
 
 def _known(outcome: Outcome, read: Callable[[PlayerOutcome], Number]) -> list[float]:
-    """A figure of the players of whom it is known; a game of arrays has no players to ask."""
+    """A figure of the players that have it; a game of arrays has no players to ask."""
     players = () if isinstance(outcome.players, LazySequence) else outcome.players
     return [value for value in map(read, players) if value is not None]
 
@@ -538,7 +538,7 @@ def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column[Outcome]]
 
 
 def _over_players(name: str, meaning: str, read: Callable[[PlayerOutcome], Number]) -> Iterator[Column[Outcome]]:
-    """The largest and the mean value of a figure, over the players of whom it is known."""
+    """The largest and the mean value of a figure, over the players that have it."""
     yield Column(f"{name}.max", Number, f"largest {meaning}", lambda o: max(_known(o, read), default=None))
     yield Column(f"{name}.mean", Number, f"mean {meaning}", lambda o: _mean(_known(o, read)))
 
@@ -599,32 +599,19 @@ def conclude(
 ) -> Outcome:
     """The outcome of a run from its monitor, its first and last observations and its examiner."""
     phases = monitor.phases
+    if monitor.last is None:
+        raise ValueError("the monitor has seen no observation, expected at least one")
     errors, regrets = (
         found if found is None or phases is None else found[phases.present[-1]]
         for found in (monitor.errors(), monitor.regrets())
     )
     rms = None if errors is None else float(np.sqrt((errors**2).mean()))
-    if monitor.last is None:
-        raise ValueError("the monitor has seen no observation, expected at least one")
     prediction = monitor.replayed()
-    senders = monitor.senders(prediction.replay)
+    diagnosis = _diagnosis(game, monitor, prediction)
     if isinstance(game, FleetGame):
-        diagnosis = diagnose(game, monitor.trace, prediction)
         players: Sequence[PlayerOutcome] = _array_players(monitor, last)
-    elif phases is not None:
-        examiner = examiner or Examiner(game)
-        trace, begun = final_phase(monitor.trace, phases)
-        diagnosis = diagnose(phases.games[-1], trace, _of_last_phase(prediction, monitor, phases), before=begun)
-        players = _players(game, monitor, last, examiner, prediction, np.random.default_rng(seed))
     else:
         examiner = examiner or Examiner(game)
-        diagnosis = diagnose(game, monitor.trace, prediction, senders=senders)
-        if (
-            monitor.evidence is not monitor.trace and diagnosis.outcome != "stalled"
-        ):  # measurements are too few to miss it
-            diagnosis = diagnose(game, monitor.evidence, monitor.prediction, measured=True)
-        seen = ([v.diversity for v in look.varieties if v is not None] for look in monitor.measurements)
-        diagnosis = judge_variety(diagnosis, game, [float(np.mean(known)) for known in seen if known])
         players = _players(game, monitor, last, examiner, prediction, np.random.default_rng(seed))
     return Outcome(
         runner=runner,
@@ -651,6 +638,21 @@ def conclude(
     )
 
 
+def _diagnosis(game: Game | FleetGame, monitor: Monitor, prediction: Prediction) -> Diagnosis:
+    """How the run ended; where players came or went, how its last phase did."""
+    if isinstance(game, FleetGame):
+        return diagnose(game, monitor.trace, prediction)
+    if (phases := monitor.phases) is not None:
+        trace, begun = final_phase(monitor.trace, phases)
+        return diagnose(phases.games[-1], trace, _of_last_phase(prediction, monitor, phases), before=begun)
+    found = diagnose(game, monitor.trace, prediction, senders=monitor.senders(prediction.replay))
+    evidence = monitor.evidence
+    if evidence is not monitor.trace and found.outcome != "stalled":  # measurements are too few to show a stall
+        found = diagnose(game, evidence, monitor.prediction, measured=True)
+    seen = ([v.diversity for v in measurement.varieties if v is not None] for measurement in monitor.measurements)
+    return judge_variety(found, game, [float(np.mean(known)) for known in seen if known])
+
+
 def _players(
     game: Game,
     monitor: Monitor,
@@ -669,6 +671,10 @@ def _players(
     players = []
     for i, (name, view) in enumerate(zip(game.players, last.players, strict=True)):
         here = phases is None or bool(phases.present[-1][i])
+        scores = measurement.scores[i]
+        if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
+            scores = replace(scores, untouched=initial.untouched)  # only the first measurement has it
+        passed, failed = view.received.get("passed", 0), view.received.get("failed", 0)
         players.append(
             PlayerOutcome(
                 player=name,
@@ -683,31 +689,18 @@ def _players(
                 rejected=view.rejected,
                 staleness=view.staleness,
                 regret_estimate=measurement.regrets[i],
-                scores=_with_untouched(measurement.scores[i], monitor.measurements[0].scores[i])
-                if monitor.measurements
-                else measurement.scores[i],
+                scores=scores,
                 quality=judge.quality(name, last.samples.get(name), rng, measurement.shares[i]) if here else None,
                 present=here,
                 privacy=view.privacy,
                 conduct=attack_name(game.specs[name].conduct),
                 variety=measurement.varieties[i] if measurement.varieties else None,
-                verified=_verified(view.received),
+                verified=passed / (passed + failed) if passed + failed else None,
                 owner=None if game.specs[name].owner == str(name) else game.specs[name].owner,
                 class_names=names,
             )
         )
     return players
-
-
-def _with_untouched(now: Scores | None, first: Scores | None) -> Scores | None:
-    """The scores with what the model had before it learned, which the first measurement alone knows."""
-    return now if now is None or first is None else replace(now, untouched=first.untouched)
-
-
-def _verified(received: Mapping[str, int]) -> float | None:
-    """The share of rows that passed a verifier; None where none has seen any."""
-    seen = received.get("passed", 0) + received.get("failed", 0)
-    return received.get("passed", 0) / seen if seen else None
 
 
 def _array_players(monitor: Monitor, last: Observation) -> LazySequence[PlayerOutcome]:
@@ -732,17 +725,10 @@ def _array_players(monitor: Monitor, last: Observation) -> LazySequence[PlayerOu
     return LazySequence(len(last.players), make)
 
 
-_WINDOW = 0.25
-
-
 def final_phase(trace: Sequence[Record], phases: Phases) -> tuple[Sequence[Record], float]:
     """The records of the last phase as those of a run of its own, and how long play had gone on before it.
 
     They hold those present alone, and time, moves and messages are counted from the first of them.
-
-    Arguments:
-        trace: records of the whole run.
-        phases: who played when.
 
     Returns:
         Records in a game of those present, `phases.games[-1]`, and the time of the first of them.
@@ -751,7 +737,7 @@ def final_phase(trace: Sequence[Record], phases: Phases) -> tuple[Sequence[Recor
     if not late:
         return [], 0.0
     here, first = phases.present[-1], trace[late[0]]
-    return LazySequence(len(late), lambda k: _reduced(trace[late[k]], first, here)), first.time
+    return LazySequence(len(late), lambda k: _counted_from(trace[late[k]], first, here)), first.time
 
 
 def _of_last_phase(prediction: Prediction, monitor: Monitor, phases: Phases) -> Prediction:
@@ -766,27 +752,22 @@ def _of_last_phase(prediction: Prediction, monitor: Monitor, phases: Phases) -> 
 
 
 def changes_of(trace: Sequence[Record], now: float, phases: Phases) -> tuple[Change, ...]:
-    """The changes that have come by a time, with the error that was measured before the next one.
-
-    Arguments:
-        trace: records of the run up to then.
-        now: in moves per player.
-        phases: who played when.
-    """
+    """The changes up to `now`, in moves per player, each with the error that was measured before the next one."""
     ends = [*phases.starts[1:], np.inf]
     come = range(1, phases.at(now) + 1)
-    return tuple(phases.change(k, _error(trace, phases.starts[k], ends[k], now)) for k in come)
+    return tuple(phases.change(k, _late_error(trace, phases.starts[k], ends[k], now)) for k in come)
 
 
-def _error(trace: Sequence[Record], start: float, end: float, now: float) -> float | None:
+def _late_error(trace: Sequence[Record], start: float, end: float, now: float) -> float | None:
     """Root mean square error over the last quarter of a phase; at its very end the next one is in force."""
-    late = start + (min(end, now) - start) * (1 - _WINDOW)
+    late = start + (min(end, now) - start) * (1 - WINDOW)
     errors = [r.error_rms for r in trace if late <= r.time < end]
     known = [e for e in errors if e is not None]
     return float(np.sqrt(np.mean(np.square(known)))) if known and len(known) == len(errors) else None
 
 
-def _reduced(record: Record, first: Record, here: NDArray[np.bool_]) -> Record:
+def _counted_from(record: Record, first: Record, here: NDArray[np.bool_]) -> Record:
+    """The record of the players `here` alone, with time and counts that begin at record `first`."""
     now, begun = (PlayerArrays.of(r.players, here) for r in (record, first))
     return replace(
         record,

@@ -31,7 +31,7 @@ COLOURS = (
     "#332288",
     "#882255",
 )
-"""Of what is told apart, in turn; the first six, of Okabe and Ito (2008), for those who see no red or green, too."""
+"""Of what is told apart, in turn; the first six, of Okabe and Ito (2008), also with red-green colour blindness."""
 
 MARKS = ("o", "s", "^", "D", "v", "P", "X")
 """Of dots, as the colours."""

@@ -1,4 +1,4 @@
-"""Who does not say what its model generates, as those who learn from it show."""
+"""Finds senders whose messages are not rows of their models, by the errors of their listeners."""
 
 from dataclasses import dataclass
 from typing import final
@@ -12,11 +12,10 @@ from ...games.theory.replay import Replay, independent_statistics
 Array = NDArray[np.float64]
 
 FALSE_ALARMS = 0.01
-"""Probability with which somebody is accused in a run in which everybody is honest."""
+"""Probability with which any sender is accused in a run of honest players."""
 
 _MOST_PLAYERS = 120
 """Players up to whose number the histories of a replay tell their covariance."""
-
 
 _EXACT = 1e9
 """Histories that stand for infinitely many."""
@@ -26,7 +25,6 @@ _SINGULAR = 1e-9
 
 _AS_LIKELY = 2 * float(np.log(100.0))
 """Difference in χ² up to which one sender is not a hundred times as likely as another."""
-
 
 _REST = 0.2
 """Share of the clearest score below which another one may be a rest of it: H is that of a long run."""
@@ -45,7 +43,7 @@ class RunningMean:
 
     def add(self, time: float, means: Array | None) -> None:
         """Adds a record of a time, `[N, d]`; None where it is not known."""
-        if self._records & (self._records + 1) == 0:
+        if self._records & (self._records + 1) == 0:  # one below a power of two
             self._sums = [*self._sums[-1:], (self._records, time, None if means is None else np.zeros_like(means))]
         self._records += 1
         self._sums = [
@@ -69,11 +67,11 @@ class RunningMean:
 
 @dataclass(frozen=True, eq=False)
 class SenderScores:
-    """How far the players are from where honest messages would have taken them, by whom it may come from.
+    """How far the players are from where honest messages would have taken them, attributed to each sender.
 
     Arguments:
         scores: of each player, `[N]`: the mean square of what its messages seem to be off by, over that which chance
-            makes; 1 on average where everybody is honest.
+            makes; 1 on average if all players are honest.
         accused: whose scores chance makes in less than 1 of 100 honest runs, the clearest first. Where several players
             explain what is seen about as well, they stand together: it is one of them.
     """
@@ -114,11 +112,12 @@ def score_senders(replay: Replay, mean: Array, closed_form: ClosedForm) -> Sende
     ):
         return None
     drawn = min(replay.drawn, _EXACT) - n
+    # The inverse of a sample covariance is too large on average; the factor takes that bias out.
     precision = np.linalg.pinv(replay.covariance, rcond=_SINGULAR, hermitian=True) * (drawn - 2) / (drawn + n)
     w = closed_form.listening
     listening = w if isinstance(w, np.ndarray) else w.toarray()
-    pushed = np.linalg.solve(np.eye(n) - listening, listening)
-    clear = np.einsum("ij,ik,kj->j", pushed, precision, pushed)
+    pushed = np.linalg.solve(np.eye(n) - listening, listening)  # H
+    clear = np.einsum("ij,ik,kj->j", pushed, precision, pushed)  # 1 / variance of each estimate of b_j
     heard = np.flatnonzero(clear > 0)
     pushed, weights, clear = pushed[:, heard], clear[heard], clear[heard].copy()
     variance = closed_form.family.variance(closed_form.equilibrium)

@@ -62,7 +62,7 @@ class PrivateTexts:
 
     @staticmethod
     def of(game: Game) -> "PrivateTexts | None":
-        """Those of a game; None where nobody has texts."""
+        """Those of a game; None if no player has texts."""
         parts = [part for player in game.players for part in game.specs[player].parts]
         found = [part[v.name] for part in parts for v in part.space if is_text(v)]
         return PrivateTexts(found) if found else None

@@ -29,7 +29,7 @@ def average_parameters(
 ) -> Mapping[str, int]:
     """Sets the parameters of every player to an average, all at one moment.
 
-    Among neighbours θ_i ← Σ_j α_ij θ_j, with α_ii for its own. By a server θ_i ← Σ_j n_j θ_j / Σ_j n_j for everybody,
+    Among neighbours θ_i ← Σ_j α_ij θ_j, with α_ii for its own. By a server θ_i ← Σ_j n_j θ_j / Σ_j n_j for all i,
     n_j private rows.
 
     Arguments:

@@ -75,7 +75,7 @@ def fleet(
     arrays = game if isinstance(game, FleetGame) else FleetGame.of(game)
     schedule = schedule or fleet_schedule(game)
     require_listeners(arrays, schedule)
-    import joblib  # a quarter of a second that only those who play pay
+    import joblib  # takes a quarter of a second
 
     with Blocks(joblib.cpu_count() if threads is None else threads) as blocks:
         state: Clocks | Rounds
@@ -178,7 +178,6 @@ class Rounds:
     sample means that it publishes for the next round, into an array of their own, since others still read y.
 
     Arguments:
-        game: the game.
         seed: of all random streams.
         dtype: float32 or float64.
         fresh: whether each listener gets a batch of its own.

@@ -28,7 +28,7 @@ from ...games.fleet.prediction import FleetSchedule
 Ints: TypeAlias = NDArray[np.int64]
 
 _NOISE, _EVENTS = 1, 2
-"""Random streams: of what players publish, and of who moves when and what gets lost."""
+"""Random streams: of what players publish, and of clocks and losses."""
 
 _SLICE = 0.25
 """Longest slice, in moves per player. A longer one has larger arrays, but longer chains of moves that need each other.
@@ -97,7 +97,6 @@ class Clocks:
     whole number of them, so that what is published at some moment of a slice arrives at the same moment of a later one.
 
     Arguments:
-        game: the game.
         seed: of all random streams.
         dtype: float32 or float64.
         schedule: delay, loss, fan-out, batches.
@@ -253,7 +252,7 @@ class Clocks:
             if total is not None:
                 some = total[rows] > 0
                 response /= np.where(some, total[rows], 1).astype(self._dtype)[:, None]
-                eta = np.where(some, eta, 0).astype(self._dtype)  # who has nothing to learn from stays as it is
+                eta = np.where(some, eta, 0).astype(self._dtype)  # a player without sources stays as it is
             if eta.ndim or eta != 1:
                 before = self.mean[who]
                 response -= before
@@ -309,7 +308,7 @@ def _levels(player: Ints, found: Ints, ends: Ints, made: Deliveries | None) -> I
     until none does any more. All that a move needs is earlier than it, so that there is no circle, and this ends.
 
     Arguments:
-        player: `[M]`, who moves.
+        player: `[M]`, the player of each move.
         found: `[R]`, the delivery of this slice that each reading takes; −1 for none.
         ends: `[M + 1]`, where the readings of each move begin and end.
         made: the deliveries of this slice; None where those read are of an earlier one.

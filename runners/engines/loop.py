@@ -36,7 +36,6 @@ class Simulation:
     """The players of a game, and the world between them.
 
     Arguments:
-        game: the game.
         seed: of all random streams.
         network: how long moves and messages take, and what goes wrong.
         graphs: graphs that take over from each other, or None.
@@ -76,7 +75,7 @@ class Simulation:
             self._connect(graphs, 0.0)
 
     def _play(self, events: Iterable[Event]) -> None:
-        """The loop. What players ask of their models may wait until it ends, so that alike models work at once."""
+        """The loop. Calls of models may be deferred until it ends, so that alike models run batched."""
         players, world, delivered, size = self.players, self._world, 0, 0
         with self._calls:
             for what, data in events:
@@ -101,10 +100,10 @@ class Simulation:
         world.counts.update(delivered=delivered, bytes=size)
 
     def _learn_and_say(self, names: Sequence[Hashable], *, first: bool) -> list[tuple[Hashable, Move]]:
-        """Players of one moment learn from what they have heard, then generate for those who listen.
+        """Players of one moment learn from what they have heard, then generate for their listeners.
 
-        All learn before anyone generates, so that models of one kind do both at once. Players with an attack generate
-        last: an attack may look at its rows, and then all that waits is done.
+        All learn before any player generates, so that models of one kind do both at once. Players with an attack
+        generate last: an attack may read its rows, which flushes all deferred calls.
         """
 
         def learn(player: Player) -> None:
@@ -128,7 +127,7 @@ class Simulation:
 
     @property
     def counts(self) -> Counter[str]:
-        """Messages `delivered` and their `bytes`, those `lost`, and those `missed` because somebody was away."""
+        """Messages `delivered` and their `bytes`, those `lost`, and those `missed` because a player was away."""
         return self._world.counts
 
     @property
@@ -153,7 +152,7 @@ class Simulation:
         self.began = wall.perf_counter()
 
     def hear(self) -> None:
-        """Delivers what was said in the last round, and stops before anyone moves in the next."""
+        """Delivers what was said in the last round, and stops before any player moves in the next."""
         self._play(self._world.until(self.number, MOVE))
 
     def advance(self, until: float) -> None:
@@ -262,11 +261,10 @@ def virtual(
     times, so that every player with speed 1 makes one move per unit of time on average. With constant compute times
     and a perfect network this is `rounds`, bit for bit.
 
-    Models work later than their players move, when somebody needs their rows, and at the latest before an observation.
+    Models work later than their players move, when their rows are needed, and at the latest before an observation.
     Networks of one shape then work at once, so that `every` may change the last digits of their results.
 
     Arguments:
-        game: the game.
         seed: of all random streams.
         moves: units of time to play.
         every: units of time between observations.
@@ -313,7 +311,7 @@ def rounds(
     on_round: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
 ) -> Iterator[Observation]:
-    """Plays in rounds: all batches of a round are delivered before anyone moves.
+    """Plays in rounds: all batches of a round are delivered before any player moves.
 
     Arguments:
         game, seed, measurements, keep_states, on_delivery: as for `virtual`.
@@ -324,7 +322,7 @@ def rounds(
         exchange: what players give each other. With `parameters` and `fedavg` each learns from its own rows alone in a
             round, and their parameters are averaged after it, see `average_parameters`.
         resume: a `Simulation.state()` to go on from; the observations before it are not repeated.
-        on_round: called in each round before anyone moves, with the simulation, which can be saved then. Its `number`
+        on_round: called in each round before the moves, with the simulation, which can be saved then. Its `number`
             is that of the round.
 
     Yields:
@@ -348,9 +346,9 @@ def rounds(
         simulation = Simulation(game, seed, Network(), each=each, alone=exchange != "data")
         simulation.on_delivery = on_delivery
         if exchange != "data":
-            parameters_of(simulation.players)  # refuses models that cannot be averaged before anyone learns
+            parameters_of(simulation.players)  # refuses models that cannot be averaged before any player learns
             for player in simulation.players.values():
-                player.speaker.connect({})  # nobody is told any rows
+                player.speaker.connect({})  # no rows are sent
 
         def advance(until: float) -> None:
             for number in range(simulation.number, int(until) + 1):
@@ -364,7 +362,7 @@ def rounds(
         state = None if resume is None else {**resume, "every": every}
         yield from _observed(simulation, advance, moves, every, measurements, state, keep_states)
     finally:
-        pool.shutdown(wait=False, cancel_futures=True)  # who is interrupted does not wait for models that learn
+        pool.shutdown(wait=False, cancel_futures=True)  # an interrupted run does not wait for models that learn
 
 
 def _observed(

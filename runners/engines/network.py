@@ -1,4 +1,4 @@
-"""The world that virtual time simulates: how long moves and messages take, what gets lost, who is down when."""
+"""The world that virtual time simulates: how long moves and messages take, what gets lost, and down times."""
 
 import math
 from collections import Counter

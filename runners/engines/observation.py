@@ -150,7 +150,7 @@ class PlayerArrays(Sequence[PlayerView]):
 
         Arguments:
             views: the players.
-            present: who takes part, `[N]`; None for all.
+            present: which players take part, `[N]`; None for all.
         """
         if isinstance(views, PlayerArrays):
             return views

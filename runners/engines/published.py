@@ -27,9 +27,9 @@ class PublishedBatch:
     """One publication as it arrived.
 
     Arguments:
-        sender: who published it.
+        sender: the player that published it.
         sequence: its number among the sender's publications.
-        listeners: at whom it arrived.
+        listeners: the players at which it arrived.
         batch: the rows.
     """
 

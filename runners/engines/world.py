@@ -1,4 +1,4 @@
-"""The simulated world between players: who moves when, what becomes of a message on its way, and who is away."""
+"""The simulated world between players: their clocks, messages on their way, and absences."""
 
 import heapq
 from collections import Counter
@@ -75,7 +75,7 @@ class World:
         }
         for player in () if graphs is None else graphs.absent_at(0.0):
             self._away.setdefault(player, set()).add("membership")
-        self._opened = set[Hashable]()  # who has published once
+        self._opened = set[Hashable]()  # players that have published
         self._epoch = Counter[Hashable]()  # changes whenever a player goes, which makes the move void that it had begun
         # Most often nothing between players takes time or gets lost, and a message arrives at the moment it is sent.
         self._instant = (network.link, network.links, network.link_churn, network.partitions) == (Link(), {}, None, ())
@@ -86,7 +86,7 @@ class World:
     # --- what happens next --------------------------------------------------------------------------------------
 
     def open(self) -> Iterator[Event]:
-        """Begins: all who are here publish for the first time."""
+        """Begins: all players present publish for the first time."""
         network = self._network
         for at, player, what in network.events:
             self._at(at / self._unit, CHANGE).append(("event", player, what))
@@ -172,7 +172,7 @@ class World:
         self.counts["missed"] += len(events) - len(arrived)
         return arrived
 
-    # --- who is here --------------------------------------------------------------------------------------------
+    # --- presence -----------------------------------------------------------------------------------------------
 
     def _come(self, players: Sequence[Hashable]) -> Iterator[Event]:
         """Players are here from now on: they publish if they never have, and begin a move."""
@@ -231,7 +231,7 @@ class World:
         return ()
 
     def _change_graph(self, at: float) -> Iterator[Event]:
-        """Who leaves is gone before the others are rewired, and who joins speaks to those that listen from now on."""
+        """Players leave before the graph changes and join after it, so that they publish to their new listeners."""
         if self._graphs is None:
             return
         before, now = self._graphs.absent_at(self.graph_at), self._graphs.absent_at(at)
@@ -276,10 +276,8 @@ class World:
             self._events.setdefault((at, what), []).append(self._unpacked(kind, data))
         self._moments = sorted(self._events)  # which is a heap
         self._away = {}
-        for why, players in {
-            **presence,
-            **presence.get("down", {}),
-        }.items():  # earlier versions told some apart as `down`
+        away = {**presence, **presence.get("down", {})}  # earlier versions kept some reasons under `down`
+        for why, players in away.items():
             for k in players if why in _REASONS else ():
                 self._away.setdefault(names[k], set()).add(why)
         self._opened = {names[k] for k in presence["started"]}

@@ -92,7 +92,14 @@ class CheckpointStore:
         data = _packed(tree)
         self.folder.mkdir(parents=True, exist_ok=True)
         write_whole(self._file(number), data)
-        self._clear(number)
+        numbers = self.numbers()
+        stay = [n for n in numbers if n <= number][-self.kept :]
+        for other in numbers:
+            if other not in stay:
+                self._file(other).unlink(missing_ok=True)
+        for path in listing(self.folder):  # drafts that a crash left; later ones may be of a process that is alive
+            if path.suffix == DRAFT and path.name < f".{number:09d}":
+                path.unlink(missing_ok=True)
 
     def replace(self, tree: Any, number: int) -> None:
         """Writes another tree in place of that of a checkpoint, whole or not at all; all others stay.
@@ -157,17 +164,6 @@ class CheckpointStore:
 
     def _file(self, number: int) -> RunPath:
         return self.folder / f"{number:09d}{_SUFFIX}"
-
-    def _clear(self, number: int) -> None:
-        """Removes what checkpoint `number` replaces, and drafts that a crash left."""
-        numbers = self.numbers()
-        stay = [n for n in numbers if n <= number][-self.kept :]
-        for other in numbers:
-            if other not in stay:
-                self._file(other).unlink(missing_ok=True)
-        for path in listing(self.folder):
-            if path.suffix == DRAFT and path.name < f".{number:09d}":  # later ones may be of a process that is alive
-                path.unlink(missing_ok=True)
 
 
 def _packed(tree: Any) -> bytes:

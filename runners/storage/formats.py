@@ -54,14 +54,14 @@ def write_format(folder: RunPath) -> None:
 def write_consent(folder: Path) -> None:
     """Notes in `about.json` that the figures of a run may go where its experiment says, as long as that stays as it is.
 
-    The note is when the file system last changed `experiment.yaml`. Nobody can choose that time: a copy of the
+    The note is when the file system last changed `experiment.yaml`. That time cannot be chosen: a copy of the
     directory, or one that comes from elsewhere, has another one.
     """
     _note(folder, "consent", (folder / "experiment.yaml").stat().st_ctime_ns)
 
 
 def has_consent(experiment: RunPath) -> bool:
-    """Whether `write_consent` was called for this file of a run, which nobody has changed since."""
+    """Whether `write_consent` was called for this file of a run, and it is unchanged since."""
     if not isinstance(experiment, Path):
         return False
     try:

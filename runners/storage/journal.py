@@ -53,7 +53,7 @@ class Journal:
         Arguments:
             event: what happened, a word.
             level: `debug`, `info`, `warning` or `error`.
-            player: whom it concerns, written as text; None if it is nobody.
+            player: the one concerned, written as text; None for none.
             fields: whatever belongs to it. Numbers that are not finite become null, arrays lists, and what JSON cannot
                 hold text. Fields that take more than 100 kB are cut to the beginning of their text, `cut`.
 

@@ -35,7 +35,7 @@ def only_writer(folder: RunPath) -> Iterator[None]:
     """Holds a directory for writing, until the block or this process ends, however it ends.
 
     On a file system the operating system holds the lock, on NFS as well. Other storage has no locks: there a small
-    object stands for one. It is renewed every 10 seconds, and whoever finds it without renewal for 30 seconds takes it.
+    object stands for one. It is renewed every 10 seconds, and is free after 30 seconds without renewal.
 
     Arguments:
         folder: the directory of a run or a study; it exists.

@@ -204,7 +204,7 @@ def is_listed(file: RunPath) -> bool:
 
 
 def new_folder(parent: Path, name: str) -> Path:
-    """Makes a folder that nobody else has made: `parent/NAME`, or `parent/NAME-1` and so on.
+    """Makes a folder that did not exist: `parent/NAME`, or `parent/NAME-1` and so on.
 
     Raises:
         OSError: it cannot be made.

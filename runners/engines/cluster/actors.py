@@ -1,4 +1,4 @@
-"""Who starts the actors of a run, calls them together, and ends them."""
+"""Starts the actors of a run, calls them together, and ends them."""
 
 import contextlib
 import math
@@ -33,20 +33,15 @@ from .session import FEW_S, answers, nodes
 RETRY_S = 0.2
 """Seconds before actors that were not there are called again."""
 
-
 LONGEST_S = 3600.0
 """Seconds that Ray is asked to wait at once; it takes no infinite number."""
 
-
 _END_S = 30.0
-
 
 _CONCURRENCY = 1000
 
-
 _SET_BACK = (OutOfStepError, RayError)
 """What an actor raises in rounds if another has died, or it has itself and lives again."""
-
 
 _DONE = {
     "storage": "have started",
@@ -67,7 +62,6 @@ class ActorPool:
     """The actors of a run; use it as a context manager, which ends them all.
 
     Arguments:
-        layout: who lives where.
         graph_index: number of the graph in force when actors are made.
 
     `handles` are those of the actors that are wanted, by number. One that is being restarted has a handle too.
@@ -94,10 +88,7 @@ class ActorPool:
     # --- made and ended -------------------------------------------------------------------------------------------
 
     def start(self, indices: Iterable[int]) -> None:
-        """Makes actors that are not there, without waiting for them.
-
-        Arguments:
-            indices: their numbers.
+        """Makes the actors of these numbers that are not there, without waiting for them.
 
         Raises:
             StartError: one that was ended before, here or with the process that the run goes on from, does not end.
@@ -107,7 +98,7 @@ class ActorPool:
             if index in self.handles:
                 continue
             if self._deployment.persistence.resume is not None:
-                with contextlib.suppress(ValueError):  # those of earlier versions outlive who started them
+                with contextlib.suppress(ValueError):  # those of earlier versions outlive their driver
                     ray.kill(ray.get_actor(f"{run}/{index}", namespace))
             until = time.monotonic() + _END_S
             while self._exists(index):

@@ -16,9 +16,7 @@ from .errors import TooLargeError
 
 _POLICIES = ("fail", "skip", "restart")
 
-
 _PLACEMENTS = ("default", "spread")
-
 
 _FEW_PER_CPU = 5
 """Players for each CPU up to which each has a process of its own: they start within 7 s, or 14 s with torch."""
@@ -85,7 +83,7 @@ def _to_standard_error(sentence: str) -> None:
 
 @dataclass(frozen=True)
 class Persistence:
-    """How a run is kept by whoever may resume it, or audit it.
+    """The state and callbacks by which a run is resumed or audited.
 
     Arguments:
         resume: what a run had come to: `moves` of each player, `time`, `messages`, `bytes`, `undelivered`, `seconds`,
@@ -95,7 +93,7 @@ class Persistence:
         on_start: called before any actor is made, with what the start will take.
         say: is told of each step that takes more than a few seconds, while it lasts; by default the standard error is.
         on_observation: called after each observation has been consumed, and while a run that is resumed catches up,
-            with a function that lets everybody save a checkpoint, after which the run can be given up and resumed.
+            with a function that lets all actors save a checkpoint, after which the run can be given up and resumed.
         on_checkpoint: called in rounds when all have saved a checkpoint, with its number and what the run has come to,
             for `resume`.
     """
@@ -164,7 +162,7 @@ class Deployment:
         source: player → a function that makes its specification, rows and all, in the process where the player is
             built; the game need then hold no rows. None takes the specifications of the game.
         settled: called in each process when all of its players have been built, to let go of what `source` keeps.
-        persistence: what the run goes on from, and who is told how far it is.
+        persistence: what the run goes on from, and callbacks for its progress.
 
     Raises:
         ValueError: a number out of range, an unknown word, or settings that exclude each other.
@@ -253,7 +251,6 @@ class Deployment:
 
 _MIB = 2**20
 
-
 PROCESS_COSTS = {False: (70 * _MIB, 1.4), True: (240 * _MIB, 2.8)}
 """Memory and processor seconds that a Ray worker takes to start, by whether it imports torch (measured in 2026): 60 to
 69 MiB and 1.2 s to 1.5 s; with torch 180 to 240 MiB and 2 s to 3.5 s, and the networks come on top."""
@@ -339,7 +336,6 @@ def require_room(estimate: StartEstimate, resources: Mapping[str, float]) -> Non
 
 
 START_S = 60.0
-
 
 START_PER_PROCESS_S = 5.0
 

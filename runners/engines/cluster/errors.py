@@ -47,7 +47,7 @@ class StoreError(RuntimeError):
 
 
 class Rollback(Exception):
-    """A process died in synchronous play: everybody goes back to the last checkpoint.
+    """A process died in synchronous play: all actors go back to the last checkpoint.
 
     Not `PlayerLostError`: the run goes on.
     """

@@ -1,4 +1,4 @@
-"""What becomes of a run when an actor dies or a player stands still: who restarts, is set aside, or ends it."""
+"""The policy for actors that die and players that stall: restart them, set them aside, or end the run."""
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from time import perf_counter
@@ -15,8 +15,6 @@ class FailurePolicy:
     """Does what `Deployment.on_failure` says when an actor dies, and gives up players that do not move.
 
     Arguments:
-        layout: who lives where.
-        pool: the actors.
         tell: notes an event in the journal.
 
     `away` are the actors that are not there and will be again, `skipped` those that never will. `aside` are the players
@@ -43,7 +41,7 @@ class FailurePolicy:
         return again
 
     def lost_at_restore(self, error: Lost) -> bool:
-        """The same while everybody is taken back already.
+        """The same while all actors are taken back already.
 
         Raises:
             PlayerLostError: see `lost`.
@@ -105,7 +103,7 @@ class FailurePolicy:
         )
 
     def read(self, index: int, report: Report) -> None:
-        """Notes that an actor is there, and whom it has set aside."""
+        """Notes that an actor is there, and which players it has set aside."""
         if index in self.away:
             self.away.remove(index)
             self._tell("back", actor=index, incarnation=report.incarnation)
@@ -116,10 +114,10 @@ class FailurePolicy:
 
     @property
     def causes(self) -> dict[Hashable, str]:
-        """Who was set aside, and why."""
+        """Player that was set aside → why."""
         return {p: "its process died" if f is None else str(f.error) for p, f in self.aside.items()}
 
-    def require_somebody(self, present: Sequence[Hashable]) -> None:
+    def require_players(self, present: Sequence[Hashable]) -> None:
         """Raises the first failure, or PlayerLostError, when every player has been set aside."""
         if present or not self.aside:
             return

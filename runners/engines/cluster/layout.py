@@ -21,14 +21,13 @@ class Layout:
     """The actors of a game. Players that follow each other in the graph's order share a process.
 
     Arguments:
-        game: the game.
         seed: of all random streams.
         deployment: how many players share a process, and what to do in trouble.
         graphs: graphs that take over from each other; the game's own by default.
         synchronous: whether the actors play in rounds.
 
     `homes` is player → number of its actor, `indices` are these numbers. `changes` are the times, in moves, at which
-    the next graph takes over; `absent` says of each graph who is not there. `asking` says whether some players ask
+    the next graph takes over; `absent` holds the absent players of each graph. `asking` says whether some players ask
     others.
     """
 
@@ -93,7 +92,7 @@ class Layout:
         for row in self._blueprints_by_graph:
             homes: dict[int, set[int]] = {index: set() for index in self.indices}
             for blueprint in row:
-                others = (*blueprint.listeners, *blueprint.neighbours)  # who asks is heard by those whom it listens to
+                others = (*blueprint.listeners, *blueprint.neighbours)  # requests travel against the edges
                 homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}
             found.append({index: sorted(others - {index}) for index, others in homes.items()})
         return found
@@ -137,9 +136,9 @@ class Layout:
 
     @cached_property
     def _blueprints_by_graph(self) -> list[Sequence[Blueprint]]:
-        return [self._seats(graph) for graph in self._graphs]
-
-    def _seats(self, graph: Any) -> list[Blueprint]:
-        game = self._game if graph is self._game.graph else Game(graph, self._game.specs, anchored=self._game.anchored)
-        # Ray limits the threads of a process by the CPUs that it asked for
-        return [replace(one, players=1) for one in blueprints(game, self._seed, self.deployment.source)]
+        game, found = self._game, list[Sequence[Blueprint]]()
+        for graph in self._graphs:
+            played = game if graph is game.graph else Game(graph, game.specs, anchored=game.anchored)
+            # Ray limits the threads of a process by the CPUs that it asked for
+            found.append([replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)])
+        return found

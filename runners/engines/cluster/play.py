@@ -25,7 +25,6 @@ from .supervisor import Supervisor
 
 _INTERVAL_S = 0.1
 
-
 _INTERVAL_PER_PLAYER_S = 5e-4
 
 
@@ -49,7 +48,6 @@ def cluster(
     """Plays in Ray actors. In gossip messages go from one to the other; in rounds this process beats time.
 
     Arguments:
-        game: the game.
         seed: of all random streams. Synchronous play gives the very states of `rounds`; asynchronous play depends on
             the timing of the machine as well.
         moves: rounds, or moves per player on average.

@@ -32,14 +32,14 @@ def reap(session: str, driver: str = "", since: str = "") -> None:
     """
     if not re.fullmatch(r"[0-9a-f]{32}", session):
         raise ValueError(f"the session is {session!r}, expected 32 hexadecimal digits; give what {VARIABLE} holds")
-    looks = 0  # in a row that found nobody: one that is being started has no environment yet
+    passes = 0  # in a row that found no process: one that is being started has no environment yet
     for _ in range(_ATTEMPTS):  # one that is killed may have started another
         left = [process for process in Path("/proc").glob("[0-9]*") if _belongs(process, session, driver, since)]
         for process in left:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(process.name), signal.SIGKILL)
-        looks = 0 if left else looks + 1
-        if looks == 2:
+        passes = 0 if left else passes + 1
+        if passes == 2:
             return
         time.sleep(0.05)
 
@@ -55,7 +55,7 @@ def _belongs(process: Path, session: str, driver: str, since: str) -> bool:
             return False
         logs = [_LOG.search(os.readlink(file)) for file in (process / "fd").iterdir()]
         return any(log is not None and log[2] == driver and log[1] >= since for log in logs)
-    except OSError:  # it has ended, or belongs to somebody else
+    except OSError:  # it has ended, or belongs to another user
         return False
 
 
@@ -66,5 +66,5 @@ _LOG = re.compile(r"/session_([\d_-]+)_\d+_(\d+)/logs/")
 
 
 if __name__ == "__main__":
-    sys.stdin.read()  # ends when whoever holds the other end has ended, however that was
+    sys.stdin.read()  # ends when the driver, which holds the other end, has ended, however that was
     reap(*sys.argv[1:])

@@ -34,7 +34,7 @@ def ray_session(deployment: Deployment) -> Iterator[None]:
     process if that is killed.
 
     Raises:
-        StartError: nobody answers at the address, or Ray does not start here; it says what to do.
+        StartError: no cluster answers at the address, or Ray does not start here; it says what to do.
         LoopbackError: see `loopback`.
     """
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")  # no telemetry
@@ -144,7 +144,7 @@ def _start(workers: int | None, options: Mapping[str, Any], stack: contextlib.Ex
     import joblib
     import ray
 
-    # Ray would tell everybody how it guards its ports, which listen on this machine alone
+    # Ray would log at every start how it guards its ports, which listen on this machine alone
     logging.getLogger("ray._private.authentication").setLevel(logging.ERROR)
     _require_token()
     session = uuid.uuid4().hex
@@ -207,7 +207,6 @@ def _own_handlers() -> Iterator[None]:
 
 _ANSWER_S = 10.0
 
-
 _REFUSED = "AuthenticationError"
 """Of `ray.exceptions`, since Ray 2.52: a cluster has another token."""
 
@@ -222,7 +221,7 @@ def answers(host: str, port: int) -> bool:
 
 
 def _require_answer(address: str) -> None:
-    """Raises OSError if nobody listens at `host:port`, and AuthenticationError if its token is another: Ray would try
+    """Raises OSError if nothing listens at `host:port`, and AuthenticationError if its token is another: Ray would try
     for long, and then not say why."""
     from ray import exceptions
 

@@ -1,4 +1,4 @@
-"""Who looks on while players play on Ray, and counts what they do."""
+"""Directs and observes the players of a run on Ray, and counts their moves and messages."""
 
 import contextlib
 import logging
@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 from ....agents.actors.plan import PlayerReport, Report, tell
 from ....agents.measures import PlayerView
 from ....agents.models.protocol import WaitingFor
-from ....games import Batch, Game
+from ....games import Game
 from ....games.theory.replay import stack_moves
 from ...storage.journal import Journal
 from ..observation import Measurements, Observation
@@ -27,7 +27,6 @@ from .layout import Layout
 
 _ANSWER_S = 2.0
 
-
 _REST_S = 5.0
 """Seconds that players may take for the move under way when the run is told to stop."""
 
@@ -37,9 +36,6 @@ class Supervisor:
     """Has players start, play and stop, and observes them. The `FailurePolicy` knows what to do when an actor dies.
 
     Arguments:
-        game: the game.
-        layout: who lives where.
-        pool: the actors.
         measurements: when players are looked at closely, and what they are asked.
         moves: of each player, when the run ends.
         keep_states: whether the last observation holds the players' states.
@@ -85,14 +81,14 @@ class Supervisor:
         self._counts.begin()
 
     def introduce(self) -> None:
-        """Delivers the first publications, and lets everybody move."""
+        """Delivers the first publications, and lets every actor move."""
         self.call("introduce")
         self.call("start")
 
     def catch_up(self, pause: float) -> Iterator[None]:
-        """Lets everybody play again what it had done after its checkpoint; yields after each pause.
+        """Lets every actor play again what it had done after its checkpoint; yields after each pause.
 
-        None of it is counted: the run goes on from the last record once everybody has come as far again.
+        None of it is counted: the run goes on from the last record once every actor has come as far again.
 
         Raises:
             ModelError, PlayerLostError, StallError: see `observe`.
@@ -110,24 +106,24 @@ class Supervisor:
             yield
 
     def stop(self) -> None:
-        """Stops everybody after the moves under way, and lets them save a checkpoint, as a run may be gone on with."""
+        """Stops all actors after the moves under way, and saves checkpoints, as the run may be resumed."""
         self.call("stop", False)
         if self._storage is not None:
             self.save_last()
 
     def save_and_stop(self) -> None:
-        """Stops everybody, and lets all that come to rest within seconds save a checkpoint.
+        """Stops every actor, and lets all that come to rest within seconds save a checkpoint.
 
         The others, whose process is dead or whose model learns on, will go on from their last one.
         """
         busy: Collection[int] = ()
 
-        def who_rests(method: str, *arguments: Any, patience: float = self._patience) -> dict[int, Any]:
+        def call_resting(method: str, *arguments: Any, patience: float = self._patience) -> dict[int, Any]:
             resting = [index for index in self._pool.handles if index not in busy]
             return self._ask(method, *arguments, on=resting, patience=patience, lost=lambda error: False)
 
         try:
-            who_rests("halt", patience=_REST_S)
+            call_resting("halt", patience=_REST_S)
         except Silent as error:
             busy = error.indices
             players = self._layout.players_of(*busy)
@@ -136,8 +132,8 @@ class Supervisor:
                 f"a model still learns: of {named(players)} the last checkpoint stays"
             )
         with contextlib.suppress(Silent):
-            who_rests("stop", True)
-            self._questions.collect(who_rests)
+            call_resting("stop", True)
+            self._questions.collect(call_resting)
 
     def collect(self) -> None:
         """Takes over the published batches that actors have kept, as measurements do."""
@@ -205,7 +201,7 @@ class Supervisor:
     # --- rounds ---------------------------------------------------------------------------------------------------
 
     def play_round(self, done: int) -> None:
-        """Beats time for one round: everybody hears what the others have said, answers who asks, and moves.
+        """Beats time for one round: each player receives messages, answers requests, and moves.
 
         Arguments:
             done: rounds played before.
@@ -220,7 +216,7 @@ class Supervisor:
         self._beat("move", done)
 
     def _beat(self, method: str, *number: int) -> None:
-        """Has everybody do one thing with what was said to it, and keeps where lies what it says to others then."""
+        """Calls a method of each actor with the messages to it, and keeps references to those that it sends."""
         listening = self._layout.listening[self.graph_index]
         homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
         said, self._said = self._said, {}
@@ -235,12 +231,12 @@ class Supervisor:
                 self._said[home].append(parcel)
 
     def save(self, number: int) -> None:
-        """Lets everybody save a checkpoint between two rounds."""
+        """Lets every actor save a checkpoint between two rounds."""
         self.call("save", number)
         self._saved = self._counts.copy()
 
     def save_last(self, number: int | None = None) -> bool:
-        """Lets everybody save a checkpoint at the end; whether all did. A storage that refuses takes no result away."""
+        """Saves the final checkpoints; whether all actors did. A storage that refuses takes no result away."""
         try:
             self.call("save", number)
         except StoreError as error:
@@ -249,7 +245,7 @@ class Supervisor:
         return True
 
     def take_back(self, number: int, graph_index: int) -> None:
-        """Takes everybody back to a checkpoint, those that died and live again included.
+        """Takes every actor back to a checkpoint, those that died and live again included.
 
         What is played again is the very same, and is counted once.
         """
@@ -258,7 +254,7 @@ class Supervisor:
         living = self._layout.living(graph_index)
         self._end(set(self._pool.handles) - set(living))
         self._admit([index for index in living if index not in self._pool.handles])
-        self._call("restore", number, lost=self._policy.lost_at_restore)
+        self.call("restore", number, lost=self._policy.lost_at_restore)
         if self._saved is not None:
             self._counts = self._saved.copy()
         self._processes.clear()
@@ -273,11 +269,9 @@ class Supervisor:
             Rollback: a process died in rounds, and is restarted.
             ModelError: a model failed.
             PlayerLostError: a process died.
-            StallError: nobody answered for as long as patience allows; it names the players of the silent actors.
+            StallError: no actor answered for as long as patience allows; it names the players of the silent actors.
         """
-        return self._call(method, *arguments, lost=self._policy.lost, **options)
-
-    def _call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
+        options.setdefault("lost", self._policy.lost)
         try:
             return self._ask(method, *arguments, patience=self._patience, **options)
         except Silent as error:
@@ -301,7 +295,7 @@ class Supervisor:
             time: rounds played; None for the moves per player present, counted on from graph to graph.
             first: before the first move, and thorough.
             last: after the last move, and thorough.
-            thorough: waits for everybody.
+            thorough: waits for every actor.
 
         Raises:
             ModelError: a model failed.
@@ -336,17 +330,17 @@ class Supervisor:
         )
 
     def forget(self, observed: Observation) -> None:
-        """Takes back an observation that nobody will see, so that the next one tells what its moves have heard."""
+        """Takes back an observation that is not yielded, so that the next one tells what its moves have heard."""
         for player, view in zip(self._game.players, observed.players, strict=True):
             if view.heard is not None and len(view.heard):
                 self._heard.setdefault(player, []).insert(0, view.heard)
 
     def _read(self, time: float | None, *, thorough: bool) -> list[Hashable]:
-        """Asks everybody, and counts the time on; who is present and plays."""
+        """Polls all actors and advances the time; returns the players that are present and play."""
         self._poll(thorough=thorough)
         away = self._layout.absent[self.graph_index] | self._policy.aside.keys()
         present = [p for p in self._game.players if p not in away]
-        self._policy.require_somebody(present)
+        self._policy.require_players(present)
         if time is None:
             self._counts.tick(present)
         else:
@@ -354,7 +348,7 @@ class Supervisor:
         return present
 
     def _poll(self, *, thorough: bool) -> None:
-        """Takes in reports: of everybody, or of those who answer soon. Who is busy is not asked again."""
+        """Takes in reports: of all actors, or of those that answer soon. A busy one is not asked again."""
         if thorough:
             self._take_in(self._patience, thorough=True)  # what was asked before has lower counts
             for index, report in self.call("report").items():
@@ -514,8 +508,6 @@ class _Questions:
     """Asks all players, through their actors, what measurements want to know.
 
     Arguments:
-        game: the game.
-        layout: who lives where.
         measurements: what they are asked.
         call: calls a method of all actors, with the same arguments or, by `each`, with its own: number → result.
     """
@@ -531,12 +523,14 @@ class _Questions:
         self._tests = {player: put[id(rows)] for player, rows in tests.items()}
 
     def measured(self, *, first: bool, last: bool) -> dict[str, Any]:
-        """What the players answer, as the fields of an `Observation`; see `measurements.measured`."""
+        """What the players answer, as the fields of an `Observation`; see `observation.measured`."""
         measurements, found = self._measurements, {}
         self.collect(self._call)
         if measurements.rows:
             drawn = self.answers("measure", measurements.rows)
-            found["samples"] = {p: self._batch(p, drawn.get(p)) for p in self._players}
+            found["samples"] = {
+                p: None if drawn.get(p) is None else self._spaces[p].batch(drawn[p]) for p in self._players
+            }
         if measurements.regret_steps and not first:
             found["regret_estimates"] = self.answers("estimate_regret", measurements.regret_steps)
         if self._tests:
@@ -560,9 +554,6 @@ class _Questions:
         """What a method says of each player, in the order of the game; nothing of those who do not answer."""
         found = {p: a for answer in self._call(method, *arguments).values() for p, a in answer.items()}
         return {p: found[p] for p in self._players if p in found}
-
-    def _batch(self, player: Hashable, rows: Any) -> Batch | None:
-        return None if rows is None else self._spaces[player].batch(rows)
 
     def _scores(self) -> dict[Hashable, Any]:
         def own(index: int) -> tuple[Any, ...]:

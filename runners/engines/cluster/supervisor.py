@@ -451,13 +451,10 @@ class Counts:
                 for name, count in reported.items():
                     mine[name] = mine.get(name, 0) + self._risen(name, player.name, count)
             self._lift(player.name)
-        sent = {
-            "messages": sum(p.sent for p in report.players),
-            "bytes": sum(p.bytes or 0 for p in report.players),
-            "undelivered": report.superseded + report.unreachable,
-        }
-        for name, count in sent.items():
-            self._sums[name] += self._risen(name, index, count)
+            # by player: the sum of an actor falls when one of its players leaves, and jumps when that comes back
+            self._sums["messages"] += self._risen("messages", player.name, player.sent)
+            self._sums["bytes"] += self._risen("bytes", player.name, player.bytes or 0)
+        self._sums["undelivered"] += self._risen("undelivered", index, report.superseded + report.unreachable)
 
     def _lift(self, player: Hashable) -> None:
         """What a player reports first is at least what the run to go on with had on record, without reasons."""

@@ -33,6 +33,13 @@ def test_a_run_that_goes_on_counts_on_whether_its_actors_live_or_went_back() -> 
         assert (counts.moves["a"], counts.totals["messages"]) == (expected[0] + 1, expected[1] + 2)
 
 
+def test_messages_count_once_when_a_player_leaves_a_shared_process_and_comes_back() -> None:
+    counts = Counts(["a", "b"], {})
+    for present, sent, messages in (("ab", 10, 20), ("a", 12, 22), ("ab", 14, 28)):
+        counts.take(0, report(dict.fromkeys(present, 1), sent))
+        assert (counts.totals["messages"], counts.totals["bytes"]) == (messages, 10 * messages)
+
+
 def test_rounds_that_are_played_again_count_once() -> None:
     counts = Counts(["a"], {})
     counts.take(0, report({"a": 3}, 6))

@@ -17,11 +17,11 @@ from ray._private.parameter import RayParams
 from nashgossip.runners.engines.cluster.session import loopback, patiently
 
 # A raylet that was killed refuses the connection at once, and is given up after three of these checks; one that is slow
-# to answer on a busy machine has three times 5 s.
+# to answer on a busy machine has three times 30 s.
 HEALTH = {
     "health_check_initial_delay_ms": 0,
     "health_check_period_ms": 200,
-    "health_check_timeout_ms": 5000,
+    "health_check_timeout_ms": 30_000,
     "health_check_failure_threshold": 3,
 }
 START_S = 120.0

@@ -62,7 +62,7 @@ class ThreeHosts:
             [*inside, *command], env={**os.environ, **SETTINGS}, text=True, stdin=subprocess.DEVNULL, **options
         )
 
-    def told(self, host: int, *command: str, seconds: float = 120.0) -> tuple[int, str]:
+    def told(self, host: int, *command: str, seconds: float = 300.0) -> tuple[int, str]:
         """The exit status of a command on a host, and all that it says."""
         with self.run(host, *command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
             try:

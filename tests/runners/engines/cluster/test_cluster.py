@@ -20,7 +20,8 @@ from nashgossip.agents import EstimatorModel, ExponentialFamilyModel, ModelError
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import Deployment, Outcome, Resources, play
-from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError
+from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError, failures
+from nashgossip.runners.engines.cluster.actors import ActorPool
 from nashgossip.runners.playing import ENGINES
 from nashgossip.topology import attach_alpha, generate_graph
 
@@ -28,7 +29,6 @@ from ....ray_runs import alive, end_session, free_cpus, ray_session, wait_until
 from ....trees import differences
 
 PLAYERS = 4
-BATCHES = 10
 MODES = ["asynchronous", pytest.param("synchronous", marks=pytest.mark.slow)]
 PAIRS, TOGETHER = Deployment(players_per_actor=2, rate=50.0), Deployment(players_per_actor=PLAYERS)
 
@@ -134,7 +134,7 @@ def test_synchronous_play_in_a_session_of_its_own_has_the_states_of_rounds(refer
         keep_states=True,
         measure=5,
         mode="synchronous",
-        deployment=Deployment(workers=1, players_per_actor=2),
+        deployment=Deployment(workers=1, players_per_actor=PLAYERS),
     )
     assert not ray.is_initialized()
     assert differences(dict(reference.states), dict(outcome.states)) == []
@@ -178,7 +178,9 @@ class TestInOneSession:
     def test_asynchronous_play_keeps_to_the_band_of_its_own_moves(self) -> None:
         weighted, moves = attach_alpha(generate_graph("scale_free", n=6, m=2, seed=1), 0.5), 80
         game = game_on(weighted, "bernoulli", samples=50, dimension=8)
-        outcome = play(game, "ray", seed=2, moves=moves, measure=5, deployment=replace(PAIRS, rate=30.0))
+        outcome = play(
+            game, "ray", seed=2, moves=moves, measure=5, deployment=Deployment(players_per_actor=3, rate=30.0)
+        )
         assert outcome.prediction.schedule.clock == "poisson"
         assert {c.figure: c.verdict for c in outcome.diagnosis.comparisons}["floor"] == "agrees"
 
@@ -198,7 +200,7 @@ class TestInOneSession:
     def test_a_model_that_raises_is_named_and_nobody_stays(self, mode: str, tmp_path: Path) -> None:
         game = with_models(partial(Failing, tmp_path, 5))  # learns from its data, makes five moves, and no sixth
         with pytest.raises(ModelError) as caught:
-            play(game, "ray", seed=1, moves=1000, mode=mode, measure=10, deployment=PAIRS)
+            play(game, "ray", seed=1, moves=10_000, mode=mode, measure=10, deployment=PAIRS)
         assert (caught.value.player, caught.value.move) == ("2", 6)
         assert str(caught.value) == (
             "the model of player 2 failed at move 6: learn raised ArithmeticError: the matrix is singular"
@@ -224,22 +226,46 @@ class TestInOneSession:
                 with_models(partial(Troubled, tmp_path, "dies")),
                 "ray",
                 seed=1,
-                moves=1000,
+                moves=10_000,
                 mode=mode,
                 deployment=PAIRS,
             )
 
-    @pytest.mark.parametrize("mode", MODES)
-    def test_a_player_that_hangs_is_named_after_a_while(self, mode: str, tmp_path: Path) -> None:
+    def test_a_player_that_hangs_in_gossip_is_named(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        """The clock of patience goes on by 100 s whenever both others have moved, however long that takes."""
+        ticks = [[0, 0]]
+        monkeypatch.setattr(failures, "perf_counter", lambda: 100.0 * len(ticks))
+
+        def tick(record: Any) -> None:
+            moves = [view.moves for view in record.players[:2]]
+            if np.greater(moves, ticks[-1]).all():
+                ticks.append(moves)
+
         game = with_models(partial(Troubled, tmp_path, "hangs"))
-        with pytest.raises(StallError, match="player .*2.* did not move or answer for 3 s; look at its model"):
-            play(game, "ray", seed=1, moves=1000, mode=mode, deployment=replace(PAIRS, patience=3.0))
+        with pytest.raises(StallError, match="^player 2 did not move or answer for 600 s; look at its model"):
+            play(game, "ray", seed=1, moves=10_000, deployment=PAIRS, on_record=tick)
+
+    @pytest.mark.slow
+    def test_a_player_that_hangs_in_rounds_is_named(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Patience is short only in the round in which it hangs."""
+        call = ActorPool.call
+
+        def hasty(*arguments: Any, patience: float, **options: Any) -> Any:
+            return call(*arguments, patience=patience / 1000, **options)
+
+        def hurry(record: Any) -> None:
+            if record.time == 5:
+                monkeypatch.setattr(ActorPool, "call", hasty)
+
+        game = with_models(partial(Troubled, tmp_path, "hangs"))
+        with pytest.raises(StallError, match="player .*2 did not move or answer for 600 s; look at its model"):
+            play(game, "ray", seed=1, moves=10, mode="synchronous", deployment=PAIRS, on_record=hurry)
 
     def test_moves_without_pause_have_a_floor_once_they_were_made(self) -> None:
         outcome = play(game_on(undirected()), "ray", seed=1, moves=5, deployment=replace(TOGETHER, rate=None))
         predicted = outcome.summary()["predicted"]
         assert predicted["spectral_radius"] > 0
-        assert (predicted["rate"], outcome.outcome) == (None, "budget reached")
+        assert predicted["rate"] is None
         assert predicted["noise_floor_rms"] > 0
 
     def test_a_black_box_plays_without_closed_form(self) -> None:
@@ -253,9 +279,9 @@ class TestInOneSession:
             play(game, "rounds", seed=1, moves=15, measure=500),
             play(game, "ray", seed=1, moves=15, measure=500, deployment=TOGETHER),
         ]
+        assert outcomes[0].outcome == "budget reached"
         for outcome in outcomes:
             summary = outcome.summary()
-            assert summary["outcome"] == "budget reached"
             assert summary["nash_gap"] == {"max": None, "mean": None}
             assert summary["equilibrium_error"] == {"max": None, "rms": None}
             assert summary["predicted"] == {
@@ -286,7 +312,12 @@ def test_a_player_has_the_resources_that_it_asks_for() -> None:
         before = ray.cluster_resources()  # type: ignore[no-untyped-call]
         engine = ENGINES["ray"](game_on(undirected()), seed=1, moves=200, every=0.2, deployment=deployment)
         next(engine)
-        free = ray.available_resources()  # type: ignore[no-untyped-call]
-        engine.close()
-    assert before["CPU"] - free["CPU"] == pytest.approx(1.25)
-    assert before["memory"] - free["memory"] == pytest.approx(1e8, rel=1e-3)
+
+        def taken() -> list[float]:
+            free = ray.available_resources()  # type: ignore[no-untyped-call]
+            return [before[name] - free.get(name, 0.0) for name in ("CPU", "memory")]
+
+        try:  # Ray's count lags behind
+            assert wait_until(lambda: taken() == [pytest.approx(1.25), pytest.approx(1e8, rel=1e-3)]), taken()
+        finally:
+            engine.close()

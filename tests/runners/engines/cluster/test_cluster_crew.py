@@ -19,7 +19,7 @@ from nashgossip.runners import Deployment, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import PlayerLostError, StartError, StoreError
 from nashgossip.runners.engines.cluster import deployment as cluster_limits
-from nashgossip.runners.engines.cluster.actors import ActorPool
+from nashgossip.runners.engines.cluster.actors import ActorPool, ready_of
 from nashgossip.runners.engines.cluster.deployment import PACKING
 from nashgossip.runners.engines.cluster.errors import Lost, Silent
 from nashgossip.runners.engines.cluster.failures import FailurePolicy
@@ -71,6 +71,7 @@ def test_patience_ends_also_where_actors_that_are_called_again_stay_away() -> No
     def again(error: Lost) -> bool:
         asked.append(error.index)
         assert len(asked) < 100, "they are called for ever"
+        ready_of(pool.awaited, 4, 300.0 if pool.awaited else 0.0)  # however late actor 0 answers
         return True
 
     with pool_of(Deployment(run="away", cpus=0.25), ring_game(4)) as pool:
@@ -79,6 +80,7 @@ def test_patience_ends_also_where_actors_that_are_called_again_stay_away() -> No
         for index in (1, 2, 3):
             ray.kill(pool.handles[index])
         assert wait_until(lambda: [there("away", index) for index in range(4)] == [True, False, False, False])
+        ready_of([handle.report.remote() for handle in pool.handles.values()], 4, 300.0)  # later ones fail at once
         with pytest.raises(Silent) as caught:
             pool.call("report", patience=3.0, lost=again)
         assert sorted(caught.value.indices) == [1, 2, 3]  # player 0 has answered
@@ -92,13 +94,13 @@ def test_storage_that_fails_is_told_with_players_cause_and_remedy(tmp_path: Path
         pool.start([0])
         begun(pool)
         with refusing(store), pytest.raises(StoreError) as caught:
-            pool.call("save", 1, patience=60.0, lost=never)
+            pool.call("save", 1, patience=300.0, lost=never)
         assert str(caught.value) == (
             f"the storage of player 0, 1 failed: FileExistsError: [Errno 17] File exists: '{store.folder}'; make room "
             "and let all nodes reach it, then go on with `nashgossip resume`"
         )
         with pytest.raises(StoreError, match=r"the storage of player 0, 1 failed: CheckpointError: .*000000007"):
-            pool.call("restore", 7, patience=60.0, lost=never)
+            pool.call("restore", 7, patience=300.0, lost=never)
         assert pool.call("save", 1, patience=math.inf, lost=never) == {0: 1}
 
 
@@ -106,7 +108,7 @@ def test_an_actor_without_its_files_is_named_before_it_saves_anything(tmp_path: 
     deployment = Deployment(run="apart", storage=tmp_path, players_per_actor=2, cpus=0.25)
     with pool_of(deployment) as pool:
         pool.start([0])
-        options: dict[str, Any] = {"patience": 60.0, "lost": never}
+        options: dict[str, Any] = {"patience": 300.0, "lost": never}
         with pytest.raises(StartError) as caught:
             pool.require_storage([0], {0: 0, 1: 0}, **options)
         assert str(caught.value) == (
@@ -165,7 +167,7 @@ def test_a_lost_call_is_made_again_unless_the_process_has_died(
 
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(cluster_limits, "START_S", 5.0)
+    monkeypatch.setattr(cluster_limits, "START_S", 1.0)
     monkeypatch.setattr(cluster_limits, "START_PER_PROCESS_S", 0.0)
 
 
@@ -176,7 +178,7 @@ def test_actors_that_no_node_takes_are_not_waited_for() -> None:
     with pytest.raises(StartError) as caught:
         play(ring_game(2), "ray", moves=5, deployment=deployment)
     assert str(caught.value) == (
-        "1 of 1 actors, of player 0, 1, did not start on nodes with labels {'site': 'north'} within 5 s; play fewer "
+        "1 of 1 actors, of player 0, 1, did not start on nodes with labels {'site': 'north'} within 1 s; play fewer "
         "players, or give Ray more CPUs and memory, or start nodes with these labels, or change cluster.labels and "
         "cluster.nodes"
     )
@@ -184,22 +186,23 @@ def test_actors_that_no_node_takes_are_not_waited_for() -> None:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("impatient")
-def test_data_on_nodes_that_are_not_there_is_not_waited_for(tmp_path: Path) -> None:
+def test_data_on_nodes_that_are_not_there_is_not_waited_for(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     lean = ["play.runner=ray", "topology.arguments.n=3", "data.rows=30", "data.where=players"]
 
     def asking(*settings: str) -> Any:
         return reading(load_experiment("ring", [*lean, *settings]))
 
     text = dump_experiment(load_experiment("ring", lean))
-    ray.get(ray.remote(here).remote(), timeout=300)  # so that a process for tasks is there
     with asking("cluster.nodes={'1': {site: north}, '2': {site: north}}") as ask:
         with pytest.raises(StartError) as caught:
-            ask(text, [0, 1, 2])
+            ask(text, [1, 2])
         assert str(caught.value) == (
-            "no node with labels {'site': 'north'} and a free CPU was there within 5 s to read the data of player "
+            "no node with labels {'site': 'north'} and a free CPU was there within 1 s to read the data of player "
             "1, 2; start nodes with these labels (ray start --labels=…), or change cluster.labels and cluster.nodes"
         )
-        (spec,) = ask(text, [0])
+        with monkeypatch.context() as patient:
+            patient.setattr(cluster_limits, "START_S", 300.0)
+            (spec,) = ask(text, [0])
         assert spec.data is None
         assert spec.rows == 24  # of 30 a fifth is held out
     nowhere = "labels {'site': 'south'} .* to read the data of the players; start nodes"
@@ -210,20 +213,15 @@ def test_data_on_nodes_that_are_not_there_is_not_waited_for(tmp_path: Path) -> N
     with asking("cluster.labels={site: south}") as ask, pytest.raises(StartError, match=nowhere):
         ask(text, None)
     with asking() as ask:
-        holders = [ray.remote(Holder).options(num_cpus=1).remote() for _ in range(2)]
-        ray.get([holder.there.remote() for holder in holders], timeout=300)
+        holder = ray.remote(Holder).options(num_cpus=2).remote()
+        ray.get(holder.there.remote(), timeout=300)
         with pytest.raises(StartError, match="^no node with a free CPU was there .*; end other runs, or start more"):
             ask(text, None)
-        for holder in holders:
-            ray.kill(holder)
-
-
-def here() -> None:
-    """A task."""
+        ray.kill(holder)
 
 
 class Holder:
-    """Holds a CPU."""
+    """Holds CPUs."""
 
     def there(self) -> bool:
         return True

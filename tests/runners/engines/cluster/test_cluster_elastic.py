@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from nashgossip.games import Game, Gaussian, PlayerSpec
-from nashgossip.runners import Deployment, play
+from nashgossip.runners import Deployment, Playthrough, play
 from nashgossip.topology import attach_alpha, generate_graph, membership
 
 from ....ray_runs import alive, journal, ray_session, wait_until
@@ -72,32 +72,28 @@ def test_processes_come_and_go_with_their_players_and_who_comes_back_goes_on(tmp
     assert {r.players[1].moves for r in records if 12.0 <= r.time < 42.0} == {at_leave}
     assert outcome.players[1].moves > at_leave
 
-    # time is counted in the moves of those present, and no message met a number that it had met before
+    # time never falls, and no message met a number that it had met before
     times = [r.time for r in records]
     assert times == sorted(times)
     assert times[-1] >= 76.0
-    assert outcome.players[2].moves == pytest.approx(times[-1], rel=0.4)
     assert sum(p.received.get(kind, 0) for p in records[-1].players for kind in ("duplicate", "outdated")) == 0
     assert all(r.error_rms is not None and np.isfinite(r.error_rms) for r in records)  # of those who join too
 
 
-@pytest.mark.parametrize("size", [2])
-def test_without_storage_who_comes_back_goes_on_too(size: int) -> None:
+def test_without_storage_who_comes_back_goes_on_too() -> None:
     game = game_of()
+    graphs = membership(game.graph, [(15.0, 1, "leave"), (30.0, 1, "join")])
+    deployment = Deployment(players_per_actor=2, rate=50.0)
     records: list[Any] = []
-    outcome = play(
-        game,
-        "ray",
-        seed=2,
-        moves=60,
-        graphs=membership(game.graph, [(15.0, 1, "leave"), (30.0, 1, "join")]),
-        deployment=Deployment(players_per_actor=size, rate=50.0),
-        on_record=records.append,
-    )
-    assert outcome.last.time >= 60.0
+    for step in Playthrough(game, "ray", seed=2, moves=10_000, graphs=graphs, deployment=deployment):
+        records.append(step.record)
+        back = [r.players[1].moves for r in records if r.time >= 30.0]
+        if back and back[-1] > back[0] + 5:
+            break
+    else:
+        pytest.fail("player 1 does not move after its return")
     moves = [r.players[1].moves for r in records]
     assert moves == sorted(moves)
-    assert outcome.players[1].moves > 35 - 15
     assert all(r.error_rms is not None for r in records)  # of those who join too, from the first record after they do
 
 

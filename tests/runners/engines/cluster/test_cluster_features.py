@@ -67,7 +67,8 @@ def test_what_players_do_is_the_same_on_ray(text: str, tmp_path: Path) -> None:
     if text == NETWORKS:
         asked["measurements"] = Measurements(30, 3, regret_steps=1)
     here = play(game, "rounds", **asked)
-    there = play(game, "ray", mode="synchronous", deployment=Deployment(players_per_actor=2), **asked)
+    halves = Deployment(players_per_actor=(len(game.players) + 1) // 2)
+    there = play(game, "ray", mode="synchronous", deployment=halves, **asked)
     assert frozen(dict(there.states)) == frozen(dict(here.states))
     assert there.last.messages == here.last.messages
     assert there.honest_error == here.honest_error

@@ -11,7 +11,7 @@ import ray
 from nashgossip.games import Game
 from nashgossip.runners import Deployment, play
 
-from ....ray_runs import ring_game
+from ....ray_runs import free_cpus, ring_game, wait_until
 from ....trees import frozen
 
 pytestmark = pytest.mark.slow(first=True)
@@ -24,17 +24,17 @@ def game_of() -> Game:
 
 
 class Where:
-    """An instrument of the laboratory: where actors are at the second record."""
+    """Notes where actors are at the second record, and checks that they hold the CPUs that they asked for."""
 
-    def __init__(self, run: str) -> None:
+    def __init__(self, run: str, cpus: float | None) -> None:
         self._run, self.found, self._seen = run, dict[int, str](), 0
-        self.free = 0.0
+        self._free = 8 - PLAYERS * (cpus or 0.0)
 
     def __call__(self, record: Any) -> None:
         self._seen += 1
         if self._seen == 2:
             self.found = nodes_of(self._run, PLAYERS)
-            self.free = float(ray.available_resources().get("CPU", 0.0))  # type: ignore[no-untyped-call]
+            assert wait_until(lambda: free_cpus() == pytest.approx(self._free))  # Ray's count lags behind
 
 
 def nodes_of(run: str, count: int) -> dict[int, str]:
@@ -51,7 +51,7 @@ def nodes_of(run: str, count: int) -> dict[int, str]:
 
 
 def played(deployment: Deployment, **options: Any) -> tuple[Any, Where]:
-    where = Where(deployment.run)
+    where = Where(deployment.run, deployment.cpus)
     outcome = play(
         game_of(), "ray", seed=5, moves=6, mode="synchronous", deployment=deployment, on_record=where, **options
     )
@@ -67,7 +67,6 @@ def test_actors_live_where_the_deployment_says_and_rounds_are_the_same_everywher
 
     outcome, where = played(Deployment(run="spread", placement="spread", cpus=0.5), keep_states=True)
     assert sorted(Counter(where.found.values()).values()) == [2, 2]
-    assert where.free == 8 - 4 * 0.5
     assert frozen(dict(outcome.states)) == frozen(dict(expected.states))
 
     deployment = Deployment(run="labels", labels={"zone": "b"}, nodes={"2": {"zone": "a"}}, cpus=0.1)
@@ -76,12 +75,11 @@ def test_actors_live_where_the_deployment_says_and_rounds_are_the_same_everywher
     assert frozen(dict(outcome.states)) == frozen(dict(expected.states))
 
     # two runs at once, of one game and seed, do not meet
+    options: dict[str, Any] = {"mode": "synchronous", "deployment": Deployment(players_per_actor=2)}
     with ThreadPoolExecutor(2) as pool:
-        runs = [
-            pool.submit(play, game_of(), "ray", seed=5, moves=12, mode="synchronous", keep_states=True) for _ in "ab"
-        ]
+        runs = [pool.submit(play, game_of(), "ray", seed=5, moves=12, keep_states=True, **options) for _ in "ab"]
         both = [run.result() for run in runs]
     alone = play(game_of(), seed=5, moves=12, keep_states=True)
     assert all(frozen(dict(run.states)) == frozen(dict(alone.states)) for run in both)
     assert [run.last.messages for run in both] == [alone.last.messages] * 2
-    cluster.wait(lambda: ray.available_resources().get("CPU") == 8.0, "an actor still holds its share", 30.0)
+    cluster.wait(lambda: ray.available_resources().get("CPU") == 8.0, "an actor still holds its share")

@@ -19,7 +19,8 @@ from nashgossip.games import Batch, Game, Space
 from nashgossip.runners import Deployment, Measurements, Outcome, play
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.cluster import PlayerLostError
-from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
+from nashgossip.runners.engines.cluster.deployment import PACKING
+from nashgossip.runners.engines.cluster.supervisor import Counts
 from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
 from nashgossip.topology import membership
@@ -95,6 +96,19 @@ def session() -> Iterator[None]:
         yield
 
 
+@pytest.fixture
+def after_the_failure(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Time counts the moves of the slowest player since player 2 was set aside: no process can outrun another."""
+    before: dict[Any, int] = {}
+
+    def tick(counts: Counts, present: Sequence[Any]) -> None:
+        if 2 in present:
+            return
+        counts.time = float(min(counts.moves[p] - before.setdefault(p, counts.moves[p]) for p in present))
+
+    monkeypatch.setattr(Counts, "tick", tick)
+
+
 def events(storage: Path, name: str = "laboratory") -> list[str]:
     return [str(event["event"]) for event in read_journal(storage / "logs" / f"{name}.jsonl")]
 
@@ -122,7 +136,8 @@ def test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do(
         options["graphs"] = membership(game.graph, [(3.0, 1, "join"), (5.0, 0, "leave")])
     expected: list[Any] = []
     if changing:
-        undisturbed = play(game, "ray", mode="synchronous", on_record=expected.append, **options)
+        together = Deployment(players_per_actor=4)
+        undisturbed = play(game, "ray", mode="synchronous", deployment=together, on_record=expected.append, **options)
     else:
         undisturbed = play(game, on_record=expected.append, **options)
     records: list[Any] = []
@@ -131,10 +146,11 @@ def test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do(
     def on_record(record: Any) -> None:
         records.append(record)
         if record.time in (6.0, 10.0) and len(killed) < 2:
-            killed.append(process_of(tmp_path, len(killed) + 2))
+            killed.append(process_of(tmp_path, len(killed) + (2 if changing else 0)))
             os.kill(killed[-1], signal.SIGKILL)
 
     deployment = Deployment(rate=50.0, on_failure="restart", storage=tmp_path, checkpoint_seconds=checkpoint_seconds)
+    deployment = replace(deployment, players_per_actor=1 if changing else 2)  # processes come and go with their players
     outcome = play(game, "ray", mode="synchronous", deployment=deployment, on_record=on_record, **options)
     assert len(set(killed)) == 2
     for found, wanted in zip(shown(records, outcome), shown(expected, undisturbed), strict=True):
@@ -146,6 +162,7 @@ def test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("after_the_failure")
 def test_a_model_that_is_skipped_leaves_the_others_its_last_rows(tmp_path: Path) -> None:
     game = ring_game(model=partial(Raises, 6))  # learns from its data, and makes five moves
     deployment = Deployment(rate=50.0, on_failure="skip", storage=tmp_path, players_per_actor=2)
@@ -182,10 +199,11 @@ def test_rounds_go_on_without_a_model_that_is_skipped() -> None:
 
 
 @pytest.mark.kills
+@pytest.mark.usefixtures("after_the_failure")
 def test_a_process_that_dies_is_skipped_and_nothing_more_is_heard_of_its_player(tmp_path: Path) -> None:
     game = ring_game(3, partial(Raises, 6, "dies"))
-    deployment = Deployment(rate=50.0, on_failure="skip", storage=tmp_path)
-    outcome = play(game, "ray", seed=SEED, moves=80, measure=5, deployment=deployment)
+    deployment = Deployment(rate=50.0, on_failure="skip", storage=tmp_path, players_per_actor=2)
+    outcome = play(game, "ray", seed=SEED, moves=50, measure=5, deployment=deployment)
     assert outcome.players[2].moves <= 5
     assert all(p.moves > 40 for k, p in enumerate(outcome.players) if k != 2)
     assert outcome.players[1].staleness > 10
@@ -203,7 +221,7 @@ def test_a_run_whose_models_have_all_failed_ends_with_the_first_failure(mode: st
     game = Game(game.graph, {player: replace(game.specs[2], data=spec.data) for player, spec in game.specs.items()})
     deployment = Deployment(rate=50.0, on_failure="skip", players_per_actor=4)
     with pytest.raises(ModelError, match=r"^the model of player \d failed at move 6: learn raised ArithmeticError"):
-        play(game, "ray", seed=SEED, moves=1000, mode=mode, deployment=deployment)
+        play(game, "ray", seed=SEED, moves=10_000, mode=mode, deployment=deployment)
 
 
 @pytest.mark.kills
@@ -211,14 +229,21 @@ def test_a_run_whose_processes_have_all_died_ends_too() -> None:
     game = ring_game(model=partial(Raises, 6, "dies"))
     deployment = Deployment(rate=50.0, on_failure="skip", players_per_actor=4)
     with pytest.raises(PlayerLostError, match="^the processes of all players died; if memory is short, play fewer or"):
-        play(game, "ray", seed=SEED, moves=1000, deployment=deployment)
+        play(game, "ray", seed=SEED, moves=10_000, deployment=deployment)
 
 
 @pytest.mark.kills
 def test_rounds_do_not_go_on_without_a_process() -> None:
     game = ring_game(3, partial(Raises, 6, "dies"))
     with pytest.raises(PlayerLostError, match="^the process of player 2 died, and rounds wait for everybody"):
-        play(game, "ray", seed=SEED, moves=50, mode="synchronous", deployment=Deployment(rate=50.0, on_failure="skip"))
+        play(
+            game,
+            "ray",
+            seed=SEED,
+            moves=50,
+            mode="synchronous",
+            deployment=Deployment(on_failure="skip", players_per_actor=2),
+        )
 
 
 @pytest.mark.slow
@@ -226,42 +251,43 @@ def test_rounds_do_not_go_on_without_a_process() -> None:
 @pytest.mark.parametrize("mode", MODES)
 def test_a_process_that_dies_again_and_again_ends_the_run(mode: str, tmp_path: Path) -> None:
     game = ring_game(3, partial(Raises, 3, "dies"))
-    deployment = Deployment(rate=50.0, on_failure="restart", restarts=1, storage=tmp_path, checkpoint_seconds=0.05)
+    deployment = Deployment(
+        rate=50.0, on_failure="restart", restarts=1, storage=tmp_path, checkpoint_seconds=0.05, players_per_actor=2
+    )
     with pytest.raises(PlayerLostError) as caught:
-        play(game, "ray", seed=SEED, moves=1000, mode=mode, deployment=deployment)
+        play(game, "ray", seed=SEED, moves=10_000, mode=mode, deployment=deployment)
     assert str(caught.value) == (
         "the process of player 2 died for the last of 2 times; if memory is short, play fewer players or smaller models"
     )
-    assert wait_until(lambda: not any(alive(process_of(tmp_path, k)) for k in range(3)))
+    assert wait_until(lambda: not any(alive(process_of(tmp_path, k)) for k in range(2)))
 
 
 @pytest.mark.slow
 @pytest.mark.kills
 @pytest.mark.parametrize("mode", MODES)
 def test_a_process_that_comes_back_where_the_files_are_not_ends_the_run(mode: str, tmp_path: Path) -> None:
-    def unmount(save: object) -> None:
+    def unmount(record: object) -> None:
         (tmp_path / PACKING).unlink(missing_ok=True)
 
-    deployment = Deployment(
-        rate=50.0, on_failure="restart", storage=tmp_path, persistence=Persistence(on_observation=unmount)
-    )
+    deployment = Deployment(rate=50.0, on_failure="restart", storage=tmp_path, players_per_actor=2)
+    game = ring_game(3, partial(Raises, 6, "dies"))
     with pytest.raises(PlayerLostError, match="^the process of player 2 could not start again: FileNotFoundError: the"):
-        play(ring_game(3, partial(Raises, 6, "dies")), "ray", seed=SEED, moves=1000, mode=mode, deployment=deployment)
+        play(game, "ray", on_record=unmount, seed=SEED, moves=10_000, mode=mode, deployment=deployment)
 
 
 @pytest.mark.parametrize("mode", MODES)
 def test_a_model_that_fails_again_at_the_same_move_ends_the_run_with_its_traceback(mode: str, tmp_path: Path) -> None:
     game = ring_game(model=partial(Raises, 6))
     deployment = Deployment(
-        rate=50.0, on_failure="restart", storage=tmp_path, checkpoint_seconds=0.05, players_per_actor=2
+        rate=50.0, on_failure="restart", storage=tmp_path, checkpoint_seconds=0.05, players_per_actor=4
     )
     with pytest.raises(ModelError) as caught:
-        play(game, "ray", seed=SEED, moves=1000, mode=mode, deployment=deployment)
+        play(game, "ray", seed=SEED, moves=10_000, mode=mode, deployment=deployment)
     assert (caught.value.player, caught.value.move) == ("2", 6)
     (note,) = caught.value.__notes__
     assert re.search(r"in learn\b", note)
     assert "ArithmeticError: the matrix is singular" in note
-    failed = [e for e in read_journal(tmp_path / "logs" / "actor-00001.jsonl") if e["event"] == "failed"]
+    failed = [e for e in read_journal(tmp_path / "logs" / "actor-00000.jsonl") if e["event"] == "failed"]
     assert [e["move"] for e in failed] == [6] * (2 if mode == "asynchronous" else 1)
 
 
@@ -273,7 +299,7 @@ def test_restart_without_storage_is_refused() -> None:
 def test_the_command_says_player_move_and_traceback(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(preparing, "prepare", partial(preparing.prepare, game=ring_game(model=partial(Raises, 3))))
     settings = ["play.runner=ray", "play.mode=synchronous", "play.moves=20", "topology.arguments.n=4"]
-    settings.append("cluster.players_per_actor=2")
+    settings.append("cluster.players_per_actor=4")
     arguments = [part for setting in settings for part in ("--set", setting)]
     result = CliRunner().invoke(command.app, ["run", "ring", "--json", "--out", str(tmp_path / "run"), *arguments])
     assert result.exit_code == 1

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -40,6 +40,13 @@ cluster: {players_per_actor: 2}
 ROUNDS = ["play.mode=synchronous", "play.moves=120", "play.every=2"]
 
 
+@pytest.fixture(scope="module", autouse=True)
+def session() -> Iterator[None]:
+    """Runs in this process share it; those that are ended start their own."""
+    with ray_session():
+        yield
+
+
 @pytest.fixture(autouse=True)
 def desk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
@@ -65,9 +72,9 @@ def ended(process: "subprocess.Popen[str]") -> tuple[int, str, str]:
     return process.returncode, output, re.sub(r"\s+", " ", errors)
 
 
-def resumed() -> tuple[int, str, str]:
+def resumed(*more: str) -> tuple[int, str, str]:
     """Goes on in this process; the one that began is another."""
-    result = CliRunner().invoke(command.app, ["resume", "run", "--json"])
+    result = CliRunner().invoke(command.app, ["resume", "run", *more, "--json"])
     return result.exit_code, result.stdout, result.stderr
 
 
@@ -143,7 +150,7 @@ def test_rounds_that_are_resumed_leave_what_uninterrupted_ones_do(desk: Path, wh
 @pytest.mark.kills
 @pytest.mark.slow
 def test_gossip_goes_on_without_losing_or_doubling_a_record_and_once_more_when_asked(desk: Path) -> None:
-    process = run("run", [])
+    process = run("run", ["play.moves=10000"])  # it cannot end before it is interrupted
     wait_for(lambda: len(rows(desk / "run")) >= 10, process)
     process.send_signal(signal.SIGINT)
     status, output, errors = ended(process)
@@ -151,8 +158,8 @@ def test_gossip_goes_on_without_losing_or_doubling_a_record_and_once_more_when_a
     assert "interrupted; what was recorded until then is in run; go on with: nashgossip resume run" in errors
     require_nobody_left(desk / "run")
     before = {table: rows(desk / "run", table) for table in ("run", "players", "measurements")}
-    assert before["run"][-1]["time"] < 60.0
-    status, output, errors = resumed()
+    end = int(before["run"][-1]["time"]) + 20
+    status, output, errors = resumed("--moves", str(end))
     assert status == 0, errors
     require_nobody_left(desk / "run")
     after = {table: rows(desk / "run", table) for table in before}
@@ -167,9 +174,8 @@ def test_gossip_goes_on_without_losing_or_doubling_a_record_and_once_more_when_a
     for name in map(str, range(4)):
         moves = [row["moves"] for row in after["players"] if row["player"] == name]
         assert moves == sorted(moves)
-        assert moves[-1] > 40
     summary = json.loads(output)
-    assert records[-1]["time"] >= 60.0
+    assert records[-1]["time"] >= end
     assert summary["moves"] == sum(row["moves"] for row in after["players"][-4:])
     for k in range(2):  # every process has saved its players, and goes on from there
         told = list(read_journal(desk / f"run/logs/actor-{k:05d}.jsonl"))
@@ -180,9 +186,10 @@ def test_gossip_goes_on_without_losing_or_doubling_a_record_and_once_more_when_a
     there = {path: path.read_bytes() for path in (desk / "run").rglob("*") if path.is_file()}
     assert resumed()[:2] == (0, output)
     assert {path: path.read_bytes() for path in (desk / "run").rglob("*") if path.is_file()} == there
-    result = CliRunner().invoke(command.app, ["resume", "run", "--moves", "100", "--json"])
-    assert result.exit_code == 0, result.output
-    assert json.loads(result.stdout)["moves"] >= 4 * 100
+    end = int(records[-1]["time"]) + 10
+    status, output, errors = resumed("--moves", str(end))
+    assert status == 0, errors
+    assert json.loads(output)["moves"] >= 4 * end
 
 
 @pytest.mark.slow

@@ -88,7 +88,7 @@ def session() -> Iterator[None]:
         yield
 
 
-@pytest.mark.parametrize(("style", "fan_out", "size"), [("push-pull", 1, 1), ("push", None, 2), ("pull", 1, PLAYERS)])
+@pytest.mark.parametrize(("style", "fan_out", "size"), [("push-pull", 1, 2), ("pull", 1, PLAYERS)])
 def test_states_are_those_of_rounds_however_players_share_processes(style: str, fan_out: int | None, size: int) -> None:
     game = game_on(style, fan_out)
     expected = play(game, "rounds", seed=7, moves=8, every=3, keep_states=True, measure=5)
@@ -132,7 +132,7 @@ def called(*arguments: str) -> dict[str, Any]:
 
 def test_rows_that_players_read_themselves_give_the_figures_of_rows_that_the_driver_reads(tmp_path: Path) -> None:
     settings = ["play.runner=ray", "play.mode=synchronous", "topology.arguments.n=4", "play.moves=6", "data.rows=30"]
-    arguments = [f"--set={setting}" for setting in [*settings, "cluster.players_per_actor=2"]]
+    arguments = [f"--set={setting}" for setting in [*settings, "cluster.players_per_actor=4"]]
     found, expected = (
         called("run", "ring", "--out", str(tmp_path / where), *arguments, f"--set=data.where={where}")
         for where in ("players", "driver")

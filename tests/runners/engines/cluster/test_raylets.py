@@ -44,5 +44,5 @@ def test_a_killed_raylet_is_noticed_and_replaced_and_nothing_is_left(raylets) ->
     cluster.close()
     assert not ray.is_initialized()
     assert len(noted) > 5
-    cluster.wait(lambda: not any(process.is_running() for process in noted), "a process is left", 10)
-    assert not any(os.path.exists(f"/proc/{pid}") for _, pid in places)
+    cluster.wait(lambda: not any(process.is_running() for process in noted), "a process is left")
+    cluster.wait(lambda: not any(os.path.exists(f"/proc/{pid}") for _, pid in places), "an actor is left")

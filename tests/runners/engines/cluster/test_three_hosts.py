@@ -45,9 +45,9 @@ def test_a_host_that_loses_its_power_takes_nothing_with_it(hosts: ThreeHosts, tm
     rounds = [*RING, "--set=play.mode=synchronous", "--set=play.checkpoint_seconds=0.2", "--set=play.moves=200"]
     three = ["--set=cluster.players_per_actor=4", "--set=cluster.placement=spread"]
     with hosts.run(1, *rounds, *THERE, *three, f"--out={lost}") as process:
-        assert wait_until(lambda: len(list(lost.glob("checkpoints/laboratory/*.safetensors"))) > 1)
+        assert wait_until(lambda: len(list(lost.glob("checkpoints/laboratory/*.safetensors"))) > 1, 300)
         hosts.cut_power(3)
-        assert process.wait(120) == 0
+        assert process.wait(300) == 0
     assert "taken back" in [event["event"] for event in read_journal(lost / "logs" / "laboratory.jsonl")]
     assert hosts.told(1, *rounds, "--runner=rounds", f"--out={whole}")[0] == 0
     for table in ("moves", "players", "run"):

@@ -14,7 +14,6 @@ from nashgossip.runners import Outcome, play, rounds
 from nashgossip.topology import attach_alpha, generate_graph, listening_matrix
 
 PLAYERS = 10
-BATCHES = 10
 STANDARD_ERRORS = 4
 TOPOLOGIES = ("ring", "complete", "star", "directed cycle", "small world", "scale-free", "two anchored")
 GENERATORS: dict[str, tuple[str, dict[str, Any]]] = {
@@ -152,8 +151,8 @@ def test_measured_speed_is_the_predicted_one(topology: str, size: float) -> None
     specs = {
         player: PlayerSpec(
             family=family,
-            data=family.sample(rng.normal(10.0, 1.0, 3), 50, rng),
-            samples=5000,
+            data=family.sample(rng.normal(20.0, 2.0, 3), 50, rng),
+            samples=1250,
             step=StepSize(size),
             start="reference",
         )

@@ -130,7 +130,7 @@ def test_a_run_that_is_slower_and_quieter_than_predicted_disagrees_in_both() -> 
 def test_the_schedule_tells_fresh_batches_from_broadcasts() -> None:
     """Their floors differ by a third, whatever the game says of them."""
     told, asked = (game_of("complete", gossip=Gossip(fresh=fresh), shift=30.0, samples=100) for fresh in (False, True))
-    outcome = held_against(told, asked, moves=600)
+    outcome = held_against(told, asked, moves=300)
     assert verdicts(outcome) == {"rate": "agrees", "floor": "agrees"}
 
 

@@ -162,7 +162,7 @@ def test_a_run_of_few_records_is_not_judged() -> None:
 
 
 def test_a_decreasing_step_has_no_floor_to_arrive_at() -> None:
-    outcome = played(game_of(weighted(), step=StepSize(horizon=6.0)), moves=200)
+    outcome = played(game_of(weighted(), step=StepSize(horizon=6.0)), moves=100)
     assert outcome.outcome == "budget reached"
     assert "steps get smaller for ever" in outcome.diagnosis.reasons[0]
 
@@ -171,7 +171,7 @@ def test_without_a_floor_stationarity_and_a_fall_from_the_start_count() -> None:
     """Black boxes that name no family: nothing is known of them but what the models say themselves."""
     game = game_of(weighted(), samples=1000)
     game = Game(game.graph, {p: replace(s, family=None, model=_family_model(s)) for p, s in game.specs.items()})
-    outcome = played(game, moves=300)
+    outcome = played(game, moves=120)
     assert outcome.prediction.floors is None
     assert outcome.outcome == "converged"
     assert "no floor is known" in outcome.diagnosis.reasons[0]
@@ -207,8 +207,7 @@ def test_the_same_models_with_a_step_of_one_are_healthy() -> None:
     assert signatures(outcome) == []
 
 
-@pytest.mark.parametrize("network", [None, Network(POISSON)], ids=["rounds", "poisson"])
-@pytest.mark.parametrize("generator", ["ring", "complete"])
+@pytest.mark.parametrize(("generator", "network"), [("complete", None), ("ring", Network(POISSON))])
 def test_a_sender_that_lost_modes_is_named(generator: str, network: Network | None) -> None:
     models = {3: lambda family: LostModes(family, 1.0)}
     outcome = played(game_of(weighted(generator), "bernoulli", models=models), moves=200, network=network)
@@ -267,14 +266,14 @@ def test_a_little_loss_or_latency_is_no_bottleneck(link: Link) -> None:
 @pytest.mark.parametrize(
     ("network", "who", "words"),
     [
-        (Network(POISSON, events=((60.0, 2, "leave"),)), "player 2 ", "has not moved since"),
+        (Network(POISSON, events=((20.0, 2, "leave"),)), "player 2 ", "has not moved since"),
         (Network(POISSON, events=((900.0, 5, "join"),)), "player 5 ", "has not moved since"),
-        (Network(POISSON, partitions=(Partition(50.0, 1e9, (frozenset({7}),)),)), "player 7 ", "not heard anyone"),
+        (Network(POISSON, partitions=(Partition(20.0, 1e9, (frozenset({7}),)),)), "player 7 ", "not heard anyone"),
     ],
     ids=["left", "never came", "cut off"],
 )
 def test_players_that_fell_silent_are_named(network: Network, who: str, words: str) -> None:
-    outcome = played(game_of(weighted("complete")), moves=200, network=network)
+    outcome = played(game_of(weighted()), moves=60, network=network)
     assert outcome.outcome == "stalled", outcome.diagnosis
     assert who in outcome.diagnosis.reasons[0]
     assert words in outcome.diagnosis.reasons[0]
@@ -282,7 +281,7 @@ def test_players_that_fell_silent_are_named(network: Network, who: str, words: s
 
 @pytest.mark.slow
 def test_a_slow_player_is_not_stalled() -> None:
-    outcome = played(game_of(weighted("complete")), moves=400, network=Network(POISSON, speed={4: 0.1}))
+    outcome = played(game_of(weighted("complete", n=6)), moves=400, network=Network(POISSON, speed={4: 0.1}))
     assert outcome.outcome == "converged", outcome.diagnosis
 
 

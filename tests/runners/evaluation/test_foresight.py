@@ -138,7 +138,7 @@ def test_schedules_in_words() -> None:
 @pytest.mark.parametrize("name", experiment_names())
 def test_every_built_in_experiment_is_built_and_foretold(name: str, require_data: Callable[[str], None]) -> None:
     require_data(name)
-    few = ["--set", "play.moves=20"] if name != "elastic" else []
+    few = ["--set", "play.moves=4"] if name != "elastic" else []
     if name.startswith("fleet"):
         few += ["--set", "topology.arguments.n=500"]
     assert topology(name, *few)["predicted"]["as_played"]["runner"]

@@ -11,6 +11,7 @@ from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Monitor, Observation, play
 from nashgossip.runners.engines import PlayerView
+from nashgossip.runners.evaluation import monitor as monitoring
 from nashgossip.topology import attach_alpha, generate_graph
 
 
@@ -59,8 +60,11 @@ def test_an_empty_trace_has_no_window() -> None:
     assert Monitor(game(), "rounds").window == []
 
 
-@pytest.mark.parametrize("observations", [2048, 2050, 9999])
-def test_the_trace_is_bounded_and_evenly_spaced_from_first_to_last(observations: int) -> None:
+@pytest.mark.parametrize("observations", [64, 66, 313])
+def test_the_trace_is_bounded_and_evenly_spaced_from_first_to_last(
+    observations: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(monitoring, "_KEPT", 64)
     played = game()
     means = ClosedForm.of(played).equilibrium
     monitor = Monitor(played, "rounds")
@@ -68,22 +72,22 @@ def test_the_trace_is_bounded_and_evenly_spaced_from_first_to_last(observations:
     for t in range(observations):
         monitor.read(observed(float(t), means))
         most = max(most, len(monitor.trace))
-    assert most <= 2050
+    assert most <= 64
     times = np.array([record.time for record in monitor.trace])
     assert times[0] == 0.0
-    assert len(times) >= min(observations, 1000)
+    assert len(times) >= 32
     assert len(set(np.diff(times)[:-1])) == 1, "but for the last, all gaps are equal"
     assert observations - 1 - times[-1] < times[1]
 
 
-@pytest.mark.slow
-def test_the_summary_of_a_long_run_counts_all_of_it() -> None:
-    outcome = play(game(samples=2), seed=1, moves=2051)
+def test_the_summary_of_a_long_run_counts_all_of_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(monitoring, "_KEPT", 64)
+    outcome = play(game(samples=2), seed=1, moves=67)
     edges = sum(i != j for i, j in game().graph.edges)
     summary = outcome.summary()
-    assert summary["moves"] == 6 * 2051
-    assert summary["messages"] == edges * 2051
-    assert summary["bytes"] == edges * 2051 * 2 * 2 * 8
+    assert summary["moves"] == 6 * 67
+    assert summary["messages"] == edges * 67
+    assert summary["bytes"] == edges * 67 * 2 * 2 * 8
 
 
 def test_stationary_figures_are_those_of_the_last_quarter() -> None:

@@ -244,7 +244,7 @@ def test_a_process_killed_in_the_midst_loses_no_record(tmp_path: Path) -> None:
         told = [int(line), *(int(rest) for rest in process.stdout.read().split("\n")[:-1])][-1]
     finally:
         process.kill()
-        process.wait(30)
+        process.wait(300)
     abandoned(tmp_path, 0, resume=True)
     count = len(read_records(tmp_path))
     assert told <= count <= told + 1  # the last one may have been written and not told

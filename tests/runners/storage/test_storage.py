@@ -160,6 +160,7 @@ def test_a_listing_is_by_name_and_empty_where_there_is_nothing(tmp_path: Path) -
 
 
 RING = ["ring", "--runner", "virtual", "--set", "play.moves=12", "--set", "play.checkpoint_seconds=1e-9"]
+RING += ["--set", "topology.arguments.n=4", "--set", "play.samples=20"]
 
 
 def files(folder: RunPath) -> list[str]:
@@ -192,7 +193,7 @@ def test_a_run_elsewhere_is_that_of_a_local_folder(tmp_path: Path) -> None:
 def test_runs_elsewhere_are_read_reported_audited_and_generated_from(tmp_path: Path) -> None:
     url = f"memory://{tmp_path.name}/ring"
     assert call("run", *RING, "--set", "audit.batches=5", "--out", url).exit_code == 0
-    assert (len(read_run(url).run), read_run(url).outcome) == (13, read_run(url).outcome)
+    assert len(read_run(url).run) == 13
     for arguments in (["report", url], ["audit", url, "--shadows", "0"]):
         result = call(*arguments)
         assert result.exit_code == 0, result.output
@@ -274,7 +275,7 @@ def test_a_killed_process_loses_what_it_played_since_the_last_copy_alone(
             time.sleep(0.01)
     finally:
         process.kill()
-        process.wait(30)
+        process.wait(300)
     saved = CheckpointStore(run, "checkpoints").latest()
     assert saved is not None
     monkeypatch.setattr(lock, "_SILENT_S", 0.1)

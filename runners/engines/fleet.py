@@ -14,16 +14,14 @@ from ...games.fleet.arrays import Blocks, Streams, aligned, edge_noise, law_of
 from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
 from ...topology.old_names import takes_old
-from .fleet_clocks import Clocks
+from .fleet_clocks import ROUNDING, Clocks
 from .observation import Measurements, Observation, PlayerArrays
 
 _NOISE, _MEASURE = 0, 4
-"""Random streams: of what players publish, and of rows for measurement. `fleet_clocks` has those between."""
+"""Random streams: of what players publish, and of rows for measurement. `Clocks` has those between."""
 
 _MEASURED = 1000
 """Most players who are asked for rows and held-out density."""
-
-_ROUNDING = 1e-6
 
 
 @takes_old(looks="measurements")
@@ -89,7 +87,7 @@ def fleet(
         began, due, last = wall.perf_counter(), 0.0, False
         while not last:
             state.play(min(due, moves))
-            first, last = due == 0, state.time >= moves - _ROUNDING
+            first, last = due == 0, state.time >= moves - ROUNDING
             mean = state.mean.copy()
             close = first or last
             measured = _measured(game, arrays.family, mean, rows, rng, last=last) if close else {}
@@ -103,7 +101,7 @@ def fleet(
                 mean_parameters=mean,
                 **measured,
             )
-            while due <= state.time + _ROUNDING:
+            while due <= state.time + ROUNDING:
                 due += every
 
 

@@ -27,14 +27,14 @@ from ...games.fleet.prediction import FleetSchedule
 
 Ints: TypeAlias = NDArray[np.int64]
 
-_NOISE, _EVENTS = 1, 2
+_CLOCK_NOISE, _EVENTS = 1, 2
 """Random streams: of what players publish, and of clocks and losses."""
 
 _SLICE = 0.25
 """Longest slice, in moves per player. A longer one has larger arrays, but longer chains of moves that need each other.
 """
 
-_ROUNDING = 1e-6
+ROUNDING = 1e-6
 
 
 @dataclass(frozen=True, eq=False)
@@ -116,7 +116,7 @@ class Clocks:
         w = game.listening
         self._weights, self._speakers, self._in = w.data.astype(dtype), w.indices, w.indptr.astype(np.int64)
         self._law = law_of(game.family, dtype)
-        self._streams = Streams(seed, _NOISE)
+        self._streams = Streams(seed, _CLOCK_NOISE)
         self._rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_EVENTS,)))
         self._heard_by = np.bincount(w.indices, minlength=game.size)
         self._by_edge = bool(schedule.fresh or schedule.loss or schedule.fan_out is not None)
@@ -153,7 +153,7 @@ class Clocks:
 
     def play(self, until: float) -> None:
         """Plays slices up to the first that ends at `until` or later."""
-        while self.time < until - _ROUNDING:
+        while self.time < until - ROUNDING:
             if self._opening is not None and self._number >= self._lag:  # said at time 0, it arrives now
                 self._hold(self._opening)
                 self._opening = None

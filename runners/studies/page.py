@@ -23,6 +23,7 @@ _KINDS = {
     "scatter": "every trial, beside the diagonal and a band of ±5 %",
     "lines": "means over seeds with their 95 % confidence bands",
     "curves": "means over seeds with their 95 % confidence bands",
+    "map": "each setting shaded by its mean over seeds, with a contour line of the prediction",
 }
 
 

@@ -4,6 +4,7 @@ import html
 import json
 import re
 import shutil
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import read_study, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import RunDirectoryError
-from nashgossip.runners.studies import render_study, write_study_report
+from nashgossip.runners.studies import FigureSection, render_study, write_study_report
 from nashgossip.runners.studies.results import StudyStore, mean_words
 from nashgossip.runners.studies.run import plan_trials, play_trial
 from nashgossip.runners.studies.study import parse_study
@@ -120,3 +121,10 @@ def test_a_directory_that_is_neither_is_refused(tmp_path: Path) -> None:
     result = CliRunner().invoke(app, ["report", str(tmp_path)])
     assert result.exit_code == 2
     assert json.dumps(str(tmp_path))[1:-1] in result.stderr
+
+
+def test_a_map_has_a_caption(small: Path) -> None:
+    found = read_study(small)
+    section = FigureSection(kind="map", x="trial", y=["edges", "equilibrium_error_rms", "predicted_rate"], title="map")
+    file = found.file.model_copy(update={"figures": {"map": section}})
+    assert "Map: each setting shaded by its mean over seeds" in render_study(replace(found, file=file))

@@ -156,7 +156,7 @@ class Study:
         These are over the first varied key that has numbers, else the first, with a colour for each value of another.
         What is varied besides has its first value there.
         """
-        if self.file.figures or not self.varied or not len(self.table):
+        if self.file.figures or not self.varied or self.failed == len(self.table):
             return dict(self.file.figures)
         rows = [row for row in self.table.to_pylist() if row["outcome"] != FAILED]
         known = {name for name in self.table.column_names if any(row[name] is not None for row in rows)}

@@ -221,7 +221,8 @@ def test_a_figure_shows_each_setting_with_its_best_value_of_another_key(tmp_path
 
 def test_a_study_of_which_nothing_plays_says_so(tmp_path: Path) -> None:
     arguments = ["study", "ring", "--vary", "topology.arguments.n=-1", "--set", "seeds=1", "--jobs", "1", "--json"]
-    result = CliRunner().invoke(command.app, [*arguments, "--out", str(tmp_path / "none")])
+    arguments += ["--vary", "play.moves=2", "--vary", "play.samples=5"]  # figures fix a third key at its first value
+    result = CliRunner().invoke(command.app, [*arguments, "--out", str(tmp_path / "none")], catch_exceptions=False)
     assert result.exit_code == 1, result.output
     assert json.loads(result.stdout)["failed"] == 1
 

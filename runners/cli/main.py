@@ -399,7 +399,7 @@ def study(
                         source, out=out, settings=changes, seed=seed, jobs=jobs, on_start=on_start, on_trial=on_trial
                     )
         except KeyboardInterrupt as error:
-            told.fail(f"interrupted; {error or 'nothing was played'}", INTERRUPTED)
+            told.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)
         parts: list[Any] = []
         if found.file.claim is not None:
             parts += [f"{found.file.claim.says}\n({found.file.claim.source})\n", claim_table(found), found.verdict]

@@ -399,3 +399,12 @@ def test_a_trial_whose_process_dies_is_a_row_and_is_played_again_when_the_study_
     again: list[dict[str, Any]] = []
     assert study(content, out=tmp_path / "s", jobs=1, on_trial=again.append).failed == 0
     assert [row["trial"] for row in again] == [lost["trial"]]
+
+
+def test_a_study_that_is_interrupted_before_its_first_trial_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+    def interrupt(*_: Any) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("nashgossip.runners.studies.run.plan_trials", interrupt)
+    done = CliRunner().invoke(command.app, ["study", "ring"])
+    assert (done.exit_code, done.stderr.strip()) == (130, "error: interrupted; nothing was played")

@@ -12,7 +12,7 @@ from threadpoolctl import threadpool_limits
 from ...agents import ModelError
 from ...games import Batch, Game, PlayerSpec, Space
 from ..engines.published import NoBatchesError, PublishedBatch, read_published
-from ..experiments.experiment import Experiment, load_experiment
+from ..experiments.experiment import Experiment
 from ..experiments.game import build_game
 from ..experiments.players import canaries_of
 from ..runs.run import Run
@@ -58,7 +58,7 @@ def audit_run(
     if shadows < 0 or 0 < shadows < _FEWEST_SHADOWS:
         raise ValueError(f"shadows is {shadows}, expected 0 for none, or at least {_FEWEST_SHADOWS} games")
     directory = Run.existing(run)
-    experiment = load_experiment(directory.folder / "experiment.yaml", to_play=False)
+    experiment = directory.experiment
     if experiment.audit.batches == 0:
         raise NoBatchesError(
             f"{directory.path} has kept no published batches (audit.batches is 0); play it again with "

@@ -70,19 +70,16 @@ def shadow_games(
     rng = np.random.default_rng(seeds)
     whole = {player: Batch.concatenate(list(pool)) for player, pool in pools.items()}
     missed = {player: np.zeros(len(rows), dtype=np.int64) for player, rows in whole.items()}
-    tries = 0
     for _ in range(count):
-        while True:
+        for attempt in range(1, _TRIES + 1):
             learned = {player: ~_held_out(missed[player], len(pools[player][1]), rng) for player in whole}
             try:
                 shadow = int(rng.integers(2**31))
                 batches = _play(experiment, _with_rows(game, pools, whole, learned, shadow), shadow)
                 break
             except (GameError, ModelError, ValueError):
-                tries += 1
-                if tries >= _TRIES:
+                if attempt == _TRIES:
                     raise
-        tries = 0
         for player, mask in learned.items():
             missed[player] += ~mask
         yield ShadowGame(learned, batches)
@@ -165,9 +162,11 @@ def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, told: Matrix, 
     freedom = max(1.0, float((count_in + count_out - 2)[usable, 0].sum()))
     flat = rest[:, usable].reshape(-1, k)
     noise = flat.T @ flat / freedom
+    # A ridge keeps the covariance invertible where a statistic is constant.
     noise += np.eye(k) * (1e-9 + 1e-6 * float(np.trace(noise)) / k)
     difference = np.where(usable[:, None], mean_in - mean_out, 0.0)
     error = np.diag(noise) * (1 / np.maximum(count_in, 1) + 1 / np.maximum(count_out, 1))
+    # Empirical Bayes: a row's own estimate of b counts by the share of its variance that is not sampling error.
     centre = difference[usable].mean(axis=0)
     between = np.maximum(difference[usable].var(axis=0) - error[usable].mean(axis=0), 0.0)
     weight = between / (between + error)

@@ -283,7 +283,7 @@ def _play(ready: "Prepared", directory: "Run", told: Terminal, *, resumed: bool 
         except (KeyboardInterrupt, Interrupted):
             told.fail(f"interrupted{left()}", INTERRUPTED)
         except Exception as error:
-            if isinstance(error, ValueError) and not directory.has_records:  # a model that cannot be made, such as
+            if isinstance(error, ValueError) and not directory.has_records:  # such as a model that cannot be made
                 told.fail(str(error), 2)
             logging.getLogger(__name__).debug("the run failed", exc_info=True)
             when, then = ("", left()) if directory.has_records else (left(), "")
@@ -307,7 +307,7 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
         with told.request():
             place = read_run(directory)
             stack.enter_context(place.writing())
-            changes = _changes(["observe={}"], {"cluster.address": address})  # nobody watches
+            changes = _changes(["observe={}"], {"cluster.address": address})  # no trackers
             plan = load_experiment(place.folder / "experiment.yaml", changes)
             ready = prepare(plan, stack.enter_context(reading(plan)))
             with ProgressDisplay(told.console) as progress:
@@ -687,7 +687,7 @@ def topology(
     from ..experiments.prepare import prepare, reading
     from .tables import forecast_parts
 
-    changes = _changes(settings, {"cluster.address": address, "observe": {}})  # nobody watches
+    changes = _changes(settings, {"cluster.address": address, "observe": {}})  # no trackers
     with terminal(as_json=as_json) as told:
         with told.request():
             if is_graph_file(source):  # read as `run` reads it

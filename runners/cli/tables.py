@@ -103,12 +103,12 @@ def _speed(outcome: Outcome, predicted: float | None) -> str:
     """By how much the distance shrinks in a move, measured and predicted."""
     if predicted is None:
         return "not predicted" if outcome.rate is None else f"the distance shrinks by {_shrinks(outcome.rate)} a move"
-    foretold = f"predicted {_shrinks(predicted)}"
+    prediction = f"predicted {_shrinks(predicted)}"
     if outcome.prediction.mode is None:
-        return f"{foretold}; the players started so near their goal that none can be measured"
+        return f"{prediction}; the players started so near their goal that none can be measured"
     if outcome.rate is None:
-        return f"not measured, {foretold}"
-    return f"the distance shrinks by {_shrinks(outcome.rate)} a move, {foretold}"
+        return f"not measured, {prediction}"
+    return f"the distance shrinks by {_shrinks(outcome.rate)} a move, {prediction}"
 
 
 def _expected_regret(outcome: Outcome) -> float | None:
@@ -301,7 +301,7 @@ def data_parts(found: DataView) -> Iterator[Table | str]:
     """How data was understood, as tables and lines."""
     for dataset in found.datasets:
         yield f"{one_line(dataset.name, _LONGEST)}: {len(dataset):,} rows"
-        table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, _BORDER, 0, 0))
+        table = _bare_table()
         table.add_column("column", overflow="fold", max_width=_NAME_WIDE)
         table.add_column("what it is", overflow="fold")
         for view in dataset.views[:_MOST_COLUMNS]:
@@ -344,11 +344,11 @@ def forecast_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Cha
         yield f"collapse: no real data ever reaches {_some(figures['unreached'])} (gossip.echo is 1)"
     yield ""
     yield _prediction_table(figures["predicted"])
-    yield _FORETOLD
+    yield _PREDICTION_LEGEND
 
 
 _SOURCES = "sources: from how many players, in effect, its model comes"
-_FORETOLD = (
+_PREDICTION_LEGEND = (
     "shrinks: by how much the distance to the equilibrium shrinks in a move\n"
     "distance: what remains of it, as batches are finite (the noise floor)"
 )
@@ -379,7 +379,7 @@ def _some(players: Sequence[str], most: int = 8) -> str:
 
 def _bare_table(*heads: str) -> Table:
     """A table without lines, of which all columns but the first are numbers."""
-    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, 2, 0, 0))
+    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, _BORDER, 0, 0))
     for head in heads:
         table.add_column(head, justify="left" if head == heads[0] else "right")
     return table

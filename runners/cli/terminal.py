@@ -72,10 +72,7 @@ class Terminal:
 
         try:
             yield
-        except (
-            StartError,
-            ConnectionError,
-        ) as error:  # the request was right, but no process could read the data
+        except (StartError, ConnectionError) as error:  # a valid request, but no process could read the data
             self.fail(str(error), 1)
         except ValueError as error:
             self.fail(str(error), 2)

@@ -20,11 +20,18 @@ from ...games.data.npz import load_npz
 from ...games.data.splits import Shard, holdout, split_by_owner, told_owners
 from ...games.data.table import TABLE_SUFFIXES, load_table, load_tables
 from ...games.data.texts import is_text, load_texts
+from ...games.data.words import Lexicon
 from ...games.families.registry import synthetic_data, synthetic_family
 from ...topology import require_name
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph, by_player, of_each_player
 from .needs import require_source, require_unused
+
+T = TypeVar("T")
+PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
+
+DATA, _SPLIT, _NOISE, _MISSING, _TESTS = 1001, 1002, 1003, 1007, 1008
+"""Keys of the random streams for synthetic rows, splits, noise, missing values and test rows."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -105,6 +112,12 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
     return _noisy(experiment, dataset, options)
 
 
+def lexicon_of(experiment: Experiment) -> Lexicon:
+    """The word lists of an experiment with `data.source: words`."""
+    options = experiment.data.options
+    return Lexicon.read(options["languages"], **{k: v for k, v in options.items() if k in ("length", "top")})
+
+
 def _is_table(experiment: Experiment, options: Mapping[str, Any]) -> bool:
     """Whether the file of an experiment, or of some of its players, is a table."""
     section = experiment.data
@@ -140,9 +153,6 @@ def data_notes(experiment: Experiment) -> tuple[str, ...]:
     return tuple(dict.fromkeys(notes))
 
 
-_SPLIT, _NOISE, _TESTS = 1002, 1003, 1008
-
-
 def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
     """Real values with independent normal noise, and without bounds, so that they have a density.
 
@@ -152,7 +162,7 @@ def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) ->
     if sigma == 0:
         return dataset
     loading = hashlib.sha256(repr(sorted(options.items())).encode()).digest()[:4] if options else b""
-    rng = _stream(experiment, _NOISE, *loading)
+    rng = spawned_rng(experiment, _NOISE, *loading)
     space = Space(tuple(replace(v, low=None, high=None) if v.kind == "real" else v for v in dataset.batch.space))
     arrays = {
         v.name: rows + sigma * rng.standard_normal(rows.shape) if v.kind == "real" else rows
@@ -162,7 +172,8 @@ def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) ->
     return replace(dataset, batch=space.batch(arrays))
 
 
-def _stream(experiment: Experiment, *key: int) -> np.random.Generator:
+def spawned_rng(experiment: Experiment, *key: int) -> np.random.Generator:
+    """The random stream with this key, spawned from the seed of an experiment."""
     return np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=key))
 
 
@@ -170,7 +181,7 @@ def _split(experiment: Experiment, dataset: Dataset, players: Sequence[str], num
     """The rows of the data set of this number but those set aside for tests, dealt out to the players who share it."""
     section = experiment.data
     kept, _ = _set_aside(experiment, dataset)
-    rng = _stream(experiment, *((_SPLIT, number) if number else (_SPLIT,)))
+    rng = spawned_rng(experiment, *((_SPLIT, number) if number else (_SPLIT,)))
     if kept.owners is not None:
         require_unused("data.player", section, ("split",))
         return split_by_owner(kept, players, rng, holdout_fraction=section.holdout)
@@ -189,7 +200,7 @@ def _set_aside(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Datas
     share = experiment.data.test_share
     if share == 0:
         return dataset, dataset
-    kept, tests = holdout(np.arange(len(dataset)), share, _stream(experiment, _TESTS), dataset.strata)
+    kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, _TESTS), dataset.strata)
     return dataset.select(kept), dataset.select(tests)
 
 
@@ -235,10 +246,6 @@ def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) ->
         )
 
 
-DATA = 1001
-"""Where the random numbers for rows begin among those spawned from an experiment's seed."""
-
-
 def families_and_shards(
     experiment: Experiment, players: Sequence[str], only: Sequence[int] | None = None
 ) -> list[tuple[ExponentialFamily, Shard]]:
@@ -252,7 +259,7 @@ def families_and_shards(
         with naming_options("model.options"):
             family = synthetic_family(name, model.dimension, classes=model.classes, **model.options)
         _require_room(len(players), section.rows, family.space)
-        rng = _stream(experiment, DATA)
+        rng = spawned_rng(experiment, DATA)
         batches = synthetic_data(family, len(players), section.rows, rng, spread=section.spread)
         wanted = range(len(players)) if only is None else only
         return [(family, _cut(batches[k], section.holdout)) for k in wanted]
@@ -267,7 +274,9 @@ def families_and_shards(
                     f"family {name} needs bits, and {dataset.name!r} holds intensities; data.options.binarize=0.5 "
                     "makes bits of them"
                 )
-            space = _space_for(name, dataset.batch.space)
+            space = dataset.batch.space
+            if name.endswith("exponential"):  # its support begins at 0
+                space = Space(tuple(replace(v, low=0.0) if v.kind == "real" and v.low is None else v for v in space))
             with naming_options("model.options"):
                 families[id(dataset)] = family_for(name, space, **{"label": label, **model.options})
         family = families[id(dataset)]
@@ -305,21 +314,10 @@ def _require_room(players: int, rows: int, space: Space) -> None:
         )
 
 
-def _space_for(family: str, space: Space) -> Space:
-    """The variables of a data set, as the family needs them: exponential values are at least 0."""
-    if not family.endswith("exponential"):
-        return space
-    return Space(tuple(replace(v, low=0.0) if v.kind == "real" and v.low is None else v for v in space))
-
-
 def _cut(batch: Batch, fraction: float) -> Shard:
     """Independent rows need no shuffling: the last ones are held out."""
     kept = max(1, round(len(batch) * (1 - fraction)))
     return Shard(batch.select(slice(0, kept)), batch.select(slice(kept, None)))
-
-
-PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
-_MISSING = 1007
 
 
 def private_rows(
@@ -366,13 +364,10 @@ def private_rows(
         if lacked or gaps is not None:
             _require_modelled(lacking, lacked or {}, players[k], over)
             shares = {name: share for name, share in (lacked or {}).items() if name in over}
-            found.append((_lacking(train, shares, lacking, _stream(experiment, _MISSING, k), gaps), holdout))
+            found.append((_lacking(train, shares, lacking, spawned_rng(experiment, _MISSING, k), gaps), holdout))
         else:
             found.append((train, holdout))
     return found
-
-
-T = TypeVar("T")
 
 
 def _of_players(key: str, section: Mapping[str, T], players: Sequence[str]) -> list[tuple[str, T | None]]:
@@ -447,9 +442,6 @@ def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tu
     return found
 
 
-_OF_VALUES = (ArithmeticError, AttributeError, LookupError, TypeError)
-
-
 @contextmanager
 def naming_options(where: str) -> Iterator[None]:
     """Names the section whose options are at fault, for errors that do not say so themselves.
@@ -468,7 +460,7 @@ def naming_options(where: str) -> Iterator[None]:
     """  # noqa: E501
     try:
         yield
-    except (*_OF_VALUES, ValueError) as error:
+    except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
         if isinstance(error, ValueError) and type(error) is not ValueError:
             raise
         raise ExperimentError(

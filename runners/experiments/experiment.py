@@ -212,6 +212,7 @@ def experiment_of(
     """The experiment of a mapping as YAML gives it, which is not modified; else as `parse_experiment`."""
     first, content = is_whole_of_format_1(content), renewed(_nested(content, source))
     found = _applied(content, settings or [])
+    # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
     if (runner := _runner(found)) != _runner(content) or first:
         found = _applied(used_by(content, runner, network=first), settings or [])
     try:

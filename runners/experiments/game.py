@@ -16,7 +16,7 @@ from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph, synthetic_fleet
 from ...games.game import ROWS_OF
 from ...games.player_spec import without_rows
 from ...topology.old_names import takes_old
-from .data import DATA, groups_of
+from .data import DATA, groups_of, spawned_rng
 from .experiment import Experiment, ExperimentError, dump_experiment, parse_experiment
 from .graph import bare_graph, graph_with_alpha, players_named
 from .needs import require_game
@@ -88,7 +88,7 @@ def _array_game(experiment: Experiment) -> FleetGame:
     return synthetic_fleet(
         synthetic_family(str(model.family), model.dimension, classes=model.classes),
         shares,
-        np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(DATA,))),
+        spawned_rng(experiment, DATA),
         self_weight=float(alpha.self_weight),
         samples=play.samples,
         rows=max(1, round(data.rows * (1 - data.holdout))),
@@ -165,7 +165,7 @@ def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
     Raises:
         ValueError: as `summaries`, or no player has this name.
     """
-    known, sharing = _with_whom(experiment_yaml, player)
+    known, sharing = _group_of(experiment_yaml, player)
     return without_rows(_specs_of(experiment_yaml, sharing)[known])
 
 
@@ -191,7 +191,7 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
         ValueError: as `summaries`, or no player has this name.
     """
     with _READING:  # players of one process may be built in several threads
-        known, sharing = _with_whom(experiment_yaml, player)
+        known, sharing = _group_of(experiment_yaml, player)
         if len(sharing) == 1:
             return _specs_of(experiment_yaml, sharing)[known]
         kept = _kept_specs(experiment_yaml)
@@ -216,7 +216,7 @@ def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[t
     return plan, players, [tuple(members) for _, members in groups_of(plan, [str(p) for p in players])]
 
 
-def _with_whom(experiment_yaml: str, player: Hashable) -> tuple[Hashable, tuple[int, ...]]:
+def _group_of(experiment_yaml: str, player: Hashable) -> tuple[Hashable, tuple[int, ...]]:
     """A player as the graph has it, and the positions of those who share its data set, itself included."""
     _, players, groups = _read_plan(experiment_yaml)
     [known] = players_named([str(player)], players, "data.where")

@@ -24,7 +24,7 @@ def bare_graph(section: TopologySection) -> Any:
     else:
         graph = generate_graph(section.generator or "", seed=section.seed, **section.arguments)
     if section.isolated == "drop":
-        alone = [player for player in graph if not set(nx.all_neighbors(graph, player)) - {player}]
+        alone = _isolated(graph)
         if len(alone) == len(graph):
             raise ExperimentError("topology.isolated is drop, but nobody has a neighbour; take alone")
         graph = graph.copy()
@@ -61,7 +61,7 @@ def graph_notes(read: Any, section: AlphaSection, *, own: bool) -> list[str]:
     More is said of a graph that comes from a file of the user's `own`.
     """
     notes = [read.graph["read"]] if "read" in read.graph else []
-    alone = [i for i in read if len(read) > 1 and not set(nx.all_neighbors(read, i)) - {i}]
+    alone = _isolated(read) if len(read) > 1 else []
     if alone:
         notes.append(
             f"players {name_some(alone)} have no neighbour and play alone; topology.isolated=drop leaves them out"
@@ -74,6 +74,10 @@ def graph_notes(read: Any, section: AlphaSection, *, own: bool) -> list[str]:
     if scheme == "weight":
         notes.append("players listen in proportion to the weights of the edges; alpha.scheme=uniform makes them equal")
     return notes
+
+
+def _isolated(graph: Any) -> list[Hashable]:
+    return [player for player in graph if not set(nx.all_neighbors(graph, player)) - {player}]
 
 
 def _scheme(graph: Any, explicit: Any) -> str:

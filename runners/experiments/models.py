@@ -56,9 +56,10 @@ def black_box(
     """
     chosen = named("model kind", kind, _KINDS)
     if not isinstance(chosen, _Kind):  # a class or function of the user's
-        own = inspect.signature(chosen).parameters
+        model = chosen
+        own = inspect.signature(model).parameters
         switched = "label" in own and own["label"].kind is inspect.Parameter.KEYWORD_ONLY
-        chosen = _Kind(partial(_itself, chosen), whole=True, seeded="seed" in own, switched=switched)
+        chosen = _Kind(lambda: model, whole=True, seeded="seed" in own, switched=switched)
     taken, takes_all = chosen.options()
     for option in options if not takes_all else ():
         require_name(f"option of model {kind!r},", option, ["variables", "generator", *taken])
@@ -166,10 +167,6 @@ def judge_of(dataset: Dataset) -> tuple[Any, str]:
     name = (images or texts)[0]
     train = neural("Judge").cached if images else TextJudge.train
     return train(dataset.batch[name], labels, classes=dataset.classes or 0, seed=0), name
-
-
-def _itself(model: Any) -> Any:
-    return model
 
 
 @dataclass(frozen=True)

@@ -57,8 +57,8 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
         if node is None:
             return None
         if not stored:
-            _mean(node, key, set())
-        count = _values(node, {})
+            _resolve_tags(node, key, set())
+        count = _count_values(node, {})
         if count > _MOST_VALUES:
             raise YamlError(f"it has {count:.3g} values once aliases are written out, expected at most {_MOST_VALUES}")
         return loader.construct_document(node)
@@ -80,7 +80,7 @@ _SWITCH = re.compile(r"yes|Yes|no|No|on|On|off|Off")
 _RESOLVER = yaml.SafeLoader("")
 
 
-def _mean(node: yaml.Node, key: str, seen: set[int], *, naming: bool = False, switching: bool = False) -> None:
+def _resolve_tags(node: yaml.Node, key: str, seen: set[int], *, naming: bool = False, switching: bool = False) -> None:
     """Says of each plain word whether it is a text, by the keys above it; refuses a key that is given twice."""
     if id(node) in seen or len(seen) > _MOST_VALUES:
         return
@@ -93,11 +93,11 @@ def _mean(node: yaml.Node, key: str, seen: set[int], *, naming: bool = False, sw
             node.tag = _tag(node.value, naming=naming, switching=switching)
     elif isinstance(node, yaml.SequenceNode):
         for part in node.value:
-            _mean(part, "", seen, naming=naming, switching=switching)
+            _resolve_tags(part, "", seen, naming=naming, switching=switching)
     elif isinstance(node, yaml.MappingNode):
         lines: dict[tuple[str, str], int] = {}
         for name, value in node.value:
-            _mean(name, "", seen, naming=True)
+            _resolve_tags(name, "", seen, naming=True)
             word = name.value if isinstance(name, yaml.ScalarNode) else ""
             if word and name.tag != f"{_TAG}merge":
                 line, first = name.start_mark.line + 1, lines.get((name.tag, word))
@@ -105,7 +105,7 @@ def _mean(node: yaml.Node, key: str, seen: set[int], *, naming: bool = False, sw
                     again = f"line {line} gives {word!r:.80} again, after line {first}"
                     raise YamlError(f"{again}; leave one, or join them")
                 lines[name.tag, word] = line
-            _mean(value, f"{key}.{word}" if key else word, seen, naming=naming, switching=switching)
+            _resolve_tags(value, f"{key}.{word}" if key else word, seen, naming=naming, switching=switching)
 
 
 def _tag(word: str, *, naming: bool, switching: bool) -> str:
@@ -133,7 +133,7 @@ class _Dumper(yaml.SafeDumper):
 _Dumper.add_implicit_resolver(f"{_TAG}float", _FLOAT, list("-+.0123456789"))
 
 
-def _values(node: yaml.Node, known: dict[int, int | None], depth: int = 0) -> int:
+def _count_values(node: yaml.Node, known: dict[int, int | None], depth: int = 0) -> int:
     """How many values a node stands for, aliases written out; every one of them is one that settings can be."""
     found = known.get(id(node), 0)
     if found is None:
@@ -146,7 +146,7 @@ def _values(node: yaml.Node, known: dict[int, int | None], depth: int = 0) -> in
     _require_plain(node)
     inner: list[Any] = node.value if isinstance(node, yaml.CollectionNode) else []
     parts = [part for pair in inner for part in pair] if isinstance(node, yaml.MappingNode) else inner
-    found = known[id(node)] = 1 + sum(_values(part, known, depth + 1) for part in parts)
+    found = known[id(node)] = 1 + sum(_count_values(part, known, depth + 1) for part in parts)
     return found
 
 

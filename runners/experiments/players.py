@@ -15,12 +15,12 @@ from numpy.typing import NDArray
 
 from ...agents import GenerativeModel, HasClasses, Source
 from ...agents.models.accounting import PrivacyPlan
-from ...games import Batch, Dataset, Defence, PlayerSpec, Privacy, Space
+from ...games import Batch, Dataset, Defence, PlayerSpec, Privacy
 from ...games.adversaries import ATTACKS, SCORES, Attack, ByJudge, Screen, Trust, Verifier
 from ...games.player_spec import ModelFactory, class_histogram
 from ...games.privacy import PrivacyError
 from ...topology import named, require_name, self_weights
-from .data import Part, families_and_shards, parts_of, pooled_rows, private_rows, rows_to_deal
+from .data import Part, families_and_shards, parts_of, pooled_rows, private_rows, rows_to_deal, spawned_rng
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph, by_player, graph_with_alpha, players_named
 from .models import black_box, judge_of
@@ -28,6 +28,9 @@ from .needs import require_budgets, require_unused
 from .sections import DefenceSection, OneDefenceSection, OneVerifierSection
 
 T = TypeVar("T")
+
+_WEIGHTS, _TEACHING, _CANARIES, _NOISE = 1004, 1005, 1021, 1031
+"""Keys of the random streams for initial weights, distillation, canaries and privacy noise."""
 
 
 def player_specs(
@@ -105,11 +108,15 @@ def _black_box_specs(
     positions = range(len(players)) if only is None else only
     datasets = {k: part.dataset for k, part in zip(positions, parts, strict=True)}
     factories = model_factories(experiment, players, datasets)
-    spaces = [_space_of(factory) for factory in factories]
+    try:
+        spaces = [factory.traits.space for factory in factories]
+    except (TypeError, AttributeError, KeyError, RuntimeError) as error:
+        raise ExperimentError(f"an option of the model has a value that it cannot have: {error}") from None
     rows = private_rows(experiment, names, spaces, parts, only)
     data = [train for train, _ in rows]
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
     if private := private_learning(experiment, players, dict(zip(positions, sizes, strict=True))):
+        # Made a second time: a privacy plan needs the number of rows, which depends on the model's variables.
         factories = model_factories(experiment, players, datasets, private)
     shares = [_class_shares(part) for part in parts]
     if experiment.data.distil:
@@ -132,13 +139,6 @@ def _black_box_specs(
     }
 
 
-def _space_of(factory: ModelFactory) -> Space:
-    try:
-        return factory.traits.space
-    except (TypeError, AttributeError, KeyError, RuntimeError) as error:
-        raise ExperimentError(f"an option of the model has a value that it cannot have: {error}") from None
-
-
 def _class_shares(part: Part) -> NDArray[np.float64] | None:
     label, rows, gaps = part.dataset.label, part.shard.train, part.shard.gaps
     if label is not None and gaps is not None:
@@ -155,10 +155,6 @@ def _pooled_shares(
         return [None] * len(shares)
     sizes = [len(part.shard.train) for part in parts]
     return [np.average(known, axis=0, weights=sizes)] * len(shares)
-
-
-_WEIGHTS, _TEACHING = 1004, 1005
-"""Where the random numbers for models begin among those spawned from a seed."""
 
 
 def model_factories(
@@ -218,7 +214,7 @@ def _distilled(
             raise ExperimentError(
                 f"data.distil needs models that tell classes, which that of player {players[k]} does not"
             )
-        rng = np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(_TEACHING, k)))
+        rng = spawned_rng(experiment, _TEACHING, k)
         for _ in range(experiment.play.moves):
             teacher.learn([Source(rows, 1.0, own=True)], rng)
         taught.append(cast("HasClasses", teacher))
@@ -315,9 +311,6 @@ def _made(make: Callable[..., T], options: Mapping[str, Any], key: str) -> T:
 
 # --- budgets of privacy ----------------------------------------------------------------------------------------------
 
-_NOISE = 1031
-"""Where the random numbers for the noise of releases begin among those spawned from a seed."""
-
 
 def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy | None]:
     """The budget of each player, None for an infinite ε; each player, and each seed, has its own noise."""
@@ -382,9 +375,6 @@ DECOYS = 5000
 """Rows of the law of canaries that are not planted, a player: enough to tell 0.1 % of false positives and its doubt."""
 
 
-_CANARIES = 1021
-
-
 def plant_canaries(
     experiment: Experiment, players: Sequence[Hashable], specs: Mapping[Hashable, PlayerSpec]
 ) -> dict[Hashable, PlayerSpec]:
@@ -405,7 +395,7 @@ def plant_canaries(
                 "expected one; set audit.canaries=0"
             )
         own = spec.parts[0]
-        made = _shuffled(own, count, _stream(experiment, order[player], 0))
+        made = _shuffled(own, count, spawned_rng(experiment, _CANARIES, order[player], 0))
         planted[player] = replace(spec, data=Batch.concatenate([own, made]))
     return planted
 
@@ -418,15 +408,9 @@ def canaries_of(experiment: Experiment, spec: PlayerSpec, index: int) -> tuple[B
         spec: as `plant_canaries` gives it.
         index: position of the player in the graph's order.
     """
-    rows = spec.parts[0]
-    own, planted = (
-        rows.select(s) for s in (slice(-experiment.audit.canaries), slice(-experiment.audit.canaries, None))
-    )
-    return own, planted, _shuffled(own, DECOYS, _stream(experiment, index, 1))
-
-
-def _stream(experiment: Experiment, index: int, purpose: int) -> np.random.Generator:
-    return np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(_CANARIES, index, purpose)))
+    rows, count = spec.parts[0], experiment.audit.canaries
+    own, planted = rows.select(slice(-count)), rows.select(slice(-count, None))
+    return own, planted, _shuffled(own, DECOYS, spawned_rng(experiment, _CANARIES, index, 1))
 
 
 def _shuffled(own: Batch, n: int, rng: np.random.Generator) -> Batch:

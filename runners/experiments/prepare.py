@@ -11,7 +11,6 @@ import numpy as np
 from ...agents.models.text_judge import LanguageIdentifier
 from ...games import Batch, FleetGame, Game, PlayerSpec, Space
 from ...games.data.texts import is_text
-from ...games.data.words import Lexicon
 from ...games.fleet.prediction import FleetSchedule
 from ...topology import GraphSequence, failing_edges, membership, named, read_graph, require_name, rewired, sequence
 from ..engines.cluster.deployment import Deployment
@@ -22,13 +21,17 @@ from ..engines.observation import Measurements, require_whole
 from ..evaluation.examiner import Examiner, References
 from ..playing import ENGINES, Playthrough
 from ..storage.paths import read_times
-from .data import by_variables, load_data, load_tests
+from .data import by_variables, lexicon_of, load_data, load_tests, spawned_rng
 from .experiment import Experiment, ExperimentError, given
 from .game import SpecReader, build_game, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .graph import bare_graph, by_player, players_named
 from .models import judge_of, model_variables
 from .needs import require_game, require_play
 from .sections import ChangesSection
+
+_REFERENCES = 1006
+"""Key of the random stream that chooses test rows and reference rows."""
+_MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
 
 
 @dataclass(frozen=True, eq=False)
@@ -276,10 +279,6 @@ def _membership(section: ChangesSection, game: Game, until: float) -> GraphSeque
     return membership(game.graph, _events_of(section.events, game.players, "changes.events"), section.rule)
 
 
-_REFERENCES = 1006
-_MOST_TESTS = 10_000
-
-
 def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> Measurements:
     """How often the players of an experiment are looked at closely, and what they are asked."""
     play = experiment.play
@@ -291,7 +290,7 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
         if id(dataset) not in rows:
             if not len(dataset):
                 raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; set more aside")
-            rng = np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(_REFERENCES,)))
+            rng = spawned_rng(experiment, _REFERENCES)
             chosen = np.sort(rng.permutation(len(dataset))[:_MOST_TESTS])
             space = model_variables(dataset, label=dataset.label is not None)
             whole = space.batch(dataset.batch.select(chosen).arrays)
@@ -312,9 +311,6 @@ def _by_group(rows: Batch, name: str) -> tuple[Batch, ...]:
     return tuple(rows.select(np.flatnonzero(rows[name] == value)).restrict(others) for value in np.unique(rows[name]))
 
 
-_MOST_REFERENCES = 20_000
-
-
 def build_examiner(experiment: Experiment, game: Game) -> Examiner:
     """What examines the players of an experiment: with a judge and real rows where it asks for them."""
     if not experiment.data.judge:
@@ -323,26 +319,20 @@ def build_examiner(experiment: Experiment, game: Game) -> Examiner:
         told = several and not experiment.model.family and len(known) == 1
         return Examiner(game, label=known.pop() if told else None)
     if experiment.data.source == "words":
-        return _examiner_of_words(experiment, game)
+        # The identifier learns from words drawn for it, not from the players' words.
+        lexicon = lexicon_of(experiment)
+        drawn = lexicon.dataset(_MOST_REFERENCES, seed=_REFERENCES)
+        return Examiner(game, LanguageIdentifier.train(drawn.batch, str(drawn.label)), alphabets=lexicon.alphabets)
     dataset = load_data(experiment)
     space, labels = dataset.batch.space, dataset.labels
     words = [v for v in space if v.kind == "categorical" and len(v.shape) == 1 and not is_text(v)]
     if words and labels is not None and not any(len(v.shape) == 2 or is_text(v) for v in space):
         return Examiner(game, LanguageIdentifier.train(dataset.batch, str(dataset.label)))
     judge, name = judge_of(dataset)
-    rng = np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(_REFERENCES,)))
+    rng = spawned_rng(experiment, _REFERENCES)
     classes = np.asarray(labels, np.int64)
     chosen = rng.permutation(len(classes))[:_MOST_REFERENCES]
     column = next((c for c in dataset.columns if c.variable == dataset.label), None)
     names = () if column is None or column.words == tuple(map(str, range(len(column.words)))) else column.words
     references = References(judge, name, judge.features(dataset.batch[name][chosen]), classes[chosen], names)
     return Examiner(game, references, dataset.label)
-
-
-def _examiner_of_words(experiment: Experiment, game: Game) -> Examiner:
-    """With an identifier that has learned from words which the laboratory drew for itself, not from the players'."""
-    options = experiment.data.options
-    lexicon = Lexicon.read(options["languages"], **{k: v for k, v in options.items() if k in ("length", "top")})
-    words = lexicon.dataset(_MOST_REFERENCES, seed=_REFERENCES)
-    ear = LanguageIdentifier.train(words.batch, str(words.label))
-    return Examiner(game, ear, alphabets=lexicon.alphabets)

@@ -21,6 +21,7 @@ from ...topology.old_names import takes_old
 from ..evaluation.examiner import Measurement
 from ..evaluation.outcome import Outcome
 from ..evaluation.pictures import COLOURS, Curves, Picture, draw_curves, new_picture, plain_texts, show_image
+from ..runs.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import plan_sheet, read_sheets
 from ..storage.paths import RunPath, write_whole
@@ -71,8 +72,6 @@ def _band(run: Run, times: NDArray[np.float64]) -> tuple[Any, Any, Any] | None:
     if run.expected is None or not len(times):
         return None
     rows = [row for row in run.expected.to_pylist() if row["player"] == ""]
-    if not rows:
-        return None
     at = [row["time"] for row in rows]
     expected, low, high = (np.interp(times, at, [r[k] for r in rows], right=np.nan) for k in ("rms", "low", "high"))
     return expected, low, high
@@ -205,7 +204,7 @@ def draw_sheets(run: Run | RunPath | str, most: int = 6) -> Picture | None:
     sheets = read_sheets(run.folder if isinstance(run, Run) else run)
     if not sheets:
         return None
-    kept = np.unique(np.linspace(0, len(sheets) - 1, min(most, len(sheets))).round().astype(int))
+    kept = evenly_spaced(len(sheets), most)
     images = [np.asarray(Image.open(io.BytesIO(sheets[k].png)).convert("RGB")) for k in kept]
     height = max(3.4, 0.25 * len(sheets[0].players))
     width = height * images[0].shape[1] / images[0].shape[0]

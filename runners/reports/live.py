@@ -154,7 +154,7 @@ class _LivePage:
     def __init__(self, run: Run) -> None:
         self._run, self.news = run, time.monotonic()
         self._state, self._shown, self._text = "", "", b""
-        self._looked = self._due = float("-inf")
+        self._polled = self._due = float("-inf")
         self._drawing: Drawing | None = None
         self._lock = threading.Lock()
 
@@ -164,7 +164,7 @@ class _LivePage:
         Large runs are drawn less often, so that drawing takes a quarter of the time at most.
         """
         with self._lock:  # one at a time: a large run takes seconds and memory
-            state = self._look()
+            state = self._poll()
             if state != self._shown and time.monotonic() >= self._due:
                 begun = time.monotonic()
                 self._shown, self._text = state, self._render(state).encode("utf-8", "replace")
@@ -177,18 +177,18 @@ class _LivePage:
     def has_ended(self) -> bool:
         """Whether the results of the run are there."""
         with self._lock:
-            self._look()
+            self._poll()
         return self._run.ended
 
-    def _look(self) -> str:
+    def _poll(self) -> str:
         """A word that changes as soon as a file of the run does."""
-        if time.monotonic() - self._looked > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
+        if time.monotonic() - self._polled > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))
             files = [file for folder in folders for file in listing(folder) if file.suffix != ".html"]
             stats = [(str(file), file.stat()) for file in files if file.is_file()]
             text = ";".join(f"{name} {stat.st_size} {stat.st_mtime}" for name, stat in stats)
-            state, self._looked = hashlib.sha256(text.encode()).hexdigest()[:16], time.monotonic()
+            state, self._polled = hashlib.sha256(text.encode()).hexdigest()[:16], time.monotonic()
             if state != self._state:
                 self._state, self.news = state, time.monotonic()
         return self._state

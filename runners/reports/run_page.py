@@ -12,6 +12,7 @@ from rich.filesize import decimal
 from ...games.game import titles_of
 from ..evaluation.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS
+from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
 from ..runs.samples import Sheet, read_sheets
 from ..runs.story import read_story
@@ -301,8 +302,7 @@ _MOST_MOMENTS = 5
 def _moments(view: Run, titles: Mapping[str, str]) -> dict[str, Any]:
     """What players wrote: `times`, evenly chosen, and `rows`, a player and its texts at each."""
     found = view.written
-    kept = np.unique(np.linspace(0, len(found) - 1, min(len(found), _MOST_MOMENTS)).round().astype(int))
-    times = [list(found)[int(k)] for k in kept]
+    times = [list(found)[int(k)] for k in evenly_spaced(len(found), _MOST_MOMENTS)]
     players = dict.fromkeys(player for time in times for player in found[time])
     rows = [(titles.get(p, p), [found[time].get(p, []) for time in times]) for p in players]
     return {"times": [f"after {time:g} moves" if time else "before the first move" for time in times], "rows": rows}
@@ -318,15 +318,13 @@ def _cell(value: Any) -> str:
 
 def _pictures(view: Run) -> list[dict[str, Any]]:
     """Pictures as data URLs with their captions: those in the directory, and those drawn from what is read."""
+    resemblance = draw_resemblance(view)
+    influence = draw_influence(view) if len(view.graph or ()) <= _DENSE else None
     figures = {
-        "How generated rows resemble real ones: columns on the diagonal, pairs of columns beside it.": draw_resemblance(
-            view
-        ),
+        "How generated rows resemble real ones: columns on the diagonal, pairs of columns beside it.": resemblance,
         "What measurements showed, over moves per player.": draw_measurements(view),
         "Predicted against measured class mixtures of what players generate.": draw_mixtures(view),
-        "Influence: whose data (column) each player's model (row) is made of at equilibrium.": draw_influence(view)
-        if len(view.graph or ()) <= _DENSE
-        else None,
+        "Influence: whose data (column) each player's model (row) is made of at equilibrium.": influence,
     }
     samples = view.folder / "samples.png"
     found = [(_SAMPLES, samples.read_bytes(), True)] if samples.is_file() else []
@@ -347,8 +345,8 @@ def chosen_records(view: Run, drawing: Drawing | None = None) -> NDArray[np.int6
     Evenly spaced, at most `MOST_POINTS`, and so few that there are at most 300,000 figures of single players.
     """
     count, players = len(view.detailed), len(_columns(view.names, drawing))
-    most = min(count, max(2, min(MOST_POINTS, _MOST_CELLS // max(1, players))))
-    return view.detailed[np.unique(np.linspace(0, max(0, count - 1), most).round().astype(np.int64))]
+    most = max(2, min(MOST_POINTS, _MOST_CELLS // max(1, players)))
+    return view.detailed[evenly_spaced(count, most)]
 
 
 def report_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> dict[str, Any]:

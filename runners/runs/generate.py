@@ -15,17 +15,19 @@ from ...agents.blueprint import model_of
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ...games.data.columns import Column, table_of
 from ...games.data.texts import decode_texts, is_text
-from ...games.data.words import Alphabet, Lexicon
+from ...games.data.words import Alphabet
 from ...topology import require_name
 from ..engines.observation import Observation
 from ..evaluation.outcome import Outcome
 from ..evaluation.resemblance import table_columns
+from ..experiments.data import lexicon_of
 from ..experiments.experiment import Experiment
 from ..experiments.game import build_game
 from ..experiments.graph import by_player
 from ..experiments.players import model_factories
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath, listing, readable, write_whole
+from .records import MOST_PLAYERS
 from .run import Run
 from .samples import image_variable
 from .upgrade import whole_tree
@@ -33,9 +35,6 @@ from .upgrade import whole_tree
 _COLUMNS = "columns.json"
 
 _MODELS = "models"
-
-_MOST_PLAYERS = 10_000
-"""Players whose models are kept of a game of arrays."""
 
 _GENERATE = 1041
 """Where the random numbers for rows taken home begin among those spawned from a seed."""
@@ -82,7 +81,7 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
     """
     spaces: dict[Space, int] = {}
     kept = []
-    for k, player in enumerate(game.players[:_MOST_PLAYERS] if isinstance(game, FleetGame) else game.players):
+    for k, player in enumerate(game.players[:MOST_PLAYERS] if isinstance(game, FleetGame) else game.players):
         spec = PlayerSpec(game.family) if isinstance(game, FleetGame) else game.specs[player]
         if last.mean_parameters is not None:
             state: Any = {"mean": np.asarray(last.mean_parameters[k], np.float64), "steps": 0}
@@ -250,10 +249,10 @@ def generate(
         if silent:
             notes = (*notes, f"left out, as they have learned nothing: {', '.join(silent[:10])}")
     drawn = {one.title: _drawn(one, rows, seed) for one in chosen}
-    return Synthetic(drawn, columns, alphabets, (*notes, *_raised(columns, drawn)))
+    return Synthetic(drawn, columns, alphabets, (*notes, *_clipping_notes(columns, drawn)))
 
 
-def _raised(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
+def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
     """Which columns often came out lower than any real number can be, and what to do."""
     for column in columns:
         name = column.variable
@@ -316,8 +315,9 @@ def _players_with(game: Game, states: Mapping[Hashable, Any]) -> list[_Player]:
     found = []
     for k, player in enumerate(game.players):
         state, spec = states.get(player), game.specs[player]
-        ready = state is not None and state["ready"]
-        make = partial(_loaded, partial(model_of, spec), state["model"]) if state is not None and ready else None
+        make = None
+        if state is not None and state["ready"]:
+            make = partial(_loaded, partial(model_of, spec), state["model"])
         found.append(_Player(k, str(player), spec.owner, make))
     return found
 
@@ -326,7 +326,7 @@ def _stored(run: Run) -> _Found:
     """The models that a run directory keeps."""
     plan, store = run.experiment, CheckpointStore(run.folder, _MODELS)
     if not store.numbers():
-        return _saved_on_the_way(run, plan)
+        return _from_checkpoints(run, plan)
     tree = store.load(0)
     spaces = [Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in space)) for space in tree["spaces"]]
     names, found = [kept["name"] for kept in tree["players"]], []
@@ -340,10 +340,7 @@ def _stored(run: Run) -> _Found:
 
 
 def _alphabets(plan: Experiment) -> Mapping[str, Alphabet]:
-    if plan.data.source != "words":
-        return {}
-    options = plan.data.options
-    return Lexicon.read(options["languages"], **{k: v for k, v in options.items() if k in ("length", "top")}).alphabets
+    return lexicon_of(plan).alphabets if plan.data.source == "words" else {}
 
 
 def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:
@@ -376,7 +373,7 @@ def _loaded(make: _Make, state: Mapping[str, Any]) -> GenerativeModel:
     return model
 
 
-def _saved_on_the_way(run: Run, plan: Experiment) -> _Found:
+def _from_checkpoints(run: Run, plan: Experiment) -> _Found:
     """The models in the newest checkpoints, of a run that has not ended or that an earlier version played.
 
     They are made as at the start of the run, for which the experiment's data must be at hand.

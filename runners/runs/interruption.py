@@ -44,14 +44,14 @@ def interruptible(
         return
     before = {number: signal.getsignal(number) for number in STOPPING}
     before = {number: handler for number, handler in before.items() if handler != signal.SIG_IGN}
-    ears, mouth = socket.socketpair()
-    mouth.setblocking(False)
-    watch = _Watch(ears, say, saves=saves, abandon=abandon)
+    receiver, sender = socket.socketpair()
+    sender.setblocking(False)
+    watch = _Watch(receiver, say, saves=saves, abandon=abandon)
     thread = threading.Thread(target=watch.listen, name="interruption", daemon=True)
     # The system itself writes the number of a signal there, also while the main thread is inside a library.
-    other = signal.set_wakeup_fd(mouth.fileno(), warn_on_full_buffer=False)
+    other = signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
     for number in before:
-        signal.signal(number, watch.hear)
+        signal.signal(number, watch.handle)
     thread.start()
     try:
         yield watch.told_to_stop
@@ -60,9 +60,9 @@ def interruptible(
         for number, handler in before.items():
             signal.signal(number, handler)
         watch.close()
-        mouth.close()
+        sender.close()
         thread.join()
-        ears.close()
+        receiver.close()
 
 
 class _Over(Exception):
@@ -74,14 +74,14 @@ class _Watch:
     """Sees to it that a run ends. `listen` works in a thread of its own, all else in the main thread."""
 
     def __init__(
-        self, ears: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None
+        self, receiver: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None
     ) -> None:
-        self._ears, self._say, self._saves, self._abandon = ears, say, saves, abandon
+        self._receiver, self._say, self._saves, self._abandon = receiver, say, saves, abandon
         self._came = self._saving = False
         self._leaving = not saves
         self._left = threading.Event()
 
-    def hear(self, number: int, frame: Any) -> None:
+    def handle(self, number: int, frame: Any) -> None:
         """Handles a signal."""
         again, self._came = self._came or self._leaving, True
         if again:
@@ -101,6 +101,7 @@ class _Watch:
         """Waits for signals, and for time to pass."""
         with contextlib.suppress(_Over):
             number = self._next(None)
+            # Wait for the engine to save. If it has not begun in time, send the signal again, which then raises.
             if self._saves and self._next(_SAY_S) is None:
                 self._say(f"stopping: {_reason()}; once more to end at once")
                 if self._next(PATIENCE_S - _SAY_S) is None and not (self._saving and self._next(None)):
@@ -111,9 +112,9 @@ class _Watch:
 
     def _next(self, seconds: float | None) -> int | None:
         """The next signal of `STOPPING`; None if none comes in time."""
-        self._ears.settimeout(seconds)
+        self._receiver.settimeout(seconds)
         with contextlib.suppress(TimeoutError):
-            while heard := self._ears.recv(1):
+            while heard := self._receiver.recv(1):
                 if heard[0] in STOPPING:
                     return heard[0]
             raise _Over

@@ -39,7 +39,7 @@ class Meanwhile:
             steps = steps_taken()
             if steps and not self._said and (seconds := self._learning(steps[0])) is not None and seconds > _LONG_S:
                 self._said = True
-                self._progress.say(f"the models will learn for about {_told(seconds)} in all, and write besides")
+                self._progress.say(f"the models will learn for about {_duration(seconds)} in all, and write besides")
             if words := _words(steps):
                 self._progress(self._done, self._total, words)
 
@@ -77,8 +77,8 @@ def _words(steps: Sequence[Step]) -> str:
     step = steps[0]
     left = (step.steps - step.number) * step.seconds
     others = f"; {len(steps) - 1} more learn" if len(steps) > 1 else ""
-    return f"player {step.player} learns: step {step.number} of {step.steps}, about {_told(left)} left{others}"
+    return f"player {step.player} learns: step {step.number} of {step.steps}, about {_duration(left)} left{others}"
 
 
-def _told(seconds: float) -> str:
+def _duration(seconds: float) -> str:
     return str(timedelta(seconds=round(seconds)))

@@ -115,7 +115,8 @@ messages it had heard let expect at that moment; a row a measurement and player.
 _MOST_EXPECTED = 100_000
 
 
-_MOST_PLAYERS = 10_000
+MOST_PLAYERS = 10_000
+"""Largest number of players that the files of a run list one by one."""
 
 
 _HONEST = pa.field("honest_error_rms", pa.float64())
@@ -176,7 +177,7 @@ class RecordWriter:
             raise ValueError("rows and resume were both given, expected one; rows go back, resume keeps all there is")
         directory = run_path(directory)
         directory.mkdir(parents=True, exist_ok=True)
-        self._names, self._players = players, [str(p) for p in players[:_MOST_PLAYERS]]
+        self._names, self._players = players, [str(p) for p in players[:MOST_PLAYERS]]
         self._timed = timed
         self._hostile, self._spent = hostile, [field.name for field in _SPENT] if private else []
         self.dropped = 0
@@ -201,7 +202,7 @@ class RecordWriter:
 
     def write(self, record: Record) -> None:
         """Adds a record."""
-        if not (isinstance(record.players, PlayerArrays) and len(record.players) > _MOST_PLAYERS):
+        if not (isinstance(record.players, PlayerArrays) and len(record.players) > MOST_PLAYERS):
             self._write_players(record)
         if not isinstance(record.players, PlayerArrays):
             self._tables["moves"].add({"time": [record.time], "heard": [_heard_numbers(record.players)]})
@@ -281,6 +282,15 @@ class RecordWriter:
             )
 
 
+def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
+    """At most `most` evenly spaced indices below `count`, from the first to the last.
+
+    >>> evenly_spaced(10, 4).tolist(), evenly_spaced(2, 4).tolist(), evenly_spaced(0, 4).tolist()
+    ([0, 3, 6, 9], [0, 1], [])
+    """
+    return np.unique(np.linspace(0, count - 1, min(count, most)).round().astype(np.int64))
+
+
 def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table | None:
     """The table `expected` of a run; None where its moves or their effect are not known.
 
@@ -293,8 +303,7 @@ def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArra
     """
     if replay is None:
         return None
-    most = max(2, min(len(times), _MOST_EXPECTED // (len(players) + 1)))
-    at = np.unique(np.linspace(0, len(times) - 1, most).round().astype(np.int64))
+    at = evenly_spaced(len(times), max(2, _MOST_EXPECTED // (len(players) + 1)))
     bands = [replay.band(number) for number in (None, *range(len(players)))]
     columns = {name: np.stack([band[k][at] for band in bands], axis=1).reshape(-1) for k, name in enumerate(_BAND)}
     names = ["", *players] * len(at)
@@ -303,8 +312,8 @@ def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArra
 
 def surprises(outcome: Outcome) -> pa.Table | None:
     """The table `surprises` of a run; None where no class shares are expected."""
-    looks = [look for look in outcome.measurements if look.surprises]
-    rows = [(look.time, str(p), far) for look in looks for p, far in zip(look.players, look.surprises, strict=True)]
+    measured = [m for m in outcome.measurements if m.surprises]
+    rows = [(m.time, str(p), distance) for m in measured for p, distance in zip(m.players, m.surprises, strict=True)]
     return pa.table(list(map(list, zip(*rows, strict=True))), schema=SURPRISE_SCHEMA) if rows else None
 
 
@@ -317,15 +326,14 @@ def _heard_numbers(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
     return np.concatenate(parts) if parts else None
 
 
-def _heard_rows(numbers: NDArray[np.int32] | None, players: int) -> list[NDArray[np.int32]] | None:
-    """The rows of each player, of the numbers that `_heard_numbers` made of them; None if they are not."""
+def _heard_rows(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
+    """The inverse of `_heard_numbers`: the rows of each player; None if they were not recorded."""
+    if heard is None or not heard.is_valid:
+        return None
+    numbers = heard.values.to_numpy(zero_copy_only=False)
     rows, at = list[NDArray[np.int32]](), 0
     for _ in range(players):
-        if numbers is None or at + 2 > len(numbers):
-            return None
         count, width = map(int, numbers[at : at + 2])
-        if count < 0 or width < 0 or at + 2 + count * width > len(numbers):
-            return None
         rows.append(numbers[at + 2 : at + 2 + count * width].reshape(count, width))
         at += 2 + count * width
     return rows
@@ -426,17 +434,13 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
                 {name: _counts(views, name) for name in RECEIVED},
                 views["staleness"].to_numpy(),
                 _counts(views, "rejected"),
-                _heard_rows(_numbers(next(moves, None)), len(views)),
+                _heard_rows(next(moves, None), len(views)),
             ),
             regrets=_figures_of(views, "regret"),
             errors=_figures_of(views, "error"),
             amplitude=row["amplitude"],
             undelivered=row["undelivered"],
         )
-
-
-def _numbers(heard: pa.ListScalar | None) -> NDArray[np.int32] | None:
-    return None if heard is None or not heard.is_valid else heard.values.to_numpy(zero_copy_only=False)
 
 
 def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterator[pa.Table | None]:

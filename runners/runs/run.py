@@ -51,18 +51,17 @@ from ..storage.paths import (
 from ..storage.tables import half_note, read_table
 from .records import (
     EXPECTED_SCHEMA,
+    MOST_PLAYERS,
     PLAYER_SCHEMA,
     RUN_SCHEMA,
     SURPRISE_SCHEMA,
+    evenly_spaced,
     expected_errors,
     names_of_record,
     read_measurements,
     surprises,
 )
 from .samples import first_words, word_sheet, written
-
-_MOST_PLAYERS = 10_000
-"""Players that files tell of one by one."""
 
 _PACKAGES = ("nashgossip", "numpy", "scipy", "networkx", "ray", "torch", "scikit-learn", "pyarrow")
 
@@ -242,7 +241,7 @@ class Run:
         if isinstance(game, Game):
             write_graph(game.graph, buffer)
             self._write("graph.graphml", buffer.getvalue())
-        elif game.size <= _MOST_PLAYERS:
+        elif game.size <= MOST_PLAYERS:
             from scipy.sparse import save_npz
 
             save_npz(buffer, game.listening)
@@ -251,14 +250,14 @@ class Run:
     def predict(self, prediction: Prediction, players: Sequence[Hashable]) -> None:
         """Writes what theory says of the run before anyone moves, with the floors of the first 10,000 players."""
         names = ("spectral_radius", "rate", "noise_floor_rms")
-        floors = [] if prediction.floors is None else prediction.floors[:_MOST_PLAYERS].tolist()
+        floors = [] if prediction.floors is None else prediction.floors[:MOST_PLAYERS].tolist()
         each = {str(player): floor for player, floor in zip(players, floors, strict=False)}
         self._write("prediction.json", _json({**{name: getattr(prediction, name) for name in names}, "floors": each}))
 
     def foretell(self, replay: Replay, players: Sequence[Hashable]) -> None:
         """Writes the errors that theory expects before play, at each move, for those who watch the run."""
         times = np.arange(len(replay.squares), dtype=float)
-        if (content := _parquet(expected_errors(replay, [str(player) for player in players], times))) is not None:
+        if (content := parquet_bytes(expected_errors(replay, [str(player) for player in players], times))) is not None:
             self._write("foretold.parquet", content)
 
     def keep_first_words(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
@@ -291,8 +290,8 @@ class Run:
             "summary.json": lambda: _json(outcome.summary()),
             "diagnosis.json": lambda: _json(_diagnosis(outcome)),
             "players.json": lambda: _json(_players(outcome)),
-            "expected.parquet": lambda: _parquet(_expected(outcome)),
-            "surprises.parquet": lambda: _parquet(surprises(outcome)),
+            "expected.parquet": lambda: parquet_bytes(_expected(outcome)),
+            "surprises.parquet": lambda: parquet_bytes(surprises(outcome)),
             _RESEMBLANCE: lambda: None if (found := resemblance_of(outcome)) is None else _json(found.as_json()),
             "words.txt": lambda: (word_sheet(outcome, before=self._read(_FIRST_WORDS)) or "").encode() or None,
         }
@@ -511,9 +510,10 @@ class Run:
         run, half = read_table(self.records, "run", RUN_SCHEMA)  # before the players, whose rows are written first
         run = RUN_SCHEMA.empty_table() if run is None else run
         count = len(run)
-        detailed = np.unique(np.linspace(0, max(0, count - 1), min(count, self._most or count)).round().astype(int))
+        detailed = evenly_spaced(count, self._most or count)
         names, seen = tuple[str, ...](), 0
 
+        # The rows of players may not fit into memory, so each part is thinned as it is read.
         def keep(part: pa.Table, begin: int) -> pa.Table:
             nonlocal names, seen
             names, seen = names if begin else tuple(names_of_record(part)), begin + len(part)
@@ -579,10 +579,8 @@ def versions() -> dict[str, str | None]:
     """Versions of this package and of those that results depend on; None for those that are not installed."""
     found: dict[str, str | None] = dict.fromkeys(_PACKAGES)
     for name in _PACKAGES:
-        try:
+        with suppress(PackageNotFoundError):
             found[name] = version(name)
-        except PackageNotFoundError:
-            continue
     return found
 
 
@@ -598,7 +596,7 @@ def _diagnosis(outcome: Outcome) -> dict[str, Any]:
 
 
 def _players(outcome: Outcome) -> list[dict[str, Any]]:
-    listed = outcome.players[:_MOST_PLAYERS]
+    listed = outcome.players[:MOST_PLAYERS]
     hostile = any(p.conduct is not None for p in listed)
     return [{name: v for name, v in row.items() if hostile or name != "conduct"} for row in player_rows(listed)]
 
@@ -608,7 +606,8 @@ def _expected(outcome: Outcome) -> pa.Table | None:
     return expected_errors(outcome.prediction.replay, [str(player.player) for player in outcome.players], times)
 
 
-def _parquet(table: pa.Table | None) -> bytes | None:
+def parquet_bytes(table: pa.Table | None) -> bytes | None:
+    """A table as the content of a Parquet file; None for None."""
     if table is None:
         return None
     sink = pa.BufferOutputStream()

@@ -17,11 +17,12 @@ from ...games.data.words import Alphabet
 from ..evaluation.examiner import Examiner
 from ..evaluation.outcome import CAN_GENERATE, Outcome
 from ..storage.paths import RunPath, listing, run_path, write_whole
+from .records import evenly_spaced
 
 _FOLDER = "sheets"
 """Where a run directory holds them."""
 
-_WHO = "players"
+_PLAYERS_KEY = "players"
 """The text in a PNG file that names them."""
 
 _MOST_SHEETS = 60
@@ -89,7 +90,7 @@ def sheet_of(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8]
     image = image.resize((image.width * scale, image.height * scale), Image.Resampling.NEAREST)
     names = tuple(str(player) for player in players)
     about = PngImagePlugin.PngInfo()
-    about.add_itxt(_WHO, json.dumps(names))
+    about.add_itxt(_PLAYERS_KEY, json.dumps(names))
     buffer = io.BytesIO()
     image.quantize(64).save(buffer, format="PNG", pnginfo=about, optimize=True)
     return Sheet(time, names, buffer.getvalue())
@@ -115,11 +116,10 @@ def read_sheets(run: RunPath | str, kind: str = _FOLDER) -> list[Sheet]:
 
     files = [file for file in listing(run_path(run) / kind) if file.suffix == ".png"]
     files.sort(key=lambda file: float(file.stem))
-    kept = np.unique(np.linspace(0, max(len(files) - 1, 0), min(len(files), _MOST_SHEETS)).round().astype(int))
     sheets = []
-    for file in (files[k] for k in kept.tolist()):
+    for file in (files[k] for k in evenly_spaced(len(files), _MOST_SHEETS).tolist()):
         png = file.read_bytes()
-        names = json.loads(Image.open(io.BytesIO(png)).info[_WHO])
+        names = json.loads(Image.open(io.BytesIO(png)).info[_PLAYERS_KEY])
         sheets.append(Sheet(float(file.stem), tuple(names), png))
     return sheets
 

@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 from ...agents.models.protocol import Step
-from ...games import FleetGame, Game, Prediction
+from ...games import FleetGame, Game
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
@@ -136,14 +136,16 @@ class Session:
             self._run.save()
             if isinstance(game, Game) and plan.play.runner == "ray" and len(game.players) <= _FEW:
                 # not in a thread beside the start of Ray: OpenBLAS waits forever if its process forks while it works
-                self._attempt(partial(self._foretell, game, steps.prediction), "a live page has no band")
+                with self._optional("a live page has no band"):
+                    expected = foresee(plan.play.runner, game, self._ready.options, moves=moves, known=steps.prediction)
+                    if expected is not None and expected.replay is not None:
+                        self._run.foretell(expected.replay, game.players)
             with (
                 open_observers(plan, self._run.path, game.players, self._metrics(options)) as observers,
-                contextlib.ExitStack() as stack,
+                telling(self._progress, moves, self._learning) as progress,
             ):
                 story = Story(game, self._examiner, moves, self._run.folder)
                 last: Observation | None = None
-                progress = stack.enter_context(telling(self._progress, moves, self._learning))
                 try:
                     for step in steps:
                         last = step.observed
@@ -152,23 +154,18 @@ class Session:
                         writer.write(step.record)
                         if step.measurement is not None:
                             writer.write_measurement(step.measurement)
-                        if step.observed.samples:
-                            self._keep_sheet(step.observed)
-                            texts = partial(self._run.keep_written, step.observed.time, step.observed.samples)
-                            self._attempt(partial(texts, self._examiner), "what players write is not kept")
-                        if step.observed.time == 0:
-                            samples = step.observed.samples
-                            keep = partial(self._run.keep_first_words, samples, self._examiner)
-                            self._attempt(keep, "what players write before the first move is not kept")
-                        self._attempt(partial(story.tell, step.observed), "a picture of the story is missing")
+                        self._keep_samples(step.observed)
+                        with self._optional("a picture of the story is missing"):
+                            story.tell(step.observed)
                         observers.on_step(step)
                         progress(min(step.record.time, moves), moves, _how_it_goes(step.record))
                 finally:
                     if published is not None:
-                        self._attempt(lambda: published.save(self._run.folder), "the published batches are lost")
+                        with self._optional("the published batches are lost"):
+                            published.save(self._run.folder)
                 if last is not None and plan.data.where == "driver":  # else models, which may hold rows, stay away
-                    keep_all = partial(keep_models, self._run.folder, game, last)
-                    self._attempt(keep_all, "no rows can be generated from the models of this run")
+                    with self._optional("no rows can be generated from the models of this run"):
+                        keep_models(self._run.folder, game, last)
                 outcome = steps.outcome()
                 self._conclude(outcome)
                 observers.close(outcome)
@@ -182,12 +179,6 @@ class Session:
             return None
         players = len(self._game.players)
         return float(step.seconds * total * players / min(self._plan.play.workers or 1, players))
-
-    def _foretell(self, game: Game, known: Prediction) -> None:
-        """Writes what theory expects, for a live page."""
-        found = foresee(self._plan.play.runner, game, self._ready.options, moves=self._plan.play.moves, known=known)
-        if found is not None and found.replay is not None:
-            self._run.foretell(found.replay, game.players)
 
     def conclude(self) -> Outcome:
         """Makes up what came of a run that was played to its end, from its records alone, and writes what is missing.
@@ -221,10 +212,11 @@ class Session:
         for lack in self._run.conclude(outcome):
             self._progress.say(lack, warning=True)
 
-    def _attempt(self, action: Callable[[], object], lack: str) -> None:
-        """Does what a run can do without, and says so if it fails."""
+    @contextlib.contextmanager
+    def _optional(self, lack: str) -> Iterator[None]:
+        """Turns an error in the block into a warning that begins with `lack`: the run can do without the block."""
         try:
-            action()
+            yield
         except Exception as error:
             self._progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
 
@@ -239,15 +231,18 @@ class Session:
                 kept.merge(read_published(self._run.folder, self._game))
         return kept
 
-    def _keep_sheet(self, observed: Observation) -> None:
-        """Keeps what players generate as a picture."""
-
-        def keep() -> None:
-            sheet = draw_sheet(observed.time, observed.samples, self._examiner)
-            if sheet is not None:
-                write_sheet(sheet, self._run.folder)
-
-        self._attempt(keep, f"the sheet of samples at time {observed.time:g} is missing")
+    def _keep_samples(self, observed: Observation) -> None:
+        """Writes the images and texts that players generated at an observation."""
+        run, time, samples, examiner = self._run, observed.time, observed.samples, self._examiner
+        if samples:
+            with self._optional(f"the sheet of samples at time {time:g} is missing"):
+                if (sheet := draw_sheet(time, samples, examiner)) is not None:
+                    write_sheet(sheet, run.folder)
+            with self._optional("what players write is not kept"):
+                run.keep_written(time, samples, examiner)
+        if time == 0:
+            with self._optional("what players write before the first move is not kept"):
+                run.keep_first_words(samples, examiner)
 
     def _metrics(self, options: dict[str, Any]) -> list[Observer]:
         """The observer that sets Ray's metrics, where the run is on Ray and they are wanted."""
@@ -332,7 +327,7 @@ def _how_it_goes(record: Record) -> str:
     return f"{made / seconds:,.0f} moves/s{regret}"
 
 
-def _history(records: RunPath, players: Sequence[Hashable] = ()) -> Iterator[Record]:
+def _history(records: RunPath, players: Sequence[Hashable]) -> Iterator[Record]:
     """The records of a run that goes on; none of one that was killed before its first."""
     with contextlib.suppress(FileNotFoundError):
         yield from read_trace(records, [str(player) for player in players])

@@ -53,8 +53,7 @@ class Story:
     def __init__(self, game: Game | FleetGame, examiner: Examiner | None, moves: float, run: RunPath) -> None:
         self._run, self._moves, self._last = run, moves, -math.inf
         self._growth = max(moves, 2.0) ** (1 / _PICTURES)
-        small = isinstance(game, Game) and len(game.players) <= _MOST_PLAYERS
-        self._game = game if isinstance(game, Game) and small else None
+        self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_PLAYERS else None
         self._examiner = examiner or (None if self._game is None else Examiner(self._game))
 
     def tell(self, observed: Observation) -> None:
@@ -65,7 +64,7 @@ class Story:
         due = max(self._last * self._growth, self._last + 0.5)
         if self._game is None or self._examiner is None or observed.time < min(due, self._moves):
             return
-        game, self._game = self._game, None
+        game, self._game = self._game, None  # restored below, unless drawing raises
         samples = dict(observed.samples) or dict(self._drawn(game, observed))
         cells = _cells(samples, self._examiner)
         if cells is not None:

@@ -33,7 +33,7 @@ class Expectation(Section):
     less_than: dict[str, Any] | None = None
 
     @model_validator(mode="after")
-    def _one_of_four(self) -> "Expectation":
+    def _one_comparison(self) -> "Expectation":
         given = (self.above, self.below, self.near, self.more_than, self.less_than)
         if sum(value is not None for value in given) != 1:
             raise ValueError("give one of `above`, `below`, `near`, `more_than` and `less_than`")
@@ -131,15 +131,9 @@ def _finding(expected: Expectation, points: list[dict[str, Any]]) -> Finding:
         agrees = abs(mean - other) <= max(_SAME * (error or 0.0), _CLOSE * abs(other))
         return Finding(setting, name, expected.words, mean, error, "agrees" if agrees else "does not agree")
     ahead = mean - other if expected.rises else other - mean
-    sure = abs(ahead) > _SURE * math.hypot(error or 0.0, spread or 0.0)
-    return Finding(
-        setting,
-        name,
-        expected.words,
-        mean,
-        error,
-        "undecided" if not sure else "agrees" if ahead > 0 else "does not agree",
-    )
+    if abs(ahead) > _SURE * math.hypot(error or 0.0, spread or 0.0):
+        return Finding(setting, name, expected.words, mean, error, "agrees" if ahead > 0 else "does not agree")
+    return Finding(setting, name, expected.words, mean, error, "undecided")
 
 
 def _mean(points: list[dict[str, Any]], where: Mapping[str, Any], column: str) -> tuple[float | None, float | None]:

@@ -8,6 +8,7 @@ import numpy as np
 import yaml
 
 from ..experiments.experiment import dump_experiment
+from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
 from ..storage.paths import RunPath, finite, without_credentials
 from .measures import summary_columns
@@ -53,10 +54,12 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
     points = list(dict.fromkeys(repr([one.get(key) for key in keys]) for one in settings))
     groups = [points.index(repr([one.get(key) for key in keys])) for one in settings]
     names = _names(read, groups)
-    alone = len(keys) == 1 and all(_plain(one.get(keys[0])) for one in settings)
+    # One differing key with plain values becomes the varied key. Otherwise each setting is a variant of `run`.
+    alone = len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float | bool) for one in settings)
     key, values = (keys[0], [one[keys[0]] for one in settings]) if alone else ("run", names)
     variants = {"run": {name: {k: one[k] for k in keys if k in one} for name, one in zip(names, settings, strict=True)}}
     seeds = max(groups.count(group) for group in groups)
+    curves = [_curve(run) for run in read]
     file = StudyFile(
         name="compare",
         description=f"{len(read)} runs side by side.",
@@ -64,7 +67,7 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
         variants={} if alone or not keys else variants,
         vary={key: list(dict.fromkeys(values))} if keys else {},
         seeds=seeds,
-        figures=_figures(read, key if keys else None),
+        figures=_figures(curves, key if keys else None),
     )
     found = {}
     for number, (run, group) in enumerate(zip(read, groups, strict=True)):
@@ -78,7 +81,7 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
             "seconds": (run.summary or {}).get("seconds"),
             "error": None,
         }
-        found[number] = finite({"row": row, "curve": _curve(run)})
+        found[number] = finite({"row": row, "curve": curves[number]})
     with StudyStore.opened(out if out is not None else StudyStore.fresh("compare"), file) as store:
         for number, trial in found.items():
             store.finish(number, trial)
@@ -98,10 +101,6 @@ def _differ(settings: Sequence[Mapping[str, Any]], key: str) -> bool:
     return any(one.get(key, _MISSING) != settings[0].get(key, _MISSING) for one in settings)
 
 
-def _plain(value: Any) -> bool:
-    return isinstance(value, str | int | float | bool)
-
-
 def _names(runs: Sequence[Run], groups: Sequence[int]) -> list[str]:
     """What runs are called: by the first directory of the same settings."""
     first = {group: Path(str(run.path)).name for group, run in reversed(list(zip(groups, runs, strict=True)))}
@@ -112,8 +111,7 @@ def _names(runs: Sequence[Run], groups: Sequence[int]) -> list[str]:
 def _curve(run: Run) -> dict[str, list[Any]]:
     """Records and measurements of a run over time; a figure that there is not at a time is None."""
     found: dict[float, dict[str, Any]] = {}
-    kept = np.unique(np.linspace(0, len(run.run) - 1, min(_POINTS, len(run.run))).round().astype(int))
-    for row in run.run.take(kept).to_pylist():
+    for row in run.run.take(evenly_spaced(len(run.run), _POINTS)).to_pylist():
         found[row["time"]] = {name: row[name] for name in ("messages", "bytes", "nash_gap", "error_rms")}
     for measurement in run.measurements:
         means = {
@@ -129,8 +127,7 @@ def _curve(run: Run) -> dict[str, list[Any]]:
     return {"time": times, **{name: [found[time].get(name) for time in times] for name in names}}
 
 
-def _figures(runs: Sequence[Run], by: str | None) -> dict[str, FigureSection]:
-    curves = [_curve(run) for run in runs]
+def _figures(curves: Sequence[Mapping[str, list[Any]]], by: str | None) -> dict[str, FigureSection]:
     known = [name for name in _CURVES if all(sum(v is not None for v in curve.get(name, ())) > 1 for curve in curves)]
     return {
         name: FigureSection(kind="curves", y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear")

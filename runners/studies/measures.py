@@ -149,7 +149,7 @@ def measured(played: Played, measures: Mapping[str, Mapping[str, Any]]) -> Figur
         played: the trial.
         measures: name → options.
     """
-    found = _summary(played)
+    found = _with_ratio({_SUMMARY[k]: value for k, value in played.outcome.figures().items() if k in _SUMMARY})
     for name, options in measures.items():
         try:
             found |= MEASURES[name].read(played, **options)
@@ -167,11 +167,6 @@ def summary_columns(summary: Mapping[str, Any]) -> Figures:
         section, dot, key = name.rpartition(".")
         found[column] = ((summary.get(section) or {}) if dot else summary).get(key)
     return _with_ratio(found)
-
-
-def _summary(played: Played) -> Figures:
-    """The single figures of a run, one column each."""
-    return _with_ratio({_SUMMARY[k]: value for k, value in played.outcome.figures().items() if k in _SUMMARY})
 
 
 def _with_ratio(found: Figures) -> Figures:

@@ -15,10 +15,9 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.parquet as pq
 
 from ..experiments.old_keys import renewed_column
-from ..runs.run import about
+from ..runs.run import about, parquet_bytes
 from ..storage.formats import format_of, write_format
 from ..storage.lock import is_vacant, only_writer
 from ..storage.paths import RunPath, listing, new_folder, readable, run_path, write_whole
@@ -448,10 +447,8 @@ class StudyStore:
         table, curves = tabulate(found[number] for number in sorted(found))
         study = Study(self.path, self._study, self._study.planned, table, curves)
         for name, rows in (("table", table), ("curves", curves), ("points", study.points)):
-            if rows is not None:
-                sink = pa.BufferOutputStream()
-                pq.write_table(rows, sink)
-                _write(self.path / f"{name}.parquet", sink.getvalue().to_pybytes())
+            if (content := parquet_bytes(rows)) is not None:
+                _write(self.path / f"{name}.parquet", content)
         return study
 
 

@@ -24,6 +24,7 @@ from ..evaluation.outcome import Outcome
 from ..experiments.experiment import USED_BY, Experiment, ExperimentError, experiment_of
 from ..experiments.needs import require_play
 from ..experiments.prepare import prepare
+from ..runs.records import evenly_spaced
 from ..storage.paths import RunPath, finite, run_path, without_credentials
 from .measures import CURVE_COLUMNS, MEASURED_CURVES, Played, measured, require_figures, require_measures
 from .results import FAILED, Study, StudyStore
@@ -111,7 +112,9 @@ def study(
     """
     if jobs is not None and jobs < 1:
         raise StudyError(f"jobs is {jobs}, expected at least 1")
-    file = _file(source, settings)
+    if isinstance(source, StudyFile):
+        source = source.model_dump(mode="json", by_alias=True)
+    file = parse_study(source, settings=settings) if isinstance(source, Mapping) else load_study(source, settings)
     if seed is not None:
         if seed < 0:
             raise StudyError(f"seed is {seed}, expected a whole number of at least 0")
@@ -120,7 +123,12 @@ def study(
     base = file.base()
     trials = plan_trials(file, base)
     require_figures(file)
-    with StudyStore.opened(out if out is not None else _place(source, file), file) as store:
+    if out is None:
+        if not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
+            out = run_path(source)  # the study goes on
+        else:
+            out = StudyStore.fresh(file.name)
+    with StudyStore.opened(out, file) as store:
         found = {number: trial for number, trial in store.finished().items() if trial["row"]["outcome"] != FAILED}
         pending = [trial for trial in trials if trial.number not in found]
         if on_start is not None:
@@ -140,19 +148,6 @@ def study(
             store.tabulate(found)
             raise KeyboardInterrupt(f"go on with: nashgossip study {store.path}") from None
         return store.tabulate(found)
-
-
-def _file(source: str | RunPath | Mapping[str, Any] | StudyFile, settings: Sequence[str]) -> StudyFile:
-    if isinstance(source, StudyFile):
-        source = source.model_dump(mode="json", by_alias=True)
-    return parse_study(source, settings=settings) if isinstance(source, Mapping) else load_study(source, settings)
-
-
-def _place(source: Any, file: StudyFile) -> RunPath | str:
-    """The directory of a study that goes on, else a new one."""
-    if not isinstance(source, Mapping | StudyFile) and (run_path(source) / "study.yaml").is_file():
-        return run_path(source)
-    return StudyStore.fresh(file.name)
 
 
 def _play_all(
@@ -252,8 +247,7 @@ def _play(base: Mapping[str, Any], trial: Trial) -> Played:
 
 def _curve(outcome: Outcome) -> dict[str, list[Any]]:
     trace = outcome.trace
-    kept = np.unique(np.linspace(0, len(trace) - 1, min(_POINTS, len(trace))).round().astype(int))
-    records = [trace[int(k)].without_players() for k in kept]
+    records = [trace[int(k)].without_players() for k in evenly_spaced(len(trace), _POINTS)]
     measured = {measurement.time: measurement for measurement in outcome.measurements}
     found = {name: [getattr(r, name) for r in records] for name in CURVE_COLUMNS[1:] if name not in MEASURED_CURVES}
     return found | {name: [getattr(measured.get(r.time), name, None) for r in records] for name in MEASURED_CURVES}

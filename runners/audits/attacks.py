@@ -17,7 +17,7 @@ _DIMENSIONS = 8
 
 @final
 class Lens:
-    """How an attacker sees rows over some variables.
+    """An attacker's encoding of rows over some variables.
 
     Counts are taken as log(1 + count), counts and reals in units of their standard deviation; of categories each has a
     coordinate, so that two that differ are √2 apart, as far as two binary values.
@@ -149,7 +149,6 @@ def reconstruction(
     """How many private rows stand among the published ones, beside rows that no player learned from.
 
     Arguments:
-        lens: how rows are seen.
         members: the private rows.
         others: held-out rows.
         published: what the attacker received.

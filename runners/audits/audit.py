@@ -84,8 +84,6 @@ def audit_batches(
     """As `audit_run`, of a game that was played in this process.
 
     Arguments:
-        experiment: that was played.
-        game: that was played.
         kept: what was kept of its exchange.
         shadows, seed, on_step: as for `audit_run`.
     """
@@ -237,7 +235,7 @@ def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
 
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
-    """Adds what attacks that need no shadow games say of private rows and of those held out."""
+    """Adds the scores of the attacks that need no shadow games."""
     lens, sides, (rows, _) = unit.lens, (unit.members, unit.others), unit.heard()
     label = unit.victim.spec.label if unit.victim.spec.label in lens.space else None
     unit.scores["nearest"] = nearest(lens, *sides, rows)

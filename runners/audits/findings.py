@@ -44,7 +44,7 @@ _FEWEST, _FEWEST_EACH = 8, 2
 
 @dataclass(frozen=True, eq=False)
 class Scores:
-    """What an attack says of rows whose truth is known; higher is more likely a member.
+    """An attack's scores of rows whose membership is known; higher means more likely a member.
 
     Arguments:
         members: `[m]`, of rows that the player learned from.
@@ -63,7 +63,8 @@ class Strength:
         members: rows that were members.
         others: rows that were not.
         auc: area under the receiver operating characteristic; 0.5 is a guess.
-        auc_interval: by DeLong on the logit scale, widened to Newcombe's, as DeLong knows no doubt where none is seen.
+        auc_interval: by DeLong on the logit scale, widened to Newcombe's, as DeLong's has width 0 at perfect
+            separation.
         rates: false-positive rate → true-positive rate; None where there are fewer than 1/rate others.
         rate_intervals: of these. They are exact, and hold whatever the laws of the scores; the lower end is 0 with
             fewer than 3.7/rate others, among which no threshold is known to let so few pass.
@@ -98,7 +99,7 @@ class Strength:
 
 @dataclass(frozen=True)
 class Budget:
-    """A budget of privacy, and who has it.
+    """A privacy budget, and the players that have it.
 
     Arguments:
         epsilon: ε of the whole run, for a row that is there or counts as nothing.
@@ -170,7 +171,7 @@ class Finding:
 
 @dataclass(frozen=True, eq=False)
 class Audit:
-    """What came of an audit.
+    """The results of an audit.
 
     Arguments:
         name: of the experiment.
@@ -243,7 +244,6 @@ def concluded(
     others a factor of two and no more.
 
     Arguments:
-        experiment: that was played.
         findings: by player and distance.
         played: shadow games.
         notes: what could not be done.
@@ -344,15 +344,12 @@ def budgets_of(game: Game) -> tuple[Budget, ...]:
 
 
 def auc_bound(spec: PlayerSpec) -> float | None:
-    """What the AUC of no attack on a row's membership exceeds, on average over noise and over which rows are private.
+    """An upper bound on the AUC of any membership attack, on average over noise and over which rows are private.
 
     Φ(1/σ), with σ of `games.privacy.noise_multiplier`. An audit compares a member a with another row b by what one run
     published: whether a scores higher says which of the two is private. It could as well be b: the release would have
     another mean, by ‖φ(a) − φ(b)‖/n ≤ 2C/n, and the same noise, of standard deviation σC/n. Two such Gaussians are told
     apart with probability Φ(1/σ) at most. Of rows whose statistics are orthogonal it is Φ(1/(σ√2)).
-
-    Arguments:
-        spec: of a player.
 
     Returns:
         The bound; None without a finite budget, and for networks, whose noise is counted otherwise.

@@ -26,7 +26,7 @@ Matrix = NDArray[np.float64]
 
 @dataclass(frozen=True, eq=False)
 class ShadowGame:
-    """What came of one shadow game.
+    """The result of one shadow game.
 
     Arguments:
         learned: player → whether its model learned from each row of its pool, `[m + n]`: its private rows, then those
@@ -49,18 +49,14 @@ def shadow_games(
     """Plays the game again and again, each time with other rows held out, as many as before.
 
     Each row is held out in as many games as any other, within one. What else a player learns from, canaries or rows of
-    several batches, stays. An attacker who does so knows the graph, α and the models, and rows of the population
+    several batches, stays. Such an attacker knows the graph, α and the models, and rows of the population
     among which the private ones are: the strongest that the literature grants.
 
     Arguments:
         experiment: that was played; of one on `ray` its `twin` is.
-        game: its game.
         pools: player → its private rows and those held out, of the players that are attacked.
         count: how many games.
-        seed: of the games and of who is held out, apart from the seed of the run.
-
-    Yields:
-        The games.
+        seed: of the games and of the rows held out, apart from the seed of the run.
 
     Raises:
         GameError: ten draws in a row left a player with rows that its model cannot learn from.

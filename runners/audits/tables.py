@@ -206,7 +206,7 @@ def _jackknife(holds: NDArray[np.float32]) -> float:
 
 
 def _dealt(holds: NDArray[np.float32], n: int, count: int, rng: np.random.Generator) -> NDArray[np.int64]:
-    """How many more guesses are right of private rows than of the others, where it is dealt anew which these are.
+    """Samples the permutation distribution of right guesses on private rows minus those on the others.
 
     Guesses are not independent, as predicates overlap. `holds`, `[predicates, 2n]`, is which predicate holds for which
     of the 2n rows, n of which are private; of rows for which none holds it does not matter which they are.

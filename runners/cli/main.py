@@ -1,4 +1,4 @@
-"""The command line: what each command takes, and what it does.
+"""The commands of the command line.
 
 A command imports what it needs when it is called, so that help and errors of typing come at once.
 """
@@ -33,7 +33,7 @@ app = typer.Typer(
 
 
 def _built_in(*folders: str) -> Callable[[str], list[str]]:
-    """What the shell offers for an argument: names of built-in experiments, studies or both."""
+    """Shell completion of the names of built-in experiments, studies or both."""
 
     def names(incomplete: str) -> list[str]:
         return [name for folder in folders for name in built_in_list(folder) if name.startswith(incomplete)]
@@ -42,7 +42,7 @@ def _built_in(*folders: str) -> Callable[[str], list[str]]:
 
 
 def _claims(incomplete: str) -> list[str]:
-    """The same for published claims."""
+    """Shell completion of the names of published claims."""
     from ..studies.claims import claim_names
 
     return [name for name in claim_names() if name.startswith(incomplete)]
@@ -228,14 +228,12 @@ def resume(
 
 
 def _play(ready: "Prepared", directory: "Run", told: Terminal, *, resumed: bool = False, changed: bool = False) -> None:
-    """Plays an experiment to its end in its directory, and shows what came of it.
+    """Plays an experiment to its end in its directory, and shows its results.
 
     A run that does not come to its end leaves the program, and says how to go on.
 
     Arguments:
-        ready: the experiment.
         directory: of the run, which this process holds.
-        told: where it is shown.
         resumed: whether the run goes on from its newest checkpoint.
         changed: whether it goes on otherwise than the directory says, as for more moves.
     """
@@ -316,7 +314,7 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
 
 
 def _show(outcome: "Outcome", ready: "Prepared", directory: "Run", told: Terminal) -> None:
-    """Draws what came of a run, and shows it."""
+    """Draws the pictures of a run, and prints its results."""
     from ..reports.figures import draw_run
     from .tables import player_table, run_summary
 
@@ -708,11 +706,11 @@ def topology(
 
 
 def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], Any, "list[Change]"]:
-    """What is known of an experiment before it is played.
+    """The predictions for an experiment before play.
 
     Returns:
-        Figures for JSON; the graph of those present in the end, None for a graph of arrays; who comes and goes, the
-        start included.
+        Figures for JSON; the graph of those present in the end, None for a graph of arrays; the changes of membership,
+        the start included.
     """
     from ...games import FleetGame, predict
     from ...topology import validate

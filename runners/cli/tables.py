@@ -1,4 +1,4 @@
-"""What a run, a study and a graph look like in a terminal."""
+"""Terminal tables of runs, studies, data and graphs."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
@@ -74,7 +74,7 @@ def run_summary(outcome: Outcome) -> Group:
 
 
 def _figures(outcome: Outcome) -> Iterator[tuple[str, str]]:
-    """Names and values of what a run came to."""
+    """Names and values of the main results of a run."""
     s = outcome.summary()
     predicted, error, gap = s["predicted"], s["equilibrium_error"], s["nash_gap"]
     yield "outcome", outcome.outcome
@@ -128,7 +128,7 @@ def _shrinks(rate: float | None) -> str:
 
 
 def _warnings(outcome: Outcome) -> Iterator[str]:
-    """What a user should know, the gravest first."""
+    """The warnings of a run, the most serious first."""
     listed = () if isinstance(outcome.players, LazySequence) else outcome.players
     for player, why in outcome.aside.items():
         yield f"player {player} was set aside, and the others went on: {why}"
@@ -183,7 +183,7 @@ def one_line(text: str, most: int = 40) -> str:
 
 
 def _wide(columns: Mapping[str, Sequence[str]]) -> int:
-    """What columns take, a blank after each included."""
+    """The width of columns, with a space after each."""
     return sum(max(map(cell_len, [head, *cells])) + 1 for head, cells in columns.items())
 
 
@@ -319,12 +319,12 @@ def data_parts(found: DataView) -> Iterator[Table | str]:
 
 
 def forecast_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
-    """What is known before anyone plays, as tables and lines.
+    """The predictions before play, as tables and lines.
 
     Arguments:
         figures: as `evaluation.forecast` gives them.
         graph: with α, those present in the end; None for a graph of arrays, which has no line for each player.
-        changes: of who takes part, the start included; none where all stay.
+        changes: of membership, the start included; none where all stay.
     """
     if changes:
         yield _changes_table(changes)
@@ -355,7 +355,7 @@ _PREDICTION_LEGEND = (
 
 
 def _collapse_lines(found: Mapping[str, Any]) -> Iterator[str]:
-    """Who collapses, and what would help, as `evaluation.forecast` gives it."""
+    """Which players collapse, and what would help, as `evaluation.forecast` gives it."""
     lone, drifting = found["orphans"][0], found["drifting"]
     more = len(found["orphans"]) - 1
     others = f" (nor {more} more such {'group' if more == 1 else 'groups'})" if more else ""
@@ -386,7 +386,7 @@ def _bare_table(*heads: str) -> Table:
 
 
 def _changes_table(changes: Sequence[Change]) -> Table:
-    """One line for the start of a game and for each time players come or go: who, and what is predicted then."""
+    """One line for the start and for each change of membership, with the prediction from then on."""
     table = _bare_table("time", "joined", "left", "players", "distance", "largest shift")
     for change in changes:
         table.add_row(

@@ -1,4 +1,4 @@
-"""Where a command writes: streams that outlive their reader, what people read, and what other programs do."""
+"""The output of commands: messages, results as tables or JSON, and streams that survive a closed pipe."""
 
 import codecs
 import contextlib
@@ -28,7 +28,7 @@ def terminal(*, as_json: bool = False) -> Iterator["Terminal"]:
 
 @final
 class Terminal:
-    """What people are told on the way goes to standard error, what they asked for to standard output."""
+    """Writes messages to standard error, and results to standard output."""
 
     def __init__(self, output: Any, *, as_json: bool) -> None:
         from ..runs.progress import Screen  # help and errors of typing come without it
@@ -38,17 +38,17 @@ class Terminal:
 
     @property
     def width(self) -> int:
-        """Letters of a line of what was asked for."""
+        """The width of standard output, in characters."""
         from ..runs.progress import Screen
 
         return Screen(file=self._output).width
 
     def say(self, text: Any, style: str | None = None) -> None:
-        """Tells people something."""
+        """Prints a message to standard error."""
         self.console.print(text, style=style, soft_wrap=True)
 
     def answer(self, figures: Mapping[str, Any], parts: Iterable[Any] = ()) -> None:
-        """Gives what was asked for: the figures as JSON if that is wanted, else tables and lines."""
+        """Prints the result: the figures as JSON if that is wanted, else tables and lines."""
         if self.as_json:
             print(json.dumps(figures, allow_nan=False), file=self._output, flush=True)
             return
@@ -118,7 +118,7 @@ class _LastingStream(io.TextIOWrapper):
             self._lose_reader(error)
 
     def _lose_reader(self, error: OSError) -> None:
-        """Lets everything that is still to come go nowhere."""
+        """Redirects the stream to the null device if its reader is gone; raises any other error."""
         if error.errno not in (errno.EPIPE, errno.EIO):
             raise error
         nowhere = os.open(os.devnull, os.O_WRONLY)

@@ -7,7 +7,7 @@ _KEY = "description: "
 
 
 def built_in_names(folder: str) -> dict[str, str]:
-    """The library of a room of `runners`: name → description, sorted.
+    """The built-in `experiments` or `studies`: name → description, sorted.
 
     >>> built_in_names("experiments")["ring"]
     'Ten players on a ring, the smallest game.'
@@ -26,5 +26,5 @@ def built_in_list(folder: str) -> list[str]:
 
 
 def built_in_text(folder: str, name: str) -> str:
-    """What the file of this name in the library of a room of `runners` holds."""
+    """The YAML text of a built-in experiment or study."""
     return resources.files("nashgossip.runners").joinpath(folder, "library", f"{name}{_YAML}").read_text("utf-8")

@@ -62,7 +62,7 @@ def parts_of(experiment: Experiment, players: Sequence[str], only: Sequence[int]
 
 
 def groups_of(experiment: Experiment, players: Sequence[str]) -> list[tuple[dict[str, Any], list[int]]]:
-    """The players who share a data set out, as their options in `data.players` are the same: options, and positions.
+    """Groups the players by their options in `data.players`: options and positions. Each group splits one data set.
 
     Nothing is read for it.
     """
@@ -79,7 +79,7 @@ _LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "images": (load_images, "file size binarize"),
     "text": (load_texts, "file label player hub column by length long encoding"),
 }
-"""Sources that are files of one's own → what reads them, and their options."""
+"""Source that is a user's file → its loader, and the loader's options."""
 
 
 def _load_parts(experiment: Experiment, parts: Sequence[dict[str, Any]]) -> list[Dataset]:
@@ -126,7 +126,7 @@ def _is_table(experiment: Experiment, options: Mapping[str, Any]) -> bool:
 
 
 def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
-    """What a file of the user's is read as, and the arguments of its loader."""
+    """The source that reads a user's file, and the arguments of its loader."""
     section = experiment.data
     source = "table" if _is_table(experiment, options) else section.source
     keys = {key: getattr(section, key) for key in ("file", "label", "player", "columns", "drop")}
@@ -139,7 +139,7 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
 
 
 def data_notes(experiment: Experiment) -> tuple[str, ...]:
-    """What was made of each column of a user's table, in words; nothing of other data, or where others read it."""
+    """Notes on how a user's file was read; empty for other data, and with `data.where: players`."""
     if experiment.data.source not in _LOADERS or experiment.data.where != "driver":
         return ()
     players = [str(player) for player in bare_graph(experiment.topology)]
@@ -178,7 +178,7 @@ def spawned_rng(experiment: Experiment, *key: int) -> np.random.Generator:
 
 
 def _split(experiment: Experiment, dataset: Dataset, players: Sequence[str], number: int) -> list[Shard]:
-    """The rows of the data set of this number but those set aside for tests, dealt out to the players who share it."""
+    """Splits the data set of group `number`, without its test rows, among the players of the group."""
     section = experiment.data
     kept, _ = _set_aside(experiment, dataset)
     rng = spawned_rng(experiment, *((_SPLIT, number) if number else (_SPLIT,)))
@@ -378,7 +378,7 @@ def _of_players(key: str, section: Mapping[str, T], players: Sequence[str]) -> l
 
 
 def _require_modelled(key: str, listed: Sequence[str] | Mapping[str, float], player: str, space: Space) -> None:
-    """Refuses what is said of one player alone and does not apply to it; a default may name more."""
+    """Refuses variables that the player's model lacks, unless they come from `default`."""
     strange = [name for name in listed if name not in space]
     if strange and not key.endswith(".default"):
         raise ExperimentError(
@@ -390,7 +390,7 @@ def _require_modelled(key: str, listed: Sequence[str] | Mapping[str, float], pla
 def _lacking(
     rows: Batch, shares: Mapping[str, float], key: str, rng: np.random.Generator, gaps: NDArray[np.bool_] | None
 ) -> PrivateRows:
-    """The rows, those that hold the same variables together, whole ones first."""
+    """Removes a share of each variable's values at random, and groups the rows as `by_variables` does."""
     there: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
     for name, share in shares.items():
         if not 0 <= share <= 1:
@@ -404,11 +404,11 @@ def _lacking(
 
 
 def by_variables(rows: Batch, there: NDArray[np.bool_]) -> tuple[Batch, ...]:
-    """The rows that hold the same variables together, whole ones first; those that hold none are left out.
+    """Groups rows by the variables that they hold, complete rows first; empty rows are left out.
 
     Arguments:
-        rows: with something in the gaps.
-        there: `[n, variables]`, which values are no gaps.
+        rows: with placeholders in the gaps.
+        there: `[n, variables]`, which values are present.
     """
     kinds, kind_of = np.unique(there, axis=0, return_inverse=True)
     order = np.argsort(kind_of.reshape(-1), kind="stable")
@@ -424,8 +424,7 @@ def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tu
     """Each player's own rows, and those of all others, less the variables that its model has not.
 
     A row stays as partial as it is. Rows that share nothing with the model are left out. Every row counts alike. Real
-    rows never leave a player of the game; it is the laboratory that brings them together here, to see what there is to
-    be gained.
+    rows never leave a player of the game; pooling is a baseline that shows how much can be gained.
 
     >>> from nashgossip.games import Variable
     >>> c, x, y = Variable("c", "categorical", categories=2), Variable("x", "real"), Variable("y", "real")

@@ -42,7 +42,7 @@ _HERE = "experiments"
 
 
 class ExperimentError(ValueError):
-    """An experiment file, or a `--set`, that does not say what can be played.
+    """An invalid experiment file or `--set`.
 
     Not `GameError`: each key is read here one by one, before there is a game.
     """
@@ -129,7 +129,7 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
 
 
 def _with_columns(content: dict[str, Any], known: RunPath) -> dict[str, Any]:
-    """The experiment of a run names the columns that it has learned from: a later version might leave out others."""
+    """Pins a stored experiment to the columns that its run used: a later version might choose others."""
     data = content.get("data")
     if not known.is_file() or not isinstance(data, dict) or data.get("source") != "table":
         return content
@@ -140,7 +140,7 @@ def _with_columns(content: dict[str, Any], known: RunPath) -> dict[str, Any]:
 
 
 def _require_consent(found: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:
-    """Refuses what a file may not decide alone: which cluster this machine joins, and who gets the figures.
+    """Refuses a Ray cluster or a remote tracker that only the file names, and not the settings.
 
     Arguments:
         found: the experiment, with `settings` applied.
@@ -202,7 +202,7 @@ def _content(text: str, source: str, *, stored: bool = False) -> dict[str, Any]:
 
 
 def file_name(where: RunPath) -> str:
-    """What an experiment without a name is called: as its file."""
+    """The default name of an experiment, made from the name of its file."""
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
 
 
@@ -248,12 +248,12 @@ def _runner(content: dict[str, Any]) -> Any:
 
 
 def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
-    """An experiment for another runner than its own: how fast its own was to play does not matter there.
+    """The experiment without the keys that `runner` does not use.
 
     Arguments:
         content: as YAML gives it.
-        runner: the other one.
-        network: whether the network does not matter either. Runs of format 1 passed over what their runner did not use.
+        runner: that plays it, in place of its own.
+        network: whether an unused `network` is dropped too. Runs of format 1 passed over what their runner did not use.
     """
     play = content.get("play")
     found = {
@@ -271,7 +271,7 @@ def _choose(content: dict[str, Any], settings: Sequence[str]) -> list[str]:
 
     A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. Groups are
     applied in the order of the file, whatever the order of the choices. What is set besides comes later, and prevails.
-    A key such as `scale=paper` holds settings for those who have chosen that too.
+    A key such as `scale=paper` holds settings that apply only together with that choice.
     `chosen` remembers the choices; it is not applied again when a file is loaded.
     """
     variants = content.get("variants") or {}

@@ -23,7 +23,7 @@ from .needs import require_game
 from .players import plant_canaries, player_specs
 
 SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
-"""Has an experiment's data read elsewhere: YAML text, and players or None → their specifications without rows.
+"""Reads an experiment's data in another process: YAML text, and players or None → specifications without rows.
 
 For None one process reads all data, and answers for all players in the order of the graph (`summaries`). Players that
 are named have data sets of their own, and each is asked where its own is (`summary_here`); the answers come in their
@@ -58,7 +58,7 @@ def _specs(
 
 
 def _game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
-    """The game of an experiment on its bare graph, once it is known what the players bring."""
+    """The game of an experiment, from its bare graph and the players' specifications."""
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = graph.copy()
     for player, spec in specs.items():
@@ -108,9 +108,8 @@ def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
     """The game of an experiment with `data.where: players`: what theory says of it is known here, its rows are not.
 
     Arguments:
-        experiment: the experiment.
-        read: has the data read elsewhere. Where `data.players` makes several data sets, each player is asked by name;
-            else one process is asked for all, as it takes the whole data set to deal it out.
+        read: reads the data in other processes. Where `data.players` makes several data sets, each player is asked by
+            name; else one process is asked for all, as it takes the whole data set to deal it out.
 
     Raises:
         ExperimentError: it cannot be played without rows in the process that starts the game.
@@ -123,10 +122,9 @@ def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
 
 
 def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
-    """The game of an experiment, once what its players bring is known without rows.
+    """The game of an experiment, from specifications without rows.
 
     Arguments:
-        experiment: the experiment.
         specs: of all players, in the order of the graph, as `summaries` gives them.
 
     Raises:
@@ -150,7 +148,7 @@ def answer_here(experiment_yaml: str, players: list[Hashable] | None) -> list[Pl
 
 
 def summaries(experiment_yaml: str) -> list[PlayerSpec]:
-    """What all players bring, without rows, in the order of the graph. Reads all data here, and keeps nothing of it.
+    """The specifications of all players without rows, in graph order. Reads all data here, and keeps none.
 
     Raises:
         ValueError: one of the errors of experiments, loaders, splits and models.
@@ -160,7 +158,7 @@ def summaries(experiment_yaml: str) -> list[PlayerSpec]:
 
 
 def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
-    """What one player brings, without rows. Reads its data set here, and keeps nothing of it.
+    """The specification of one player without rows. Reads its data set here, and does not keep it.
 
     Raises:
         ValueError: as `summaries`, or no player has this name.
@@ -176,11 +174,10 @@ def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], Pl
 
 
 def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
-    """What one player brings, with its rows: the very same in every process.
+    """The specification of one player with its rows; identical in every process.
 
-    Only its own data set is opened, of which those who share it all have a part. Their parts are kept in this process
-    for the next of them that is built here; call `forget_specs` when all are built. Of a data set that is one player's
-    alone nothing is kept.
+    Only its own data set is opened. The parts of other players that share it are cached in this process; call
+    `forget_specs` when all are built. Of a data set that is one player's alone nothing is kept.
 
     Arguments:
         experiment_yaml: the experiment as `dump_experiment` writes it. Paths in it, that of a graph file too, hold for
@@ -201,7 +198,7 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
 
 
 def forget_specs() -> None:
-    """Lets go of the rows that this process keeps for players who are still to be built."""
+    """Clears the rows that `spec_here` has cached in this process."""
     _kept_specs.cache_clear()
 
 
@@ -210,26 +207,26 @@ _READING = Lock()
 
 @lru_cache(maxsize=1)
 def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[tuple[int, ...]]]:
-    """An experiment, its players, and the positions of those who share a data set."""
+    """The parsed experiment, its players, and the positions of each group that shares a data set."""
     plan = parse_experiment(experiment_yaml)
     players = list(bare_graph(plan.topology))
     return plan, players, [tuple(members) for _, members in groups_of(plan, [str(p) for p in players])]
 
 
 def _group_of(experiment_yaml: str, player: Hashable) -> tuple[Hashable, tuple[int, ...]]:
-    """A player as the graph has it, and the positions of those who share its data set, itself included."""
+    """The graph node of a player, and the positions of its group, itself included."""
     _, players, groups = _read_plan(experiment_yaml)
     [known] = players_named([str(player)], players, "data.where")
     return known, next(members for members in groups if players.index(known) in members)
 
 
 def _specs_of(experiment_yaml: str, sharing: tuple[int, ...]) -> dict[Hashable, PlayerSpec]:
-    """What the players of one data set bring."""
+    """The specifications of one group."""
     plan, players, _ = _read_plan(experiment_yaml)
     return _specs(plan, players, sharing)
 
 
 @lru_cache(maxsize=1)
 def _kept_specs(experiment_yaml: str) -> dict[tuple[int, ...], dict[Hashable, PlayerSpec]]:
-    """Positions of players who share a data set → what they bring; of one experiment at a time."""
+    """The cache of `spec_here`: group → specifications, for one experiment at a time."""
     return {}

@@ -56,9 +56,9 @@ def graph_with_alpha(graph: Any, section: AlphaSection, sizes: Mapping[Hashable,
 
 
 def graph_notes(read: Any, section: AlphaSection, *, own: bool) -> list[str]:
-    """What a user should know of how a bare graph was understood: sentences, none where there was nothing to decide.
+    """Sentences on the choices that were made in reading a bare graph.
 
-    More is said of a graph that comes from a file of the user's `own`.
+    For a user's `own` file they also name the default scheme of α.
     """
     notes = [read.graph["read"]] if "read" in read.graph else []
     alone = _isolated(read) if len(read) > 1 else []
@@ -81,7 +81,7 @@ def _isolated(graph: Any) -> list[Hashable]:
 
 
 def _scheme(graph: Any, explicit: Any) -> str:
-    """The α that the file or the experiment gives, if it does; else the weights of the edges, or uniform."""
+    """The default scheme: `explicit` if α is given, `weight` if edge weights differ, else `uniform`."""
     if explicit is not None or any(alpha is not None for *_, alpha in graph.edges(data="alpha")):
         return "explicit"
     weights = {weight for j, i, weight in graph.edges(data="weight") if j != i}
@@ -89,7 +89,7 @@ def _scheme(graph: Any, explicit: Any) -> str:
 
 
 def _require_weights(graph: Any) -> None:
-    """Refuses a graph some of whose edges alone have a weight that players can listen by."""
+    """Refuses a graph unless every edge has a finite weight of at least 0."""
     for j, i, weight in graph.edges(data="weight"):
         if j != i and not (isinstance(weight, int | float) and 0 <= weight < math.inf):
             found = "no weight" if weight is None else f"the weight {weight!r}"
@@ -117,11 +117,11 @@ def players_named(names: Iterable[str], players: Iterable[Hashable], key: str) -
 
 
 def by_player(values: Mapping[str, T], players: Iterable[Hashable], key: str) -> dict[Any, T]:
-    """What a section says of single players by name, by player."""
+    """A mapping with player names as keys, keyed by graph nodes instead."""
     return dict(zip(players_named(values, players, key), values.values(), strict=True))
 
 
 def of_each_player(values: Mapping[str, T], players: Sequence[Hashable], key: str) -> dict[Any, T | None]:
-    """What a section says of every player; `default` stands for those that it does not name."""
+    """The value of a section for every player; `default` applies to players that it does not name."""
     own = by_player({name: value for name, value in values.items() if name != "default"}, players, key)
     return {player: own.get(player, values.get("default")) for player in players}

@@ -34,7 +34,7 @@ def black_box(
     *,
     private: Mapping[str, Any] | None = None,
 ) -> ModelFactory:
-    """What makes a player's model, for `PlayerSpec.model`.
+    """The factory of a player's model, for `PlayerSpec.model`.
 
     Arguments:
         kind: one of `BLACK_BOXES`, or `my_module:Model` of a module that you trust (see `topology.named`), which is

@@ -1,4 +1,4 @@
-"""Which settings of an experiment go together: a table of what stands in the way of each."""
+"""The table of settings that exclude each other, or have no effect together."""
 
 import json
 from collections.abc import Callable, Sequence
@@ -16,7 +16,7 @@ OWN_FILES = ("images", "npz", "table", "text")
 
 
 def _nothing(beside: str, name: str = "{name}") -> str:
-    """The error of a setting that would be passed over."""
+    """The error message for a setting that would be ignored."""
     return f"option '{name}' means nothing with {beside}; leave it out"
 
 
@@ -25,7 +25,7 @@ class _Clash:
     """Settings that cannot be used where something else holds.
 
     Arguments:
-        keys: the settings, apart by blanks: none may differ from its default.
+        keys: the settings, separated by spaces: none may differ from its default.
         when: whether the other thing holds.
         error: says what stands in the way, and the remedy. `{key}` is the setting, `{name}` its last part, `{value}`
             what it is set to, and `{e}` the experiment.
@@ -111,7 +111,7 @@ _GAME = (
     ),
     _Clash("data.test_share", lambda e: e.data.test is not None, _nothing("data.test")),
 )
-"""What no game can be made of."""
+"""Clashes that are checked before a game is built."""
 
 
 _BUDGET = (
@@ -134,7 +134,7 @@ _BUDGET = (
         "change many, which no budget of privacy covers; set audit.canaries=0, or privacy.epsilon=.inf for all",
     ),
 )
-"""What cannot be kept to where a player has a budget of privacy."""
+"""Settings that would break a privacy budget."""
 
 
 _PLAY = (
@@ -176,7 +176,7 @@ _PLAY = (
         "tell from their own; set {key}=false, or audit.batches=0",
     ),
 )
-"""What cannot be played, or would be passed over in play."""
+"""Clashes that are checked before play."""
 
 
 def require_game(experiment: Experiment) -> None:
@@ -237,7 +237,7 @@ def _refuse(experiment: Experiment, clashes: Sequence[_Clash]) -> None:
 
 
 def require_unused(beside: str, section: Any, names: Sequence[str]) -> None:
-    """Refuses settings that mean nothing beside what only the data, the graph or a player says."""
+    """Refuses settings that have no effect, where that depends on the data, the graph or a player."""
     for name in given(section):
         if name in names:
             raise ExperimentError(_nothing(beside, name))

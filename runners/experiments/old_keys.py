@@ -73,7 +73,7 @@ def _full_key(key: str, value: Any = None) -> str:
 
 
 def renewed_column(name: Any, varied: Container[str]) -> Any:
-    """What a column of a study is called that bears the name of a varied key, once that is one of today's.
+    """The current name of a study column that is named after a varied key.
 
     >>> renewed_column("play.looks", {"play.measurements"}), renewed_column("trial", {"play.measurements"})
     ('play.measurements', 'trial')
@@ -125,8 +125,7 @@ def _renewed(tree: Mapping[str, Any], prefix: str, *, told: bool) -> dict[str, A
 def _pieces(file: Any) -> list[Any]:
     """The times and graph files in a JSON list of `{"time": 0, "file": "ring.graphml"}`, named from its folder.
 
-    Where it cannot be read, it stands for a graph file itself: who plays with it is told what is wrong, and what was
-    played with it can be read without.
+    An unreadable list is treated as a graph file: playing then reports the error, and stored runs still open.
     """
     if file is None:
         return []
@@ -139,5 +138,5 @@ def _pieces(file: Any) -> list[Any]:
 
 @cache
 def _tell(sentence: str) -> None:
-    """Says it once in a process."""
+    """Logs a warning once per process."""
     logging.getLogger(__name__).warning("%s", sentence)

@@ -81,7 +81,7 @@ _RESOLVER = yaml.SafeLoader("")
 
 
 def _resolve_tags(node: yaml.Node, key: str, seen: set[int], *, naming: bool = False, switching: bool = False) -> None:
-    """Says of each plain word whether it is a text, by the keys above it; refuses a key that is given twice."""
+    """Sets the tag of each plain scalar according to the keys above it; refuses duplicate keys."""
     if id(node) in seen or len(seen) > _MOST_VALUES:
         return
     seen.add(id(node))
@@ -109,7 +109,7 @@ def _resolve_tags(node: yaml.Node, key: str, seen: set[int], *, naming: bool = F
 
 
 def _tag(word: str, *, naming: bool, switching: bool) -> str:
-    """What a plain word is."""
+    """The YAML tag of a plain scalar."""
     if word in ("", "~", "null", "Null", "NULL"):
         return f"{_TAG}null"
     if word == "<<":
@@ -134,7 +134,7 @@ _Dumper.add_implicit_resolver(f"{_TAG}float", _FLOAT, list("-+.0123456789"))
 
 
 def _count_values(node: yaml.Node, known: dict[int, int | None], depth: int = 0) -> int:
-    """How many values a node stands for, aliases written out; every one of them is one that settings can be."""
+    """The number of values in a node with aliases expanded; refuses cycles and values that are not plain."""
     found = known.get(id(node), 0)
     if found is None:
         raise YamlError("it holds an alias of what the alias is in; write it out")

@@ -1,4 +1,4 @@
-"""What each player of an experiment brings: model, rows, attack, defence, budget of privacy, canaries.
+"""The specification of each player of an experiment: model, rows, attack, defence, privacy budget, canaries.
 
 `players` are all of them, in the order of the graph. `only` has the positions of those that are wanted, ascending, and
 None stands for all; data sets of others alone are not opened.
@@ -36,7 +36,7 @@ _WEIGHTS, _TEACHING, _CANARIES, _NOISE = 1004, 1005, 1021, 1031
 def player_specs(
     experiment: Experiment, players: Sequence[Hashable], only: Sequence[int] | None = None
 ) -> dict[Hashable, PlayerSpec]:
-    """What each player brings to the game of an experiment, with its rows.
+    """The specification of each player of an experiment, with its rows.
 
     The same specification comes out whether others are wanted too or not.
 
@@ -72,7 +72,7 @@ def player_specs(
 
 
 def _sharing(specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
-    """The same players, who all have the rows of all."""
+    """Gives the rows of all players to each player that has rows."""
     parts = [part for spec in specs.values() for part in spec.parts]
     if len({part.space for part in parts}) == 1:
         parts = [Batch.concatenate(parts)]
@@ -300,7 +300,7 @@ def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> 
 
 
 def _made(make: Callable[..., T], options: Mapping[str, Any], key: str) -> T:
-    """What `make` makes of the options that stand under a key of the experiment."""
+    """Calls `make` with the options under a key of the experiment; errors name that key."""
     for name in options:
         require_name(f"option of {key}", name, signature(make).parameters)
     try:
@@ -342,15 +342,13 @@ def _noise_seed(seed: int, position: int) -> int:
 def private_learning(
     experiment: Experiment, players: Sequence[Hashable], rows: Mapping[int, int]
 ) -> dict[int, dict[str, Any]]:
-    """What the networks of players with rows and a finite ε are made with, by position: `privacy`, and its `plan`.
+    """The arguments `privacy` and `plan` of the networks of players with rows and a finite ε, by position.
 
-    Planned is to learn once from its rows alone, then `play.moves` times. A run may turn out otherwise: players move
-    more or less often than on average, or their α change. The budget is kept then too; the plan decides the noise
-    alone.
+    The plan is to learn once from the private rows alone, then `play.moves` times. A run may turn out otherwise:
+    players move more or less often than on average, or their α change. The budget is kept then too; the plan decides
+    the noise alone.
 
     Arguments:
-        experiment: the experiment.
-        players: all of them.
         rows: the number of private rows of those that are wanted, by position.
     """
     of_players = budgets_of(experiment, players)

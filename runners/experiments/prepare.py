@@ -42,8 +42,8 @@ class Prepared:
         plan: the experiment.
         game: its game.
         options: what its engine is called with, besides what every engine takes.
-        measurements: how often players are looked at closely, and what they are asked.
-        examiner: holds what they generate against real rows; None for a game of arrays, or if it was not wanted.
+        measurements: how often players are measured, and what is measured.
+        examiner: compares generated rows with real ones; None for a game of arrays, or if it was not wanted.
     """
 
     plan: Experiment
@@ -70,13 +70,13 @@ class Prepared:
 def prepare(
     plan: Experiment, read: SpecReader | None = None, *, game: Game | FleetGame | None = None, examined: bool = True
 ) -> Prepared:
-    """The one way from an experiment to play; whatever is wrong with it is found here, before anything is written.
+    """Builds everything that is needed to play an experiment, and finds its errors before anything is written.
 
     Arguments:
         plan: the experiment.
-        read: has the data read elsewhere, for `data.where: players`; see `reading`.
+        read: reads the data in other processes, for `data.where: players`; see `reading`.
         game: is played in place of the experiment's own.
-        examined: whether players are examined. That may take a judge, who is trained here.
+        examined: whether players are examined. That may take a judge, which is trained here.
 
     Raises:
         ExperimentError: a key that does not fit the others; the error says what to change.
@@ -98,7 +98,7 @@ def prepare(
 
 @contextmanager
 def reading(plan: Experiment) -> Iterator[SpecReader | None]:
-    """What `prepare` has data read by that players hold: a Ray cluster, joined for the time of the block.
+    """The `SpecReader` for `prepare`; it joins a Ray cluster for the duration of the block.
 
     The run is played in the block too. One task reads what players share; a player with data of its own is asked on a
     node on which its actor may live. None where the data is read in this process.
@@ -123,7 +123,7 @@ def reading(plan: Experiment) -> Iterator[SpecReader | None]:
 
 
 def _engine_options(plan: Experiment, game: Game | FleetGame) -> dict[str, Any]:
-    """What the engine of an experiment is called with."""
+    """The keyword arguments of the experiment's engine."""
     settings = plan.play
     named("runner", settings.runner, ENGINES)
     require_play(plan)
@@ -162,7 +162,7 @@ def deployment_of(plan: Experiment) -> Deployment:
 
 
 def fleet_options(plan: Experiment) -> dict[str, Any]:
-    """What the engine `fleet` takes, from an experiment.
+    """The keyword arguments of the engine `fleet`.
 
     `play.mode` chooses rounds or Poisson clocks; a constant `network.latency` in moves, `network.loss`, and
     `gossip.fan_out` and `gossip.fresh` are played. Anything else of network, gossip or changing graphs is refused.
@@ -280,7 +280,7 @@ def _membership(section: ChangesSection, game: Game, until: float) -> GraphSeque
 
 
 def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> Measurements:
-    """How often the players of an experiment are looked at closely, and what they are asked."""
+    """The measurement settings of an experiment, with each player's test rows."""
     play = experiment.play
     datasets = load_tests(experiment, [str(p) for p in players])
     if datasets is None:
@@ -312,7 +312,7 @@ def _by_group(rows: Batch, name: str) -> tuple[Batch, ...]:
 
 
 def build_examiner(experiment: Experiment, game: Game) -> Examiner:
-    """What examines the players of an experiment: with a judge and real rows where it asks for them."""
+    """The examiner of an experiment; with `data.judge` it has a judge and reference rows."""
     if not experiment.data.judge:
         several = any(sum(v.kind == "categorical" for v in game.space(p)) > 1 for p in game.players)
         known = {spec.label for spec in game.specs.values()}

@@ -25,7 +25,7 @@ class Section(BaseModel):
 
 
 class TopologySection(Section):
-    """Who listens to whom: a generator of networkx with its arguments, or a graph file.
+    """The graph: a generator of networkx with its arguments, or a graph file.
 
     `directed` makes the lines of a file one-way (true) or two-way (false), whatever it says itself. Players without a
     neighbour play `alone`, or are left out (`drop`).
@@ -46,7 +46,7 @@ class TopologySection(Section):
 
 
 class AlphaSection(Section):
-    """How much: the scheme, and the self-weight of all players or of some (`default` stands for the others).
+    """The α: the scheme, and the self-weight of all players or of some (`default` stands for the others).
 
     `anchored: false` admits games in which real data does not reach everyone: they drift and collapse.
     Without a scheme the α of the graph file or of `edges` hold, if there are any; else they are uniform.
@@ -79,9 +79,9 @@ class DataSection(Section):
     to each player's rows copies that classifiers trained on the others' rows have labelled, and `pool` adds the
     others' rows themselves; `observed` names the variables that a player's rows hold, and `missing` the share of its
     rows that lack a variable (`default` stands for the other players). `players` gives single players (or `default`)
-    options of a data set of their own; those who have the same one share it out. `where` is who reads the rows: the
-    process that starts the game, or those in which the players run. With a `stream` each move draws new rows from the
-    private ones; if it is `shared`, all have the rows of all, and draw the same ones.
+    options of a data set of their own; players with the same options split one data set. `where` says which process
+    reads the rows: the one that starts the game, or those in which the players run. With a `stream` each move draws new
+    rows from the private ones; if it is `shared`, all have the rows of all, and draw the same ones.
     """
 
     source: str = "synthetic"
@@ -191,7 +191,8 @@ class ChangesSection(Section):
 class ConductSection(Section):
     """Players that do not keep to the rules: `players` by name, and a `share` of all of them with one `behaviour`.
 
-    A behaviour has a `kind` of `games.adversaries.ATTACKS` and the options of it; `seed` draws who is in the share.
+    A behaviour has a `kind` of `games.adversaries.ATTACKS` and the options of it; `seed` draws the players of the
+    share.
     """
 
     players: dict[str, dict[str, Any]] = {}
@@ -344,7 +345,7 @@ class WandbSection(_ObserverSection):
 
 
 class ObserveSection(Section):
-    """Other people's dashboards that watch a run; each needs the extra of its name."""
+    """Experiment trackers; each needs the extra of its name."""
 
     tensorboard: TensorBoardSection = TensorBoardSection()
     mlflow: MlflowSection = MlflowSection()

@@ -1,4 +1,4 @@
-"""How the data of an experiment was understood: columns, what was left out, and who has how many rows."""
+"""How the data of an experiment was understood: columns, what was left out, and rows per player."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -20,7 +20,7 @@ _MOST_NAMED = 12
 """Players whose rows are counted one by one in a line."""
 
 _WIDE = 79
-"""Letters of a line about a column before a run."""
+"""Characters in a line of `data_lines`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -30,8 +30,8 @@ class DataView:
     Arguments:
         datasets: each once, however many share it.
         notes: what was left out, guessed or decided, besides what `Dataset.columns` says of each column.
-        rows: who has how many, held-out ones included.
-        unplayed: owners of rows whom no player stands for, and how many rows they have.
+        rows: player → its number of rows, held-out ones included.
+        unplayed: owner without a player → its number of rows.
         spare: rows that are for tests, or that the split gives to no player.
     """
 
@@ -134,7 +134,7 @@ def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ..
 
 
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
-    """What a user should know of the data before a run: at most so many lines.
+    """At most `most` lines about the data, shown before a run.
 
     What was left out or decided comes before columns that are as one expects them.
 
@@ -155,12 +155,12 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
 
 
 def shorten(text: str, most: int) -> str:
-    """The text, cut where it is longer than so many letters."""
+    """The text, cut to `most` characters with an ellipsis."""
     return text if len(text) <= most else f"{text[: most - 1]}…"
 
 
 def told_rows(rows: Mapping[str, int]) -> str:
-    """Who has how many rows, in a line.
+    """The number of rows of each player, in one line.
 
     >>> told_rows({"Bristol": 120, "Leeds": 80})
     'rows: Bristol 120, Leeds 80'

@@ -34,7 +34,7 @@ _MOST_LINES = 10
 """Players that have a curve."""
 
 _MOST_NAMED = 40
-"""Players up to whose number their names are written."""
+"""Largest number of players whose names are drawn."""
 
 _LONGEST_NAME = 30
 """Letters of a name in a figure."""
@@ -45,7 +45,7 @@ def draw_run(outcome: Outcome, directory: RunPath) -> list[RunPath]:
 
     Returns:
         The files written: `convergence.png` where the equilibrium is known, `measurements.png` where players were
-        looked at closely more than twice, `samples.png` where they generate images.
+        measured more than twice, `samples.png` where they generate images.
     """
     written = []
     for draw in (draw_convergence, draw_measurements, draw_samples):
@@ -290,7 +290,7 @@ def _heat_map(
 @takes_old(view="run")
 @plain_texts
 def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | None:
-    """Who listens to whom, lines as wide as α, players coloured by a figure.
+    """Draws the graph, with lines as wide as α and players coloured by a figure.
 
     Arguments:
         run: a game, a run, or one that was read back.

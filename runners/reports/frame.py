@@ -81,7 +81,7 @@ def write_page(page: str, file: RunPath) -> RunPath:
 
 
 def png_url(png: bytes) -> str:
-    """A picture as a URL that holds it."""
+    """A PNG image as a data URL."""
     return "data:image/png;base64," + base64.b64encode(png).decode()
 
 
@@ -89,9 +89,8 @@ def svg_markup(figure: Picture, label: str, salt: str) -> Markup:
     """A figure as SVG that stands in a page: its text stays text, and no name in it is that of another figure.
 
     Arguments:
-        figure: the figure.
-        label: what it shows, for those who do not see it.
-        salt: from which the names in it are made; another for each figure of a page.
+        label: what it shows, for screen readers.
+        salt: of its element IDs; different for each figure of a page.
     """
     with rc_context({"svg.fonttype": "none", "svg.hashsalt": salt}):
         text = figure.encoded("svg").decode()

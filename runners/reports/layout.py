@@ -32,7 +32,7 @@ class Drawing:
 
     Arguments:
         names: of those drawn, as text.
-        columns: their positions among the players on record, `[n]`; -1 for those of whom nothing is recorded.
+        columns: their positions among the players on record, `[n]`; -1 for players without records.
         x, y: places in [0, 1], `[n]`.
         edges: sender, listener, both as positions in `names`, and α.
         influence: mean over all players of the share of each one's data in their models, `[n]`; None where real data
@@ -109,7 +109,7 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
 
 
 def _nearest(weights: csr_array) -> NDArray[np.int64]:
-    """The first players in breadth-first order from the first one of the largest part that hangs together."""
+    """The first players in breadth-first order from the first one of the largest connected component."""
     _, part = csgraph.connected_components(weights, directed=False)
     largest = int(np.bincount(part).argmax())
     start = int(np.flatnonzero(part == largest)[0])
@@ -130,7 +130,7 @@ def _influence(weights: csr_array) -> NDArray[np.float64] | None:
 def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
     """Places in [0, 1]², `[count, 2]`, the same whenever it is called.
 
-    Up to 60 players whose graph hangs together are placed by path lengths, more by springs that start from the two
+    Up to 60 players of a connected graph are placed by path lengths, more by springs that start from the two
     smoothest eigenvectors of the graph's Laplacian: from places at random, springs leave a ring folded.
 
     Source: Kamada & Kawai, *An algorithm for drawing general undirected graphs*, 1989; Fruchterman & Reingold, *Graph

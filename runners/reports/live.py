@@ -18,7 +18,7 @@ from .layout import Drawing, draw_plan
 from .run_page import MOST_POINTS, run_page
 
 _EVERY, _EVERY_REMOTE = 0.5, 3.0
-"""Seconds between two looks at the files of a run."""
+"""Seconds between two polls of the files of a run."""
 
 _PATIENCE = 30.0
 """Seconds for which a run that is not there yet is waited for."""
@@ -181,7 +181,7 @@ class _LivePage:
         return self._run.ended
 
     def _poll(self) -> str:
-        """A word that changes as soon as a file of the run does."""
+        """A hash of the names, sizes and times of the run's files."""
         if time.monotonic() - self._polled > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))
@@ -248,7 +248,7 @@ class _Handler(BaseHTTPRequestHandler):
         self._answer(*_reply(self._page, self._hosts, self.path, host, known))
 
     def log_message(self, format: str, *arguments: Any) -> None:
-        """Nothing is written of requests."""
+        """Requests are not logged."""
 
     def _answer(self, status: int, text: bytes, kind: str) -> None:
         self.send_response(status)

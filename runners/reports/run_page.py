@@ -37,7 +37,7 @@ _MOST_ROWS = 1_000
 _MOST_TROUBLES = 50
 
 _DENSE = 1_000
-"""Players up to whose number the influence matrix is shown."""
+"""Largest number of players whose influence matrix is shown."""
 
 _WIDE = 6.0
 """Inches from which on a picture takes the whole width of the page."""
@@ -92,7 +92,6 @@ def run_page(view: Run, drawing: Drawing | None, *, live: str | None = None) -> 
     """The page of a run, alone or live.
 
     Arguments:
-        view: the run.
         drawing: its graph, see `draw_plan`.
         live: state of the run, by which a live page asks for news; None for a page that stands alone.
     """
@@ -155,7 +154,7 @@ def _played(view: Run) -> list[str]:
 
 
 def _predicted(view: Run) -> list[str]:
-    """What theory said before the run, in sentences."""
+    """The prediction of a run, in sentences."""
     if view.prediction is None:
         return ["The directory holds no prediction: the run has not begun to play."]
     rate, floor, rho = (view.prediction[key] for key in ("rate", "noise_floor_rms", "spectral_radius"))
@@ -173,7 +172,7 @@ def _predicted(view: Run) -> list[str]:
 
 
 def happened(view: Run) -> list[str]:
-    """What came, in sentences."""
+    """The results of a run, in sentences."""
     if view.summary is None:
         return [_so_far(view)]
     s = view.summary
@@ -353,7 +352,6 @@ def report_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> di
     """What the script draws, for JSON.
 
     Arguments:
-        view: the run.
         at: numbers of the records shown.
         drawing: which players are drawn, and where; None where there is no graph.
 
@@ -411,7 +409,7 @@ def _columns(names: tuple[str, ...], drawing: Drawing | None) -> NDArray[np.int6
 
 
 def _drawn(values: NDArray[np.float64], columns: NDArray[np.int64]) -> NDArray[np.float64]:
-    """The columns of those drawn, `[T, n]`, NaN for those of whom nothing is recorded."""
+    """The columns of those drawn, `[T, n]`, NaN for players without records."""
     picked: NDArray[np.float64] = np.where(columns >= 0, values[:, columns], np.nan)
     return picked
 

@@ -1,4 +1,4 @@
-"""What a run saves on the way, by engine, and where it goes on."""
+"""Saves and restores the checkpoints of a run, for each kind of engine."""
 
 import contextlib
 import json
@@ -21,7 +21,7 @@ _CLUSTER = "cluster.json"
 """Written by the engine `cluster`, before it makes any actor."""
 
 _REST = 10.0
-"""Copying a run to its URL takes at most one part in so many of the time, as all that is new in it is copied."""
+"""The pause between two copies of a run to its URL is at least this many times as long as a copy takes."""
 
 Flush: TypeAlias = Callable[[], dict[str, int]]
 """Writes all records that were gathered; the number of rows of each table."""
@@ -37,7 +37,7 @@ class Interrupted(Exception):
 def checkpointing_of(
     plan: Experiment, run: Run, options: dict[str, Any]
 ) -> "LocalCheckpointing | ClusterCheckpointing | None":
-    """How a run of an experiment is kept; None on `fleet`, where it is so quick that it is played again."""
+    """The checkpointing of a run; None on `fleet`, which is fast enough to play again."""
     if plan.play.runner == "ray":
         return ClusterCheckpointing(plan, run, options["deployment"])
     return None if plan.play.runner == "fleet" else LocalCheckpointing(plan, run)
@@ -53,7 +53,7 @@ class LocalCheckpointing:
 
     @property
     def resumed(self) -> bool:
-        """Whether the run goes on from where it was; else it begins."""
+        """Whether `restore` found a checkpoint."""
         return self._saved is not None
 
     def restore(self, say: Callable[[str], None]) -> None:
@@ -78,10 +78,10 @@ class LocalCheckpointing:
         return {"rows": self._saved["rows"] if self.resumed else None, "timed": self._plan.play.runner == "rounds"}
 
     def options(self, flush: Flush, told_to_stop: Callable[[], bool]) -> dict[str, Any]:
-        """What the engine is called with, besides its own options.
+        """The additional engine options that save checkpoints and resume from one.
 
         Arguments:
-            flush: writes what a checkpoint counts on.
+            flush: writes the records that a checkpoint refers to.
             told_to_stop: whether a signal has come; the engine then saves, and `Interrupted` is raised.
         """
         moves, spacing = self._plan.play.moves, self._plan.play.checkpoint_seconds
@@ -180,7 +180,7 @@ class ClusterCheckpointing:
                 store.load(number)
 
     def _totals(self) -> dict[str, Any]:
-        """What the run had come to: at the checkpoint in rounds, at the last record else."""
+        """The totals of the run: at the checkpoint in rounds, else at the last record."""
         if self._rounds:
             return {**self._saved["totals"], "checkpoint": self._saved["number"]}
         with contextlib.suppress(FileNotFoundError):

@@ -37,13 +37,13 @@ _COLUMNS = "columns.json"
 _MODELS = "models"
 
 _GENERATE = 1041
-"""Where the random numbers for rows taken home begin among those spawned from a seed."""
+"""Key of the random stream for generated rows."""
 
 _AT_ONCE = 10_000
 """Rows that a model generates in one call."""
 
 _MANY_TOO_LOW = 0.01
-"""Share of a column's numbers below what is possible from which on a reader is told."""
+"""Share of a column's values below its lower bound, above which a note is added."""
 
 _Make: TypeAlias = Callable[[], GenerativeModel]
 
@@ -113,8 +113,8 @@ class Synthetic:
         batches: player → its rows, over the variables that it publishes. A player is called as in the table where that
             says whose row each is, and else as in the graph.
         columns: of the user's table; variables that are no column keep their own names.
-        alphabets: variable → the letters of its words, for those who write some.
-        notes: what a reader should know of them, in sentences.
+        alphabets: variable → the letters of its words, for variables that are words.
+        notes: caveats about the rows, in sentences.
     """
 
     batches: Mapping[str, Batch]
@@ -253,7 +253,7 @@ def generate(
 
 
 def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
-    """Which columns often came out lower than any real number can be, and what to do."""
+    """A note with a remedy for each column whose values were often clipped at 0."""
     for column in columns:
         name = column.variable
         found = [column.too_low(batch[name]) for batch in drawn.values() if name is not None and name in batch.space]
@@ -267,7 +267,7 @@ def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> It
 
 @dataclass(frozen=True)
 class _Player:
-    """A player of a run: its position and name in the graph, who has its rows, and what makes its model, if any.
+    """A player of a run: its position and name in the graph, the owner of its rows, and its model factory, if any.
 
     `latents` are variables of the model that no data hold.
     """
@@ -284,7 +284,7 @@ class _Player:
 
 
 _Found: TypeAlias = tuple[list[_Player], tuple[Column, ...], Mapping[str, Alphabet], tuple[str, ...]]
-"""The players of a run, the columns of their table, alphabets, and what is to be said of the models."""
+"""The players of a run, the columns of their table, alphabets, and notes on the models."""
 
 
 def _drawn(player: _Player, rows: int, seed: int) -> Batch:
@@ -365,7 +365,7 @@ def _made(plan: Experiment, names: list[str], k: int, space: Space, kept: Mappin
 
 
 def _loaded(make: _Make, state: Mapping[str, Any]) -> GenerativeModel:
-    """A model in a state. What was spent of a budget of privacy is of no account here, as it learns no more."""
+    """A new model with this state. Its privacy account is not needed, since it learns no more."""
     model = make()
     if getattr(model, "accountant", None) is None:
         state = {key: value for key, value in state.items() if key != "privacy"}
@@ -418,11 +418,11 @@ _FORMULA = re.compile(r"[=+\-@\t\r].*\w", re.DOTALL)
 """What a spreadsheet may execute; signs alone, as `+` and `-` of a test, it does not."""
 
 _NUMBER = re.compile(r"[+-]?[\d.,\s]*\d[\d.,\s]*([eE][+-]?\d+)?[^\d()|!=+@-]*")
-"""With its unit."""
+"""A number, perhaps with a unit."""
 
 
 def _as_text(cell: Any) -> Any:
-    """A cell as a spreadsheet shows it, not as it would execute it."""
+    """Escapes a cell that a spreadsheet would execute as a formula."""
     if isinstance(cell, str) and _FORMULA.match(cell) and not _NUMBER.fullmatch(cell):
         return f"'{cell}"
     return cell
@@ -475,7 +475,7 @@ def _write_picture(values: Any, file: Path) -> None:
 
 
 def _file_name(word: str) -> str:
-    """A word as the name of a folder that lies nowhere else."""
+    """A word as a safe folder name."""
     return readable(word) or "_"
 
 

@@ -1,4 +1,4 @@
-"""How a run that is told to stop does so within seconds, whatever its models do."""
+"""Stops a run within seconds of a signal, whatever its models do."""
 
 import contextlib
 import signal
@@ -14,7 +14,7 @@ PATIENCE_S = 8.0
 """Seconds that a run may take to come to where it can be saved; `docker stop` kills after ten."""
 
 _SAY_S = 1.0
-"""Seconds after which it is said what the run waits for."""
+"""Seconds after a signal until the run says what it waits for."""
 
 _UNHEARD_S = 2.0
 """Seconds after which a main thread that has not taken a signal is inside a library, such as NumPy or torch."""
@@ -27,11 +27,11 @@ def interruptible(
     saves: bool = True,
     abandon: Callable[[], None] | None = None,
 ) -> Iterator[Callable[[], bool]]:
-    """Hands out a function by which an engine that can save asks whether a signal of `STOPPING` has come.
+    """Yields a function that tells an engine whether a signal of `STOPPING` has arrived.
 
     If it does not ask for `PATIENCE_S` seconds after the signal, as a model learns on, KeyboardInterrupt is raised, and
     so it is at a second signal. A signal that the process ignores, as under `nohup`, stays ignored. Outside the main
-    thread no signal is heard.
+    thread signals are not handled.
 
     Arguments:
         say: is told what the run waits for.
@@ -71,7 +71,7 @@ class _Over(Exception):
 
 @final
 class _Watch:
-    """Sees to it that a run ends. `listen` works in a thread of its own, all else in the main thread."""
+    """Makes sure that a run ends. `listen` works in a thread of its own, all else in the main thread."""
 
     def __init__(
         self, receiver: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None

@@ -1,4 +1,4 @@
-"""What is said while nothing is recorded: which models learn, how far they are, and how long that takes."""
+"""Progress between records: which models are learning, how far they are, and how long they will take."""
 
 import threading
 from collections.abc import Callable, Iterator, Sequence
@@ -10,22 +10,22 @@ from ...agents.models.protocol import Step, busy_players, steps_taken
 from .progress import Progress
 
 _QUIET_S = 3.0
-"""Seconds without a record after which it is said what the models do."""
+"""Seconds without a record after which the models' progress is shown."""
 
 _LONG_S = 60.0
-"""Seconds of learning from which on it is said beforehand how long all of it takes."""
+"""Total seconds of learning above which an estimate is announced."""
 
 
 @final
 class Meanwhile:
-    """Hands on how far a run is, and between two records says what players do. Used with `telling`."""
+    """Forwards the progress of a run, and reports on the models between two records; see `telling`."""
 
     def __init__(self, progress: Progress, total: float, learning: Callable[[Step], float | None]) -> None:
         self._progress, self._total, self._learning = progress, total, learning
         self._done, self._said, self._came, self._over = 0.0, False, threading.Event(), threading.Event()
 
     def __call__(self, done: float, total: float, words: str) -> None:
-        """Hears that so much is done of a total, and words on what is done now."""
+        """See `Progress`."""
         self._done, self._total = done, total
         self._came.set()
         self._progress(done, total, words)
@@ -51,10 +51,9 @@ class Meanwhile:
 
 @contextmanager
 def telling(progress: Progress, total: float, learning: Callable[[Step], float | None]) -> Iterator[Meanwhile]:
-    """Says in this block what players do while no record comes.
+    """Reports the models' progress from a thread while no record arrives, for the duration of the block.
 
     Arguments:
-        progress: is told.
         total: moves per player of the run.
         learning: seconds that all learning of the run takes, by one player's step; None where that is not known.
     """
@@ -69,7 +68,7 @@ def telling(progress: Progress, total: float, learning: Callable[[Step], float |
 
 
 def _words(steps: Sequence[Step]) -> str:
-    """What the players do that are at work, the first of them in detail."""
+    """A line about the busy players, the first of them in detail."""
     if not steps:
         names = sorted(map(str, busy_players()))
         others = f" and {len(names) - 1} others" if len(names) > 1 else ""

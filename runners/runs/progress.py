@@ -1,4 +1,4 @@
-"""What a long command says on the way, whoever reads it."""
+"""Progress of long commands, in a terminal, a notebook or a log."""
 
 import time
 from collections.abc import Callable
@@ -14,16 +14,16 @@ from rich.text import Text
 from ..storage.paths import without_credentials
 
 _SECONDS = 10.0
-"""Between two lines, where nothing can be drawn."""
+"""Seconds between two lines of progress where no bar can be drawn."""
 
 
 _CONTROLS = {code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160)) if chr(code) not in "\n\t"}
-"""Characters that a terminal obeys, in place of showing them → how they are spelled."""
+"""Control character → its escape."""
 
 
 @final
 class Screen(Console):
-    """A console for texts of other people's files: what they hold can neither clear the screen nor forge a line."""
+    """A console that escapes control characters, so that untrusted text cannot clear the screen or forge a line."""
 
     def __init__(self, **options: Any) -> None:
         super().__init__(markup=False, highlight=False, **options)
@@ -34,7 +34,7 @@ class Screen(Console):
 
 
 def harmless(text: str) -> str:
-    """A text whose control characters are spelled: a terminal shows them, and does not obey.
+    """The text with its control characters escaped.
 
     >>> print(harmless("Oslo" + chr(27) + "[2J"))
     Oslo\\x1b[2J
@@ -43,13 +43,13 @@ def harmless(text: str) -> str:
 
 
 class Progress(Protocol):
-    """Hears how far something is; such as a `ProgressDisplay`."""
+    """A receiver of progress, such as a `ProgressDisplay`."""
 
     def __call__(self, done: float, total: float, words: str) -> None:
-        """Hears that so much is done of a total, and words on what is done now."""
+        """Reports `done` of `total`; `words` describe the current work."""
 
     def say(self, sentence: str, *, warning: bool = False) -> None:
-        """Hears a sentence that is to stay."""
+        """Reports a sentence that stays visible."""
 
 
 @final
@@ -57,8 +57,7 @@ class ProgressDisplay:
     """Shows how far a command is; used with `with`, and called whenever it has come further.
 
     Arguments:
-        console: to write to.
-        clock: seconds of a clock that never goes back.
+        clock: a monotonic clock, in seconds.
     """
 
     def __init__(self, console: Console, clock: Callable[[], float] = time.monotonic) -> None:
@@ -87,7 +86,7 @@ class ProgressDisplay:
         self._bar.stop()
 
     def __call__(self, done: float, total: float, words: str) -> None:
-        """Shows that so much is done of a total, with words on what is done now."""
+        """Shows `done` of `total`; `words` describe the current work."""
         task = self._bar.tasks[0]
         if total != task.total or done < task.completed:
             self._bar.reset(self._task, total=total)

@@ -244,11 +244,11 @@ class RecordWriter:
         )
 
     def flush(self) -> dict[str, int]:
-        """Writes what was gathered, and returns the number of rows of each table."""
+        """Writes the buffered rows, and returns the number of rows of each table."""
         return {name: table.flush() for name, table in self._tables.items()}
 
     def close(self) -> None:
-        """Writes what was gathered, and makes a Parquet file of each table."""
+        """Writes the buffered rows, and makes a Parquet file of each table."""
         for table in self._tables.values():
             table.close()
 
@@ -408,7 +408,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
 
     Arguments:
         directory: the folder of records.
-        names: of the players that the rows are to be of, in their order; None for whoever is in the first record.
+        names: of the players that the rows are to be of, in their order; None for those of the first record.
 
     Raises:
         FileNotFoundError: there is no record.
@@ -506,12 +506,12 @@ def names_of_record(rows: pa.Table) -> list[str]:
 
 
 def _counts(rows: pa.Table, name: str) -> NDArray[np.int64]:
-    """A count of each player; 0 for those who lack it."""
+    """A count of each player; 0 where it is null."""
     return rows[name].fill_null(0).to_numpy()  # type: ignore[no-any-return]
 
 
 def _figures_of(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
-    """One figure of each player; NaN for those who lack it, who are absent, and None where nobody has it."""
+    """One figure of each player, NaN for absent ones; None if no player has it."""
     return None if rows[name].null_count == len(rows) else rows[name].to_numpy()
 
 

@@ -1,4 +1,4 @@
-"""A run directory: what was played, what was recorded, and what came of it, written and read back."""
+"""A run directory: writes and reads the experiment, the records and the results."""
 
 import io
 import json
@@ -69,7 +69,7 @@ _BEFORE, _FIRST_WORDS, _RESEMBLANCE = "before", "first-words.json", "resemblance
 _WRITTEN = "written.jsonl"
 
 _RESULTS = ("summary.json", "diagnosis.json", "players.json")
-"""What every run has that came to its end."""
+"""The files of every run that has ended."""
 
 
 class RunDirectoryError(ValueError):
@@ -90,9 +90,9 @@ class _Rows(NamedTuple):
 
 
 class Run:
-    """A run that begins, goes on, was killed or has ended, as its directory tells it.
+    """A run in its directory: new, in progress, killed or ended.
 
-    Each part is read when it is first asked for; `refresh` lets go of what was read. Every file is written whole or not
+    Each part is read when it is first asked for; `refresh` clears that cache. Every file is written whole or not
     at all. The files of a run at a URL are copied to a local folder first, and back by `save`.
 
     Arguments:
@@ -155,7 +155,7 @@ class Run:
     def fresh(name: str, parent: Path = Path("runs")) -> "Run":
         """A new directory `runs/NAME-TIME`, with a number added where other runs start in the same second.
 
-        Of the name stays what cannot lead out of `parent`.
+        The name is sanitised, so that it cannot lead out of `parent`.
         """
         stamp = f"{readable(name) or 'run'}-{datetime.now(UTC).strftime('%Y%m%d-%H%M%S')}"
         return Run(new_folder(parent, stamp))
@@ -195,7 +195,7 @@ class Run:
             yield
 
     def refresh(self) -> None:
-        """Lets go of what was read, so that each part is read anew when it is next asked for."""
+        """Clears the cache, so that each part is read again on its next use."""
         if self._mirror is not None:
             self._mirror.fetch()
         self._forget()
@@ -248,14 +248,14 @@ class Run:
             self._write("listening.npz", buffer.getvalue())
 
     def predict(self, prediction: Prediction, players: Sequence[Hashable]) -> None:
-        """Writes what theory says of the run before anyone moves, with the floors of the first 10,000 players."""
+        """Writes the prediction made before play, with the noise floors of the first 10,000 players."""
         names = ("spectral_radius", "rate", "noise_floor_rms")
         floors = [] if prediction.floors is None else prediction.floors[:MOST_PLAYERS].tolist()
         each = {str(player): floor for player, floor in zip(players, floors, strict=False)}
         self._write("prediction.json", _json({**{name: getattr(prediction, name) for name in names}, "floors": each}))
 
     def foretell(self, replay: Replay, players: Sequence[Hashable]) -> None:
-        """Writes the errors that theory expects before play, at each move, for those who watch the run."""
+        """Writes the error that is expected at each move, computed before play, for the live page."""
         times = np.arange(len(replay.squares), dtype=float)
         if (content := parquet_bytes(expected_errors(replay, [str(player) for player in players], times))) is not None:
             self._write("foretold.parquet", content)
@@ -279,9 +279,9 @@ class Run:
         return {line["time"]: line["players"] for line in sorted(lines, key=lambda line: float(line["time"]))}
 
     def conclude(self, outcome: Outcome) -> list[str]:
-        """Writes what came of it, the summary first, where the directory does not say it yet.
+        """Writes the result files that are missing, the summary first.
 
-        Players are told of up to 10,000, and `words.txt` holds the words of those that write some.
+        Up to 10,000 players are listed, and `words.txt` holds the words of those that write some.
 
         Returns:
             A sentence for each file that could not be written; the others are.
@@ -307,7 +307,7 @@ class Run:
         return lacking
 
     def reopen(self, *, anew: bool = False) -> None:
-        """Takes back what came of a run that is played on. `before/` holds it until the run has ended again.
+        """Moves the results of a run that is played on to `before/`, where they stay until it has ended again.
 
         Arguments:
             anew: whether the run begins anew, so that its records are taken back too.
@@ -324,7 +324,7 @@ class Run:
 
     @property
     def ended(self) -> bool:
-        """Whether the run came to its end, and the directory says what came of it."""
+        """Whether the run has ended and its results are written."""
         return all((self.folder / name).is_file() for name in _RESULTS)
 
     @property
@@ -344,7 +344,7 @@ class Run:
 
     @cached_property
     def graph(self) -> "nx.DiGraph[Any] | None":
-        """Who listens to whom, with α; None where the directory holds no graph of single players."""
+        """The graph, with α; None where the directory holds no graph of single players."""
         file = self.folder / "graph.graphml"
         return read_graph(str(file), labels=False) if file.is_file() else None  # type: ignore[return-value]
 
@@ -496,7 +496,7 @@ class Run:
         return pd.DataFrame(self.players)
 
     def _read(self, name: str) -> Any:
-        """What a file of JSON holds; None where there is none."""
+        """Reads a JSON file of the run; None if it is missing."""
         file = self.folder / name
         try:
             return json.loads(file.read_text("utf-8")) if file.is_file() else None

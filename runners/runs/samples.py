@@ -20,10 +20,10 @@ from ..storage.paths import RunPath, listing, run_path, write_whole
 from .records import evenly_spaced
 
 _FOLDER = "sheets"
-"""Where a run directory holds them."""
+"""The folder of sheets in a run directory."""
 
 _PLAYERS_KEY = "players"
-"""The text in a PNG file that names them."""
+"""Key of the PNG text chunk that lists the players."""
 
 _MOST_SHEETS = 60
 """Sheets that are read of a run."""
@@ -57,7 +57,7 @@ class Sheet:
 
 
 def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> Sheet | None:
-    """A line or more of draws of each player, as many of each class as fit; None if nobody generates images.
+    """A line or more of draws of each player, as many of each class as fit; None if no player generates images.
 
     Arguments:
         time: moves per player.
@@ -75,11 +75,11 @@ def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: 
 
 
 def sheet_of(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8], *, enlarge: int = 0) -> Sheet:
-    """A sheet of what has been drawn.
+    """Encodes pixels as a sheet.
 
     Arguments:
         time: moves per player.
-        players: whose it is, from above.
+        players: their names, from the top.
         pixels: `[rows, columns]`, or `[rows, columns, 3]`.
         enlarge: width up to which it is enlarged, in pixels.
     """
@@ -97,7 +97,7 @@ def sheet_of(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8]
 
 
 def write_sheet(sheet: Sheet, run: RunPath, kind: str = _FOLDER) -> RunPath:
-    """Writes a sheet to `RUN/KIND/TIME.png`, in place of one of the same time, and tells the file."""
+    """Writes a sheet to `RUN/KIND/TIME.png`, in place of one of the same time, and returns the file."""
     folder = run / kind
     folder.mkdir(parents=True, exist_ok=True)
     file = folder / f"{sheet.time:014.4f}.png"
@@ -126,11 +126,11 @@ def read_sheets(run: RunPath | str, kind: str = _FOLDER) -> list[Sheet]:
 
 @dataclass(frozen=True, eq=False)
 class SheetPlan:
-    """What is drawn.
+    """The layout of a sheet.
 
     Arguments:
         image: the variable that holds the pictures.
-        players: whose, from above.
+        players: those drawn, from the top.
         style: a categorical variable besides the class, whose values have a line each; None for none.
         lines: of each player.
         blank: an empty picture.
@@ -168,7 +168,7 @@ class SheetPlan:
 
 
 def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> SheetPlan | None:
-    """What of samples is drawn: the pictures of at most twenty players, as many of each class as fit.
+    """Lays out a sheet: the pictures of at most twenty players, as many of each class as fit.
 
     Where players have different images, those with the same colour image, else with the same image as the first. Rows
     that hold another categorical variable besides the class, such as a style, have a line for each of its values.

@@ -39,7 +39,7 @@ from .trackers import Observer, PlayerMetrics, open_observers
 from .upgrade import upgrade_run
 
 _FEW = 20
-"""Players of a run on Ray up to whose number a second is spent on what theory expects, for a live page."""
+"""Largest game on Ray whose expected errors are computed for the live page, which takes about a second."""
 
 
 class Session:
@@ -50,9 +50,8 @@ class Session:
 
     Arguments:
         ready: the experiment, as `prepare` gives it.
-        run: where everything goes.
-        progress: is told how far the run is, and what went wrong beside it.
-        abandon: ends the process where a model does not let go of it, see `interruptible`.
+        progress: receives progress and warnings.
+        abandon: ends the process if a model does not return, see `interruptible`.
     """
 
     def __init__(
@@ -82,7 +81,7 @@ class Session:
         return self._checkpointing is not None and self._checkpointing.resumed
 
     def play(self) -> Outcome:
-        """Plays to the end. What came of it is written before anybody else is told, so that nobody can prevent it.
+        """Plays to the end. Results are written before observers are closed, so that no observer can prevent it.
 
         Raises:
             ModelError: a model failed.
@@ -181,7 +180,7 @@ class Session:
         return float(step.seconds * total * players / min(self._plan.play.workers or 1, players))
 
     def conclude(self) -> Outcome:
-        """Makes up what came of a run that was played to its end, from its records alone, and writes what is missing.
+        """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
 
         Why single messages were refused, and how close generated rows are to real ones, is not on record.
 
@@ -221,7 +220,7 @@ class Session:
             self._progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
 
     def _published(self) -> PublishedBatches | None:
-        """What keeps batches for an audit, with those of before the run was interrupted; None where none are kept."""
+        """The store of batches for an audit, including those from before an interruption; None where none are kept."""
         settings = self._plan.audit
         if settings.batches == 0 or isinstance(self._game, FleetGame):
             return None
@@ -297,7 +296,6 @@ def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
     It is removed again if the run fails before its first record.
 
     Arguments:
-        ready: the experiment.
         out: where it is; in `runs` if left out.
     """
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
@@ -311,7 +309,7 @@ def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
 
 
 class _Silent:
-    """Progress of which only warnings are heard, in the log."""
+    """A `Progress` that only logs warnings."""
 
     def __call__(self, done: float, total: float, words: str) -> None:
         pass

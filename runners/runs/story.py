@@ -44,7 +44,6 @@ class Story:
     class. Where there are no images a ring shows the share of each class. Only what may be published is drawn.
 
     Arguments:
-        game: the game.
         examiner: tells the classes of what is generated.
         moves: length of the run, in moves per player.
         run: its directory.
@@ -72,7 +71,7 @@ class Story:
         self._game, self._last = game, observed.time
 
     def _drawn(self, game: Game, observed: Observation) -> Iterator[tuple[Hashable, Batch | None]]:
-        """Rows of exponential families by their mean parameters, so that nobody has to be asked."""
+        """Samples exponential families from their recorded mean parameters, without calling the players."""
         rng = np.random.default_rng(round(1000 * observed.time))
         for player, view in zip(game.players, observed.players, strict=True):
             family, mean = game.specs[player].family, view.mean
@@ -88,7 +87,7 @@ def read_story(run: RunPath | str) -> list[Sheet]:
 
 
 def _cells(samples: Mapping[Hashable, Batch | None], examiner: Examiner) -> list[Pixels] | None:
-    """The picture of each player, `[height, width, 3]`, all of one size; None where no class is known of anybody."""
+    """The picture of each player, `[height, width, 3]`, all of one size; None if no player has classes."""
     found = [_cell(batch, examiner) for batch in samples.values()]
     shapes = [cell.shape[:2] for cell in found if cell is not None]
     if not shapes:

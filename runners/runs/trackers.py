@@ -38,7 +38,7 @@ class MissingExtraError(ValueError):
 
 
 class Observer(Protocol):
-    """Whoever watches a run."""
+    """A receiver of the steps and the outcome of a run."""
 
     def on_step(self, step: Step) -> None:
         """Called with each step as it comes."""
@@ -52,9 +52,6 @@ class Observers:
     """Several observers of one run. When the block ends before `close` was called, they are closed without an outcome.
 
     An observer that raises an error is left out from then on, with a warning, and the run goes on.
-
-    Arguments:
-        observers: the observers.
     """
 
     def __init__(self, observers: Iterable[Observer] = ()) -> None:
@@ -98,7 +95,7 @@ def require_observers(section: ObserveSection, directory: RunPath | None = None)
     """Refuses observers that could not write.
 
     Arguments:
-        section: who shall watch.
+        section: the observers that are asked for.
         directory: of the run, once it is known.
 
     Raises:
@@ -126,7 +123,7 @@ def open_observers(
     """The observers that an experiment asks for.
 
     Arguments:
-        plan: the experiment; its section `observe` says who watches.
+        plan: the experiment; its section `observe` names them.
         directory: of the run, where they write unless told otherwise.
         players: their names, in the order of the records.
         more: other observers.
@@ -156,7 +153,7 @@ def open_observers(
 
 
 def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str, float]:
-    """What a step says, name → number.
+    """The figures of a step, name → number.
 
     These are the figures of the run, `regret/PLAYER` of the first `most` players in nats, and of a measurement the
     means over the players for whom a figure applies. What does not apply or is not finite is left out.
@@ -220,7 +217,7 @@ def _finite(figures: Mapping[str, float | None]) -> dict[str, float]:
 
 
 def _plain(names: Iterable[str]) -> list[str]:
-    """The names in the letters, and the length, that all dashboards take; what would fall together is told apart.
+    """The names in characters and lengths that all trackers accept; names that would collide get a hash.
 
     >>> _plain(["Oslo", "Charité (Berlin)", "Köln", "Kéln"])
     ['Oslo', 'Charit___Berlin_', 'K_ln-430b4fc5', 'K_ln-541bd440']
@@ -350,7 +347,7 @@ class MlflowObserver:
 
 
 def _parts(entries: list[Any]) -> Iterator[list[Any]]:
-    """As many as MLflow takes at a time."""
+    """Splits entries into batches that MLflow accepts."""
     for low in range(0, len(entries), _MOST):
         yield entries[low : low + _MOST]
 
@@ -360,8 +357,8 @@ class WandbObserver:
     """One run of Weights & Biases for each run directory, over moves per player; a run that is resumed goes on in it.
 
     Offline nothing leaves the machine: `wandb sync DIR/wandb/offline-run-*` sends it later. Online it is sent as it is
-    played, to whom WANDB_BASE_URL and WANDB_API_KEY say. Its reports of errors (WANDB_ERROR_REPORTING), and what it
-    notes of machine, code, packages and consoles, are switched off.
+    played, to the server and account of WANDB_BASE_URL and WANDB_API_KEY. Its reports of errors
+    (WANDB_ERROR_REPORTING), and what it notes of machine, code, packages and consoles, are switched off.
 
     Arguments:
         plan: the experiment; its settings become the configuration, and `observe.wandb` names project and entity.
@@ -415,7 +412,7 @@ class WandbObserver:
 
 
 def _identity(directory: Path) -> str:
-    """A name for the run that its directory always has, and no other."""
+    """A stable, unique run ID made from the path of the directory."""
     path = str(directory.resolve())
     return f"{re.sub(r'[^A-Za-z0-9_-]', '-', directory.name)[:50]}-{hashlib.sha256(path.encode()).hexdigest()[:12]}"
 
@@ -488,7 +485,6 @@ class PlayerMetrics:
         """Sets all gauges to what a record says; Ray must have been started.
 
         Arguments:
-            record: the record.
             utilities: of all players, `[N]`, as `ClosedForm.utilities` gives them; None where there is no closed form.
         """
         views = record.players[: len(self._each)]
@@ -518,7 +514,7 @@ class PlayerMetrics:
         self._last = (record.seconds, made, moves)
 
     def _set(self, prefix: str, figures: Mapping[str, float | None], tags: dict[str, str]) -> None:
-        from ray.util.metrics import Gauge  # Ray is imported only by those who use it
+        from ray.util.metrics import Gauge  # only runs on Ray import it
 
         for name, value in _finite(figures).items():
             gauge = prefix + name

@@ -43,7 +43,7 @@ def upgrade_run(run: Path) -> list[str]:
 
 
 def _from_first(run: Path) -> list[str]:
-    """The experiment comes last, as it tells the formats apart."""
+    """Upgrades format 1. The experiment is written last, since it identifies the format."""
     plan, notes = load_experiment(run / "experiment.yaml", to_play=False), list[str]()
     if plan.changes.kind == "rewiring":
         notes.append("an earlier version drew the changes of the graph in another way, so that nothing can go on here")

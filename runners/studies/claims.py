@@ -75,7 +75,7 @@ class Finding:
         setting: what was played.
         figure: the column that was looked at.
         expected: what the claim says of it.
-        measured: mean over seeds; None where no trial knows it.
+        measured: mean over seeds; None if no trial has a value for it.
         error: its standard error; None of a single seed.
         verdict: `agrees`, `does not agree`, `undecided` where the seeds do not tell, or `not measured`.
     """
@@ -89,13 +89,12 @@ class Finding:
 
 
 def compare(claim: ClaimSection, points: list[dict[str, Any]]) -> list[Finding]:
-    """Holds the points of a study against a claim.
+    """Compares the points of a study with a claim.
 
     A mean counts as above or below if it is so by two standard errors, and as near a number within three of them, or
     within 5 %. Of a single seed the mean decides.
 
     Arguments:
-        claim: the claim.
         points: rows of `Study.points`.
     """
     return [_finding(expected, points) for expected in claim.expected]

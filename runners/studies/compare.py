@@ -1,4 +1,4 @@
-"""Runs side by side: they become the trials of a study, which has tables, figures, a page, and can be gone on with."""
+"""Compares runs by making them the trials of a study, with its tables, figures and page."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -22,7 +22,7 @@ _APART = ("name", "description", "seed", "variants", "observe", "cluster", "audi
 """Sections of experiments by which runs are not told apart."""
 
 _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", "held_out")
-"""What is drawn over time, as far as all runs know it."""
+"""What is drawn over time, if all runs have values for it."""
 
 _LOGARITHMIC = ("error_rms", "nash_gap")
 
@@ -102,7 +102,7 @@ def _differ(settings: Sequence[Mapping[str, Any]], key: str) -> bool:
 
 
 def _names(runs: Sequence[Run], groups: Sequence[int]) -> list[str]:
-    """What runs are called: by the first directory of the same settings."""
+    """The name of each run: the first directory with the same settings."""
     first = {group: Path(str(run.path)).name for group, run in reversed(list(zip(groups, runs, strict=True)))}
     twice = len(set(first.values())) < len(first)
     return [f"{first[group]} ({group + 1})" if twice else first[group] for group in groups]

@@ -52,7 +52,7 @@ def draw_study(found: Study, names: Sequence[str] | None = None) -> list[RunPath
         The files written; none for a figure of which no trial has values.
 
     Raises:
-        StudyError: a figure of columns that there are not.
+        StudyError: a figure of columns that do not exist.
     """
     written: list[RunPath] = []
     for name in found.figures if names is None else names:
@@ -67,7 +67,7 @@ def draw_figure(found: Study, name: str) -> Picture | None:
     """One of the figures of a study, see `Study.figures`; None if no trial has values for it.
 
     Raises:
-        StudyError: no such figure, or one of columns that there are not.
+        StudyError: no such figure, or one of columns that do not exist.
     """
     section = found.figures.get(name)
     if section is None:
@@ -80,9 +80,9 @@ def draw_figure(found: Study, name: str) -> Picture | None:
 def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     """Columns `y` over column `x`: mean over seeds, and its 95 % confidence interval (Student's) as a band.
 
-    Left out where a trial does not know `y`. On a logarithmic axis means and intervals are those of logarithms. Where
-    `x` has values that are no numbers they stand side by side; among numbers they are horizontal lines. None if no
-    trial has values for it.
+    Left out where a trial has no value for `y`. On a logarithmic axis means and intervals are those of logarithms.
+    Where `x` has values that are no numbers they stand side by side; among numbers they are horizontal lines. None if
+    no trial has values for it.
 
     Raises:
         StudyError: the table has no such column.
@@ -151,7 +151,7 @@ def _common_title(columns: Sequence[str]) -> str:
 
 
 def _own_words(column: str, columns: Sequence[str]) -> str:
-    """What the title of a column says that not all say.
+    """The words of a column's title that not all columns share.
 
     >>> _own_words("distance_measured", ["distance_measured", "distance_predicted"])
     'measured'
@@ -367,7 +367,7 @@ def _panel(section: FigureSection, size: tuple[float, float] = (6.4, 4.4)) -> tu
 
 
 def _rows(found: Study, section: FigureSection, x: str = "", *y: str) -> list[dict[str, Any]]:
-    """The rows that a figure is of, those of trials that failed left out, once it is known that the columns exist."""
+    """The rows of a figure, without failed trials; checks that its columns exist."""
     names = [x, *y] if x else []
     rows: list[dict[str, Any]] = [row for row in found.table.to_pylist() if row["outcome"] != FAILED]
     if rows:
@@ -434,7 +434,7 @@ def _numbered(rows: list[dict[str, Any]], x: str) -> tuple[list[dict[str, Any]],
 
 
 def _places(rows: list[dict[str, Any]], x: str) -> dict[Any, int]:
-    """Where values of `x` stand that are no numbers; nothing where all are."""
+    """Axis positions for the values of `x`; empty if all are numbers."""
     values = list(dict.fromkeys(row[x] for row in rows))
     return {} if all(isinstance(v, int | float) for v in values) else {v: k for k, v in enumerate(values)}
 
@@ -446,7 +446,7 @@ def _name_places(panel: Axes, places: dict[Any, int]) -> None:
 
 
 def _means(rows: list[dict[str, Any]], x: str, y: str, places: dict[Any, int], log: bool) -> list[tuple[float, ...]]:
-    """x, mean, and the ends of its interval, for each value of x at which all trials know y."""
+    """x, mean, and the ends of its interval, for each value of x at which all trials have y."""
     found: list[tuple[float, ...]] = []
     for value in sorted(dict.fromkeys(row[x] for row in rows), key=lambda v: places.get(v, v)):
         values = [row[y] for row in rows if row[x] == value]

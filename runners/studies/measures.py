@@ -51,7 +51,7 @@ _TITLES = {_SUMMARY[c.name]: c.meaning for c in RUN_COLUMNS if c.name in _SUMMAR
 
 
 def column_title(name: str) -> str:
-    """What a column of a study is called where people read it; keys of the experiment stay as they are written.
+    """The display title of a study column; keys of the experiment stay as they are.
 
     >>> column_title("predicted_noise_floor_rms"), column_title("alpha.self_weight")
     ('predicted distance', 'alpha.self_weight')
@@ -78,7 +78,7 @@ _AXES = {
 
 
 def axis_title(name: str) -> str:
-    """The same at an axis of a figure, where the most frequent keys are told in words."""
+    """The title of a column at an axis, where common keys are put into words too."""
     return _AXES.get(name) or column_title(name)
 
 
@@ -199,7 +199,8 @@ def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
 def table_columns(study: StudyFile) -> list[str]:
     """The columns that `table.parquet` can have: of trials, the varied keys, the summary, and what is measured.
 
-    Those of single players (`players: {single: true}`) are left out: who plays is known once there is a game.
+    Those of single players (`players: {single: true}`) are left out: the players are not known before the game is
+    built.
     """
     measured = [column for name in study.measure for column in MEASURES[name].columns]
     return list(dict.fromkeys([*_BEFORE, *study.vary, *_AFTER, *_SUMMARY.values(), "rate_ratio", *measured]))
@@ -209,7 +210,7 @@ def require_figures(study: StudyFile) -> None:
     """Checks the columns of all figures, and of a claim, before anything is played.
 
     Raises:
-        StudyError: a figure has no `x`, or asks for a column that there will not be; the nearest one is suggested.
+        StudyError: a figure has no `x`, or asks for a column that will not exist; the nearest one is suggested.
     """
     known = table_columns(study)
     for name, section in study.figures.items():
@@ -266,7 +267,7 @@ def _measure(*columns: str) -> Callable[[Callable[..., Sequence[Any]]], Callable
 
 @_measure("edges", "effective_sources", "influence_top", "influence_concentration")
 def _graph(played: Played) -> Sequence[Any]:
-    """What the graph decides of who is made of whose data.
+    """Figures of the influence matrix.
 
     `effective_sources`: mean over players. `influence_top`: the largest mean share of one player's data in all models.
     `influence_concentration`: N Σ_j b̄_j², with b̄_j that share: 1 where all count alike, N where one counts alone.
@@ -475,7 +476,7 @@ def _events(played: Played) -> Sequence[Any]:
 
 @_measure("nearer_least_predicted", "nearer_least")
 def _curation(played: Played) -> Sequence[Any]:
-    """By how much all verifiers bring the player whom they serve least nearer to the point of its own.
+    """The least gain of a player from all verifiers: how much nearer it is to the point that its own one wants.
 
     From where it would be without any verifier; negative where they lead it away.
     """
@@ -490,7 +491,7 @@ def _curation(played: Played) -> Sequence[Any]:
 
 @_measure("distance_own_data", "distance_all_data")
 def _tasks(played: Played) -> Sequence[Any]:
-    """Root mean square distance of a player's means from those of its own data, and from those of everybody's."""
+    """Root mean square distance of a player's means from those of its own data, and from those of all players' data."""
     closed_form = played.closed_form
     if played.late is None:
         return None, None

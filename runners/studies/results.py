@@ -187,8 +187,8 @@ class Study:
     def points(self) -> pa.Table:
         """A row a point: the varied keys, `trials` (that did not fail), and of each figure its mean over seeds.
 
-        The mean is over the trials that know the figure; `FIGURE_count` is their number, and `FIGURE_error` the
-        standard error of the mean. Null where none knows it, and the error where one is alone.
+        The mean is over the trials that have the figure; `FIGURE_count` is their number, and `FIGURE_error` the
+        standard error of the mean. Null if no trial has it; the error is null for a single trial.
         """
         return _table([self._mean(rows) for rows in self._by_point().values()])
 
@@ -201,7 +201,7 @@ class Study:
 
         Returns:
             As `points`, with means over seeds of the differences, and `trials` the number of seeds at which both points
-            were played; a difference counts where both know the figure; without the points that are subtracted.
+            were played; a difference counts where both have the figure; without the points that are subtracted.
 
         Raises:
             StudyError: the study is not paired, or has no such key or value.
@@ -283,7 +283,7 @@ class Study:
         }
 
     def _repr_html_(self) -> str:
-        """The points as a table, at most 200 of them, without the columns of which no point knows anything."""
+        """The points as a table, at most 200 of them, without empty columns."""
         import pandas as pd  # slow to import, and only a notebook needs it
 
         points = self.points
@@ -439,7 +439,7 @@ class StudyStore:
         _write(self.path / "trials" / f"{number:06d}.json", _json(found))
 
     def finished(self) -> dict[int, dict[str, Any]]:
-        """Number → what was found, of all finished trials."""
+        """Number → result, of all finished trials."""
         return _finished(self.path, self._study)[0]
 
     def tabulate(self, found: Mapping[int, Mapping[str, Any]]) -> Study:
@@ -483,7 +483,7 @@ def _require_same(file: RunPath, study: StudyFile) -> None:
 
 
 def _finished(where: RunPath, study: StudyFile) -> tuple[dict[int, dict[str, Any]], tuple[str, ...]]:
-    """Number → what was found, of all finished trials, and which files cannot be read, in sentences."""
+    """Number → result, of all finished trials, and which files cannot be read, in sentences."""
     found, notes = dict[int, dict[str, Any]](), list[str]()
     for file in listing(where / "trials"):
         if file.suffix != ".json":

@@ -45,7 +45,7 @@ _SECONDS = 5.0
 Draw: TypeAlias = Callable[[np.random.Generator], Any]
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
-"""Set the random streams of points and of runs apart."""
+"""Keys of the random streams for sampled points and for the seeds of trials."""
 
 _ENGINES = ("fleet", "rounds", "virtual")
 _MOST_TRIALS = 100_000
@@ -99,8 +99,8 @@ def study(
         settings: `key=value` each, see `load_study`.
         seed: of the study, instead of that in the file.
         jobs: trials at a time; as many as there are processors if left out.
-        on_start: is told the directory, how many trials are finished, and how many are to be played.
-        on_trial: is told the row of each trial as it ends.
+        on_start: called with the directory, how many trials are finished, and how many are to be played.
+        on_trial: called with the row of each trial as it ends.
 
     Raises:
         UnknownNameError: no such built-in study.
@@ -205,11 +205,10 @@ def play_trial(
     curves: bool = True,
     folder: str = ".",
 ) -> dict[str, Any]:
-    """Plays it, and measures what is asked for; an exception becomes the row's `error`.
+    """Plays a trial, and measures what is asked for; an exception becomes the row's `error`.
 
     Arguments:
         base: the experiment of the study.
-        trial: which trial.
         measures: name → options.
         curves: whether a curve is wanted.
         folder: where relative paths begin, if this machine has it: another process may have started elsewhere.
@@ -264,13 +263,12 @@ def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
     listed are taken as they are, at all points.
 
     Arguments:
-        study: the study.
         base: its experiment, as `StudyFile.base` gives it.
 
     Raises:
-        StudyError: values that do not fit the mode, laws that there are not, or an engine that studies do not play on.
+        StudyError: values that do not fit the mode, unknown laws, or an engine that studies do not play on.
         ExperimentError: a key or value that the experiment refuses; the nearest key is suggested.
-        UnknownNameError: a measure, generator, scheme or family that there is not.
+        UnknownNameError: a measure, generator, scheme or family that does not exist.
     """
     require_measures(study.measure)
     if study.planned > _MOST_TRIALS:

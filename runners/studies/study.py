@@ -37,7 +37,7 @@ _MAPPINGS = ("measure", "variants")
 
 
 class StudyError(ValueError):
-    """A study file, or a setting of it, that does not say what can be played.
+    """An invalid study file or setting.
 
     Not `ExperimentError`: that is about a key or value of the experiment that is studied.
     """
@@ -72,7 +72,7 @@ class FigureSection(Section):
 
 
 def _named(value: Any) -> Any:
-    """A list of names, or of mappings from a name to its options, is as good as one mapping."""
+    """Converts a list of names, or of mappings from a name to its options, into one mapping."""
     if not isinstance(value, list):
         return value
     found: dict[str, Any] = {}
@@ -144,7 +144,7 @@ class StudyFile(Section):
             ValueError: see `load_experiment`; an experiment that is given whole cannot be played.
         """
         if isinstance(self.experiment, str):
-            found = load_experiment(self.experiment, to_play=False)  # trials join no cluster, and nobody watches them
+            found = load_experiment(self.experiment, to_play=False)  # trials join no cluster, and have no trackers
         else:
             found = experiment_of(self.experiment, f"the experiment of study {self.name}")
         content: dict[str, Any] = yaml.safe_load(dump_experiment(found))
@@ -215,7 +215,7 @@ def _study_of(text: str, where: RunPath) -> str | dict[str, Any]:
 
 
 def parse_study(content: str | Mapping[str, Any], source: str = "the study", settings: Sequence[str] = ()) -> StudyFile:
-    """The study that a text in YAML, or a mapping as YAML gives it, says.
+    """Parses a study from YAML text or from a mapping.
 
     Arguments, Raises as `load_study`; `source` is where it comes from, for errors.
     """

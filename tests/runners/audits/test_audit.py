@@ -12,7 +12,16 @@ from typer.testing import CliRunner, Result
 
 from nashgossip.agents import EmpiricalModel, ExponentialFamilyModel
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space, Variable
-from nashgossip.runners import Audit, audit_run, build_game, load_experiment, rounds, write_audit
+from nashgossip.runners import (
+    Audit,
+    audit_run,
+    build_game,
+    load_experiment,
+    rounds,
+    run_experiment,
+    virtual,
+    write_audit,
+)
 from nashgossip.runners.audits import audit_batches, audit_lines
 from nashgossip.runners.audits.attacks import (
     Lens,
@@ -31,6 +40,8 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.runners.storage.formats import FORMAT
 from nashgossip.topology import attach_alpha, generate_graph
+
+from ..cli.pictures import no_pictures as no_pictures
 
 FAMILY = Gaussian((6,))
 SPACE = FAMILY.space
@@ -364,13 +375,14 @@ def test_the_command_tells_a_verdict_and_writes_a_page(run: Path):
     assert "kind: empirical" in page  # the experiment is written out
 
 
-def test_json_is_one_object_and_the_seed_decides(run: Path):
-    first, again, other = (call("audit", str(run), "--json", "--shadows", "0", "--seed", k) for k in ("1", "1", "2"))
-    assert first.exit_code == 0
-    assert first.stdout.count("\n") == 1
-    assert first.stdout == again.stdout
-    assert first.stdout != other.stdout
-    assert {**json.loads(other.stdout), "format": FORMAT} == json.loads((run / "audit.json").read_text("utf-8"))
+def test_json_is_one_object_and_the_seed_decides(tmp_path: Path):
+    settings = ["topology.arguments.n=3", "moves=2", "audit.batches=2", "data.rows=100", "play.samples=20"]
+    run = run_experiment("ring", settings, out=str(tmp_path / "run")).path
+    result = call("audit", str(run), "--json", "--shadows", "0", "--seed", "1")
+    assert result.exit_code == 0
+    again, other = (json.dumps(audit_run(run, shadows=0, seed=seed).figures()) + "\n" for seed in (1, 2))
+    assert result.stdout == again != other
+    assert {**json.loads(result.stdout), "format": FORMAT} == json.loads((run / "audit.json").read_text("utf-8"))
 
 
 @pytest.fixture(scope="module")
@@ -411,14 +423,13 @@ def test_a_directory_that_cannot_be_written_to_is_told(found: Audit, tmp_path: P
 
 
 def test_built_games_are_audited_in_virtual_time_too():
-    plan = load_experiment("ring", ["runner=virtual", "moves=3", "audit.batches=3", "data.rows=30", "play.samples=20"])
+    settings = ["runner=virtual", "moves=3", "audit.batches=3", "data.rows=30", "play.samples=20"]
+    plan = load_experiment("ring", ["topology.arguments.n=4", *settings])
     game = build_game(plan)
     kept = PublishedBatches.of(game, 3)
-    from nashgossip.runners import virtual
-
     for _ in virtual(game, seed=1, moves=3, on_delivery=kept.add):
         pass
     found = audit_batches(plan, game, kept.batches, shadows=8)
     assert found.shadows == 8
-    assert len(found.players) == 30
+    assert len(found.players) == 4 * 3
     assert found.together[0].attacks["likelihood-ratio"] is not None

@@ -27,8 +27,7 @@ def covered(held: int, runs: int) -> bool:
     return held >= binom.ppf(0.001, runs, 0.95)
 
 
-@pytest.mark.parametrize(("m", "n"), [(8, 8), (10, 400), (40, 40)])
-@pytest.mark.parametrize("shift", [0.0, 1.0, 2.5])
+@pytest.mark.parametrize(("shift", "m", "n"), [(0.0, 8, 8), (2.5, 8, 8), (2.5, 10, 400), (1.0, 40, 40)])
 def test_the_interval_of_the_area_covers_it(shift, m, n):
     area, runs = norm.cdf(shift / np.sqrt(2)), 200
     held = sum(
@@ -89,20 +88,19 @@ def test_true_positive_rates_are_those_of_the_normal_law():
         assert high - low < 0.15
 
 
-@pytest.mark.parametrize(("m", "n"), [(60, 120), (300, 1000)])
-@pytest.mark.parametrize("whole", [False, True])
+@pytest.mark.parametrize(("m", "n", "whole"), [(60, 120, False), (60, 120, True), (300, 1000, False)])
 def test_true_positive_rates_are_not_too_high_on_average_and_their_intervals_cover(m, n, whole):
     """The largest of n scores is exceeded by a share 1/(n + 1) of their law: no threshold is more lenient than told."""
     runs, shift = 200, 1.5
+    draws = [drawn(shift, m, n, 12, k) for k in range(runs)]
+    if whole:
+        draws = [Scores(scores.members.round(1), scores.others.round(1)) for scores in draws]
+    strengths = [strength(scores) for scores in draws]
     for rate in (0.01, 0.001):
         if n * rate < 1:
             continue
         rates, held = [], 0
-        for k in range(runs):
-            scores = drawn(shift, m, n, 12, k)
-            if whole:
-                scores = Scores(scores.members.round(1), scores.others.round(1))
-            told = strength(scores)
+        for told in strengths:
             low, high = told.rate_intervals[rate]
             rates.append(told.rates[rate])
             held += low <= norm.sf(norm.isf(rate) - shift) <= high

@@ -256,7 +256,7 @@ EMPIRICAL = "{kind: empirical}"
 
 
 def play_planted(
-    folder: Path, runner: str, model: str = FAMILY, more: str = "", audit: str = ""
+    folder: Path, runner: str, model: str = FAMILY, more: str = "", audit: str = "", *, pages: bool = True
 ) -> tuple[Path, Search, str]:
     """Plays, reports and audits an experiment on planted rows; the directory, the search, and all that was printed."""
     planted = recognisable(1, 72, 3)[0]
@@ -268,7 +268,7 @@ def play_planted(
     printed = ""
     commands = [["run", str(folder / "planted.yaml"), "--out", str(run), "--json"], ["report", str(run)]]
     commands += [["audit", str(run), "--shadows", "8", "--json"]] if audit else []
-    for command in commands:
+    for command in commands if pages else commands[:1]:
         result = CliRunner().invoke(app, command, catch_exceptions=False)
         assert result.exit_code == 0, result.output
         printed += result.output
@@ -306,7 +306,7 @@ def test_no_parameter_is_in_what_others_read_of_a_run(played: tuple[Path, Search
 
 
 def test_a_run_of_memorisers_is_caught_at_it(tmp_path: Path) -> None:
-    run, search, _ = play_planted(tmp_path, "rounds", model=EMPIRICAL, audit="audit: {batches: 5}")
+    run, search, _ = play_planted(tmp_path, "rounds", model=EMPIRICAL, audit="audit: {batches: 5}", pages=False)
     holding = {path.relative_to(run).parts[0] for path in files(run) if search.file(path)}
     assert "published" in holding
     game_rows = read_published(run, _game(tmp_path))

@@ -27,6 +27,9 @@ from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.runs import session
 from nashgossip.topology import attach_alpha, generate_graph
 
+from .pictures import no_pictures as no_pictures
+from .pictures import pictures as pictures
+
 KEYS = [
     "runner",
     "players",
@@ -112,6 +115,7 @@ def test_json_is_one_object_on_standard_output_and_nothing_else(desk: Path) -> N
     assert json.loads((run / "summary.json").read_text("utf-8")) == summary
 
 
+@pytest.mark.usefixtures("pictures")
 def test_a_run_leaves_everything_in_its_directory(desk: Path) -> None:
     result = call("run", "ring", "--out", "deep/run", *QUICK)
     assert result.exit_code == 0, result.output
@@ -134,6 +138,7 @@ def test_a_run_leaves_everything_in_its_directory(desk: Path) -> None:
     assert "written to deep/run" in result.stderr
 
 
+@pytest.mark.usefixtures("pictures")
 def test_a_run_tells_what_came_of_it(desk: Path) -> None:
     settings = ["--set", "measure=200", "--set", "regret_steps=1"]
     result = call("run", "digits", "--runner", "rounds", *QUICK, *settings, "--out", "run")
@@ -153,8 +158,7 @@ def test_the_same_seed_gives_the_same_summary_and_another_seed_another() -> None
         found: dict[str, Any] = json.loads(result.stdout)
         return found | {"seconds": None}
 
-    assert summary(3) == summary(3)
-    assert summary(3) != summary(4)
+    assert summary(3) == summary(3) != summary(4)
 
 
 def test_options_win_over_the_experiment() -> None:
@@ -415,7 +419,7 @@ def test_a_family_that_a_fleet_cannot_shortcut_is_refused(desk: Path, monkeypatc
 
 def test_a_wrong_request_ends_the_process_with_status_2(desk: Path) -> None:
     done = subprocess.run(
-        [sys.executable, "-m", "nashgossip.runners", "run", "digitz", "--json"],
+        [sys.executable, "-m", "nashgossip", "run", "digitz", "--json"],
         capture_output=True,
         text=True,
         timeout=300,

@@ -15,6 +15,8 @@ from nashgossip.runners.cli.tables import player_table
 from nashgossip.runners.reports.run_page import players_table, render_report
 from nashgossip.runners.runs.run import Run
 
+from .pictures import no_pictures as no_pictures
+
 FARMS, CROPS = ("Birch Hill", "Cwm", "Åsgård"), ("barley", "oats", "winter wheat")
 SECRET = "7351.25"  # a value of one row
 PLAN = """\

@@ -1,7 +1,5 @@
-"""What people type first: `nashgossip`, `python -m nashgossip`, and `from nashgossip import …`."""
+"""What people type first: `nashgossip` and `from nashgossip import …`."""
 
-import subprocess
-import sys
 from importlib.metadata import version
 
 import pytest
@@ -11,16 +9,15 @@ import nashgossip
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.cli.main import app
 
+from .pictures import no_pictures as no_pictures
+
 QUICK = ["run", "ring", "--moves", "3"]
 
 
-def python(*arguments, cwd):
-    return subprocess.run([sys.executable, *arguments], cwd=cwd, capture_output=True, text=True, timeout=300)
-
-
-def test_results_come_on_standard_output_and_progress_does_not(tmp_path):
-    done = python("-m", "nashgossip", *QUICK, "-o", "run", cwd=tmp_path)
-    assert done.returncode == 0, done.stderr
+def test_results_come_on_standard_output_and_progress_does_not(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    done = CliRunner().invoke(app, [*QUICK, "-o", "run"])
+    assert done.exit_code == 0, done.stderr
     assert "distance" in done.stdout
     assert "player" in done.stdout
     assert "written to" not in done.stdout

@@ -8,6 +8,9 @@ import time
 from pathlib import Path
 
 import pytest
+from typer.testing import CliRunner
+
+from nashgossip.runners.cli.main import app
 
 MODEL = '''\
 """A player that learns bits with torch: a mixture of four Bernoulli products, by gradient steps."""
@@ -55,7 +58,7 @@ class Mixture:
 SETTINGS = [
     "topology.arguments={n: 3}",
     "data={source: digits, options: {binarize: 0.5}}",
-    "model={kind: 'my_models:Mixture', options: {steps: 5}}",
+    "model={kind: 'my_mixtures:Mixture', options: {steps: 5}}",
     "play={moves: 6, samples: 100, checkpoint_seconds: 0.1}",
     "audit.batches=2",
 ]
@@ -64,7 +67,7 @@ SETTINGS = [
 @pytest.fixture
 def desk(tmp_path: Path) -> Path:
     assert len(MODEL.splitlines()) < 60
-    (tmp_path / "my_models.py").write_text(MODEL)
+    (tmp_path / "my_mixtures.py").write_text(MODEL)
     return tmp_path
 
 
@@ -78,10 +81,10 @@ def start(desk: Path, *arguments: str) -> "subprocess.Popen[str]":
     )
 
 
-def done(desk: Path, *arguments: str, status: int = 0) -> tuple[str, str]:
+def done(desk: Path, *arguments: str) -> tuple[str, str]:
     process = start(desk, *arguments)
     output, errors = process.communicate(timeout=400)
-    assert process.returncode == status, errors
+    assert process.returncode == 0, errors
     return output, " ".join(errors.split())
 
 
@@ -89,17 +92,25 @@ def settings(*more: str) -> list[str]:
     return [f"--set={setting}" for setting in (*SETTINGS, *more)]
 
 
-def test_code_is_imported_only_if_it_is_trusted(desk: Path) -> None:
-    _, errors = done(desk, "run", "ring", *settings(), status=2)
-    assert "give the command --trust my_models" in errors
-    assert "no_such" in done(desk, "run", "ring", "--trust", "no_such", status=2)[1]
+def refused(*arguments: str) -> str:
+    """The error of a command, in this process, which never trusts the module."""
+    result = CliRunner().invoke(app, list(arguments))
+    assert result.exit_code == 2, result.output
+    return " ".join(result.stderr.split())
+
+
+def test_code_is_imported_only_if_it_is_trusted(desk: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(desk)
+    monkeypatch.syspath_prepend(desk)
+    assert "give the command --trust my_mixtures" in refused("run", "ring", *settings())
+    assert "no_such" in refused("run", "ring", "--trust", "no_such")
 
 
 @pytest.mark.kills
 @pytest.mark.slow(first=True)
 @pytest.mark.timeout(900)
 def test_it_plays_is_killed_resumed_reported_and_audited(desk: Path) -> None:
-    trust = ["--trust", "my_models"]
+    trust = ["--trust", "my_mixtures"]
     on_ray = [*settings("play.moves=40", "cluster.players_per_actor=3"), "--runner", "ray"]  # torch is imported once
     process = start(desk, "run", "ring", *trust, *on_ray, "--out", "run")
     deadline = time.monotonic() + 300
@@ -109,8 +120,8 @@ def test_it_plays_is_killed_resumed_reported_and_audited(desk: Path) -> None:
         time.sleep(0.05)
     process.send_signal(signal.SIGINT)
     process.communicate(timeout=300)
-    assert "--trust my_models" in done(desk, "resume", "run", status=2)[1], "a run does not bring its own permission"
+    assert "--trust my_mixtures" in refused("resume", str(desk / "run")), "a run does not bring its own permission"
     output, _ = done(desk, "resume", "run", *trust, "--json")
     assert json.loads(output)["moves"] >= 120
-    done(desk, "report", "run")
+    assert CliRunner().invoke(app, ["report", str(desk / "run")]).exit_code == 0
     done(desk, "audit", "run", *trust, "--shadows", "0")

@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,8 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.playing import play
 from nashgossip.runners.storage import CheckpointStore
 from nashgossip.topology import SequenceError, UnknownNameError
+
+from ..cli.pictures import no_pictures as no_pictures
 
 QUICK = ["play.samples=200", "play.every=2.0"]
 SHORT = ["changes.events=[[10, '8', join], [20, '0', leave]]", "play.moves=100"]
@@ -118,8 +121,8 @@ def test_a_resumed_run_leaves_the_same(
 ) -> None:
     """As if killed after a change: the newest checkpoint is the one to go on from."""
     monkeypatch.chdir(tmp_path)
-    often = sets(*QUICK, "play.checkpoint_seconds=0.2")
-    assert call("run", "elastic", "--out", "run", "--json", *often).exit_code == 0
+    shutil.copytree(run[0], "run")
+    Path("run/summary.json").unlink()
     kept = CheckpointStore(Path("run"), "checkpoints").numbers()
     assert kept
     assert kept[-1] * 2 > 120

@@ -12,6 +12,8 @@ from nashgossip.runners import load_experiment
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.experiment import ExperimentError
 
+from ..cli.pictures import no_pictures as no_pictures
+
 FRIENDLY = """\
 name: friendly
 topology: {{generator: ring, arguments: {{n: 3}}}}

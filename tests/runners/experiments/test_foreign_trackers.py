@@ -12,6 +12,8 @@ from nashgossip.runners import Run, build_game, load_experiment
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.experiment import ExperimentError, dump_experiment
 
+from ..cli.pictures import no_pictures as no_pictures
+
 SMALL = """\
 topology: {generator: ring, arguments: {n: 3}}
 model: {family: gaussian, dimension: 2}

@@ -19,6 +19,8 @@ from nashgossip.runners.experiments.game import build_game
 from nashgossip.runners.experiments.prepare import build_measurements, prepare
 from nashgossip.topology import UnknownNameError
 
+from ..cli.pictures import no_pictures as no_pictures
+
 METHODS = ["alone", "listening", "pooled"]
 PLAYERS = "01234"
 

@@ -32,6 +32,7 @@ from nashgossip.runners.runs.records import RUN_SCHEMA, RecordWriter
 from nashgossip.topology import trust
 
 from ...small_runs import run, small
+from ..cli.pictures import no_pictures as no_pictures
 
 SMALL = """\
 name: small

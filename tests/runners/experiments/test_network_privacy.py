@@ -14,6 +14,8 @@ from nashgossip.runners.experiments.players import private_learning
 from nashgossip.runners.experiments.prepare import build_examiner
 from nashgossip.runners.reports.run_page import happened
 
+from ..cli.pictures import no_pictures as no_pictures
+
 SMALL = [
     "model.options={latents: {z0: 4, z1: 8}, networks: {width: 16}, batch: 50, steps: 3}",
     "data.judge=false",

@@ -23,6 +23,9 @@ from nashgossip.runners.experiments.models import black_box
 from nashgossip.runners.experiments.prepare import build_examiner, build_measurements
 from nashgossip.topology import UnknownNameError, UntrustedModuleError, influence, trust
 
+from ..cli.pictures import no_pictures as no_pictures
+from ..cli.pictures import pictures as pictures
+
 LABELLED = """
 name: small
 topology: {generator: complete, arguments: {n: 3}}
@@ -85,6 +88,7 @@ def test_another_seed_makes_other_players(small: str) -> None:
     assert (weights(1) != weights(2)).any()
 
 
+@pytest.mark.usefixtures("pictures")
 def test_a_run_of_black_boxes_from_file_to_summary(small: str, tmp_path: Path) -> None:
     out = tmp_path / "run"
     result = CliRunner().invoke(app, ["run", small, "--out", str(out), "--json", "--set", "measurements=3"])
@@ -142,6 +146,9 @@ def test_the_variants_of_fashion_are_experiments(method: str, images: str) -> No
     assert plan.data.distil == (method == "distillation")
     assert plan.data.split.kind == ("whole" if method == "optimal" else "few")
     assert plan.data.split.options == ({} if method == "optimal" else {"rows_per_class": int(images)})
+
+
+def test_the_scale_of_the_paper_goes_with_other_choices_in_any_order() -> None:
     assert load_experiment("fashion", ["scale=paper"]).model.options["architecture"] == "paper-fashion"
     for choices in (["scale=paper", "method=symmetric"], ["method=symmetric", "scale=paper"]):
         assert load_experiment("fashion", choices).alpha.self_weight == 1.0

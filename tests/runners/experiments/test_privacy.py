@@ -31,6 +31,7 @@ from nashgossip.runners.runs.records import PLAYER_SCHEMA
 from nashgossip.runners.studies.measures import Played, measured
 
 from ...small_runs import run, small
+from ..cli.pictures import no_pictures as no_pictures
 
 SMALL = """\
 name: small

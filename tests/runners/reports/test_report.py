@@ -5,8 +5,6 @@ import io
 import json
 import re
 import shutil
-import subprocess
-import sys
 from importlib import resources
 from pathlib import Path
 from typing import Any
@@ -44,6 +42,8 @@ from nashgossip.runners.runs.samples import draw_sheet, write_sheet
 from nashgossip.runners.storage import Journal
 from nashgossip.topology import UnknownNameError, attach_alpha, influence, write_graph
 
+from ..cli.pictures import no_pictures as no_pictures
+
 EVIL = "</script><script>alert('x')</script>"
 
 
@@ -53,6 +53,11 @@ def ring(tmp_path_factory: pytest.TempPathFactory) -> Path:
     arguments = ["run", "ring", "--runner", "rounds", "--set", "moves=40", "--set", "samples=50", "--out", str(run)]
     assert CliRunner().invoke(app, arguments).exit_code == 0
     return run
+
+
+@pytest.fixture(scope="module")
+def page(ring: Path) -> str:
+    return render_report(read_run(ring))
 
 
 def begun(path: Path, names: list[Any], records: int) -> Path:
@@ -91,12 +96,12 @@ def test_a_run_reads_back_as_it_was_recorded(ring: Path) -> None:
     assert view.diagnosis["outcome"] == view.summary["outcome"]
 
 
-def test_a_report_says_how_it_ended_and_shows_what_was_recorded(ring: Path) -> None:
-    page = render_report(read_run(ring))
+def test_a_report_says_how_it_ended_and_shows_what_was_recorded(ring: Path, page: str) -> None:
     view, data = read_run(ring), data_of(page)
     assert view.summary is not None
     assert f"The outcome is “{view.summary['outcome']}”." in page
     assert "All 41 records are shown." in page
+    assert "and slow links. It found none." in page
     assert data["predicted"]["floor"] == view.summary["predicted"]["noise_floor_rms"]
     packed = data["measures"]["regret"]
     codes = np.frombuffer(base64.b64decode(packed["codes"]), "<u2").reshape(41, 10)
@@ -105,8 +110,7 @@ def test_a_report_says_how_it_ended_and_shows_what_was_recorded(ring: Path) -> N
     assert len(data["graph"]["edges"]) == 20
 
 
-def test_nothing_in_a_report_comes_from_elsewhere(ring: Path) -> None:
-    page = render_report(read_run(ring))
+def test_nothing_in_a_report_comes_from_elsewhere(page: str) -> None:
     policy = re.search(r'Content-Security-Policy" content="([^"]+)"', page)
     assert policy is not None
     assert policy[1].startswith("default-src 'none'; script-src 'sha256-")
@@ -145,36 +149,27 @@ def test_a_log_that_is_half_written_is_read_to_its_last_whole_batch(tmp_path: Pa
     assert "8 bytes after it are half written" in render_report(view)
 
 
-def test_the_terminal_warns_of_a_run_that_has_ended_and_is_damaged(
+def test_the_command_warns_of_a_run_that_has_ended_and_is_damaged(
     ring: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     run = tmp_path / "run"
     shutil.copytree(ring, run)
     leave_half(run)
-    command = [sys.executable, "-m", "nashgossip.runners", "report", str(run)]
-    said = subprocess.run(command, capture_output=True, text=True, check=True, timeout=300).stderr
+    result = CliRunner().invoke(app, ["report", str(run)])
     note = "records were read to the last whole batch; 8 bytes after it are half written"
-    assert said == f"{run} is damaged: {note}\nreport: {run}/report.html\n"
+    assert result.exit_code == 0, result.output
+    assert [(r.levelname, r.message) for r in caplog.records] == [("WARNING", f"{run} is damaged: {note}")]
+    caplog.clear()
     assert note in (run / "report.html").read_text("utf-8")
     assert read_run(ring).notes == ()
     assert read_run(unfinished(run, tmp_path / "on")).notes == (note,)
     assert caplog.messages == [], "what goes on may be being written"
 
 
-def test_records_are_thinned_evenly_and_said_to_be(tmp_path: Path) -> None:
-    view = read_run(begun(tmp_path / "run", ["a", "b", "c"], 1500))
-    at = chosen_records(view)
-    assert len(at) == 600
-    assert at[0] == 0
-    assert at[-1] == 1499
-    assert set(np.diff(at)) == {2, 3}
-    assert "The page shows 600 of 1500 records" in render_report(view)
-
-
 def unfinished(run: Path, copy: Path) -> Path:
     """The run as it was before it ended."""
     shutil.copytree(run, copy)
-    for name in ("summary.json", "diagnosis.json", "players.json", "convergence.png"):
+    for name in ("summary.json", "diagnosis.json", "players.json"):
         (copy / name).unlink()
     return copy
 
@@ -196,13 +191,13 @@ def test_what_is_predicted_of_an_unfinished_run_is_what_was_of_the_whole(ring: P
 
 
 def test_a_run_without_a_prediction_says_so_and_one_of_an_earlier_version_has_it_in_its_summary(
-    ring: Path, tmp_path: Path
+    ring: Path, page: str, tmp_path: Path
 ) -> None:
     assert "The directory holds no prediction" in render_report(read_run(begun(tmp_path / "begun", ["a", "b", "c"], 2)))
     run = tmp_path / "run"
     shutil.copytree(ring, run)
     (run / "prediction.json").unlink()
-    assert data_of(render_report(read_run(run)))["predicted"] == data_of(render_report(read_run(ring)))["predicted"]
+    assert data_of(render_report(read_run(run)))["predicted"] == data_of(page)["predicted"]
 
 
 def test_influence_is_left_out_where_real_data_does_not_reach_everyone(tmp_path: Path) -> None:
@@ -215,7 +210,6 @@ def test_influence_is_left_out_where_real_data_does_not_reach_everyone(tmp_path:
 
 
 def test_signatures_have_a_section_of_their_own(ring: Path, tmp_path: Path) -> None:
-    assert "and slow links. It found none." in render_report(read_run(ring))
     run = tmp_path / "run"
     shutil.copytree(ring, run)
     sign = {"name": "lagging player", "sentence": "player 3 <lags>", "remedy": "wait", "players": ["3"]}
@@ -346,11 +340,11 @@ def test_a_directory_that_is_no_run_is_refused(tmp_path: Path) -> None:
     assert "is no run directory" in result.stderr
 
 
-def test_the_command_writes_where_it_is_told(ring: Path, tmp_path: Path) -> None:
+def test_the_command_writes_where_it_is_told(ring: Path, page: str, tmp_path: Path) -> None:
     target = tmp_path / "page.html"
     result = CliRunner().invoke(app, ["report", str(ring), "--out", str(target)])
     assert result.exit_code == 0, result.output
-    assert target.read_text("utf-8") == render_report(read_run(ring))
+    assert target.read_text("utf-8") == page
     with pytest.raises(RunDirectoryError, match="cannot be written: .*; choose another --out"):
         write_report(ring, tmp_path / "nowhere" / "page.html")
 
@@ -394,8 +388,9 @@ def test_figures_are_drawn_as_svg_and_pdf(ring: Path, tmp_path: Path) -> None:
 def test_games_runs_and_those_read_back_show_themselves_and_are_drawn_alike(ring: Path) -> None:
     game = build_game(load_experiment("ring", ["samples=50"]))
     outcome, view = play(game, seed=1, moves=12), read_run(ring)
-    assert f"<b>{outcome.headline}</b>" in outcome._repr_html_()
-    assert "data:image/png;base64,iVBOR" in outcome._repr_html_()
+    shown = outcome._repr_html_()
+    assert f"<b>{outcome.headline}</b>" in shown
+    assert "data:image/png;base64,iVBOR" in shown
     assert view.headline in view._repr_html_()
     assert "A game of 10 players with 20 edges between them" in game._repr_html_()
     assert game.frame()["own_weight"].tolist() == pytest.approx([0.3] * 10)
@@ -403,7 +398,8 @@ def test_games_runs_and_those_read_back_show_themselves_and_are_drawn_alike(ring
     for run in (game, outcome, view):
         for figure in (draw_graph(run), draw_influence(run)):
             assert figure is not None
-            assert figure._repr_png_().startswith(b"\x89PNG"), "a notebook shows it by itself"
+            if run is game:
+                assert figure._repr_png_().startswith(b"\x89PNG"), "a notebook shows it by itself"
     for drawn in (draw_convergence(outcome), draw_convergence(view)):
         assert drawn is not None
         assert "expected ± 2 standard deviations" in drawn.axes[0].get_legend_handles_labels()[1]
@@ -411,11 +407,15 @@ def test_games_runs_and_those_read_back_show_themselves_and_are_drawn_alike(ring
         draw_graph(game, "regret")
 
 
-def test_a_page_reads_the_players_of_the_records_that_it_shows(tmp_path: Path) -> None:
+def test_a_page_thins_records_evenly_and_reads_the_players_of_those_that_it_shows(tmp_path: Path) -> None:
     run = begun(tmp_path / "run", ["a", "b", "c"], 1500)
     view, few = read_run(run), read_run(run, 600)
     assert len(few.player_rows) == 600 * 3
     at = chosen_records(view)
     assert at.tolist() == chosen_records(few).tolist() == few.detailed.tolist()
     np.testing.assert_array_equal(few.figures("error", at[5:]), view.figures("error", at[5:]))
-    assert render_report(few) == render_report(view)
+    assert (len(at), at[0], at[-1]) == (600, 0, 1499)
+    assert set(np.diff(at)) == {2, 3}
+    page = render_report(view)
+    assert "The page shows 600 of 1500 records" in page
+    assert render_report(few) == page

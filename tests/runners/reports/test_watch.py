@@ -42,11 +42,10 @@ def run(tmp_path: Path) -> Run:
 
 
 @pytest.fixture(autouse=True)
-def impatient(monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> None:
+def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Looks for news twenty times a second, and stops soon after the end where no page waits for it."""
     monkeypatch.setattr("nashgossip.runners.reports.live._EVERY", 0.05)
-    if "is_followed" not in request.node.name:
-        monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
 
 
 @contextmanager
@@ -92,7 +91,8 @@ def newer(port: int, page: str) -> str:
     raise AssertionError("the page did not change")
 
 
-def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run) -> None:
+def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 120.0)  # however long the last page takes
     with watched(run) as port:
         status, headers, page = asked(port)
         assert status == 200
@@ -118,6 +118,7 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run) -> 
         while not data_of(page)["ended"]:
             page = newer(port, page)
         assert "The outcome is “" in page
+        monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
 
 
 def test_nothing_else_is_served_and_foreign_names_are_refused(run: Run) -> None:

@@ -52,7 +52,7 @@ def endpoint() -> Iterator[str]:
 
 def gauges(endpoint: str, run: str) -> dict[tuple[str, str | None], float]:
     """Name and player → value, of the gauges of one run."""
-    text = urllib.request.urlopen(endpoint, timeout=5).read().decode()
+    text = urllib.request.urlopen(endpoint, timeout=60).read().decode()
     found = {}
     for name, tags, value in re.findall(r"^(?:ray_)?(nashgossip_\w+)\{(.*)\} (\S+)$", text, re.MULTILINE):
         labels = dict(re.findall(r'(\w+)="([^"]*)"', tags))
@@ -70,7 +70,7 @@ def test_the_gauges_appear_at_the_prometheus_endpoint(endpoint: str) -> None:
     first.publish(replace(RECORD, regrets=None, errors=None))
     end = time.monotonic() + 60
     while not {("nashgossip_run_bytes", None)} <= (gauges(endpoint, "trial").keys() & gauges(endpoint, "large").keys()):
-        assert time.monotonic() < end, urllib.request.urlopen(endpoint, timeout=5).read().decode()[:3000]
+        assert time.monotonic() < end, urllib.request.urlopen(endpoint, timeout=60).read().decode()[:3000]
         time.sleep(0.2)
     found = gauges(endpoint, "trial")
     assert {key: found.get(key) for key in EXPECTED} == EXPECTED

@@ -25,6 +25,8 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import GenerationError, Synthetic
 from nashgossip.topology import UnknownNameError, attach_alpha
 
+from ..cli.pictures import no_pictures as no_pictures
+
 RELEASES = Path(__file__).parents[2] / "releases"
 FORMATS = ("csv", "tsv", "xlsx", "jsonl", "parquet")
 

@@ -79,10 +79,17 @@ def interrupted(*signals: signal.Signals, until: Callable[[], object] = lambda: 
 
 def test_an_engine_that_asks_saves_and_takes_its_time(quick: None) -> None:
     told: list[str] = []
-    with interruptible(told.append) as told_to_stop:
+    asked = threading.Event()
+
+    def say(sentence: str) -> None:
+        asked.wait(PATIENCE)  # holds the watching thread, so that a busy machine cannot use up its 10 ms
+        told.append(sentence)
+
+    with interruptible(say) as told_to_stop:
         assert not told_to_stop()
         os.kill(os.getpid(), signal.SIGTERM)
         assert told_to_stop()
+        asked.set()
         assert wait_until(lambda: told)
         assert not threading.Event().wait(0.1)  # five times as long as a model may learn on
     assert told == ["stopping: the run is saved as soon as that is possible; once more to end at once"]

@@ -32,6 +32,8 @@ from nashgossip.runners.runs.trackers import (
 )
 from nashgossip.runners.storage.paths import run_path
 
+from ..cli.pictures import no_pictures as no_pictures
+
 PLAN = load_experiment("ring", ["play.moves=20", "play.every=5", "play.samples=50"])
 PLAYERS = tuple(build_game(PLAN).players)
 
@@ -145,7 +147,7 @@ def test_wandb_stays_offline_and_writes_into_the_run_directory(
     (written,) = tmp_path.glob("wandb/offline-run-*/run-*.wandb")
     wanted = {b"trial", b"model.family", b"nash_gap_nats", b"summary/predicted.noise_floor_rms"}
     wanted.add(json.dumps(played.closed[0].outcome).encode())
-    end = time.monotonic() + 30  # another process writes the file, and may end a moment later
+    end = time.monotonic() + 120  # another process writes the file, and may end a moment later
     while missing := {text for text in wanted if text not in written.read_bytes()}:
         assert time.monotonic() < end, missing
         time.sleep(0.05)

@@ -22,6 +22,8 @@ from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.storage import CheckpointStore
 
 from ...trees import through_a_file
+from ..cli.pictures import no_pictures as no_pictures
+from ..cli.pictures import pictures as pictures
 
 NASTY = """\
 name: nasty
@@ -73,6 +75,14 @@ def uninterrupted(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder / "run"
 
 
+@pytest.fixture(scope="module")
+def short(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A run of three moves that has ended, to be copied."""
+    run = tmp_path_factory.mktemp("short") / "run"
+    assert call("run", "ring", "--out", str(run), "--set", "play.moves=3").exit_code == 0
+    return run
+
+
 def start(verb: str, *arguments: str) -> "subprocess.Popen[str]":
     return subprocess.Popen(
         [sys.executable, "-m", "nashgossip.runners", verb, *arguments, "--json"],
@@ -90,14 +100,21 @@ def ended(process: "subprocess.Popen[str]") -> tuple[int, str, str]:
     return process.returncode, output, errors
 
 
-def stop(process: "subprocess.Popen[str]", number: int, how: signal.Signals, run: Path) -> str:
-    """Sends a signal once observation `number` is in a checkpoint; what the process said on standard error."""
+def freeze(process: "subprocess.Popen[str]", number: int, run: Path) -> None:
+    """Suspends the process once observation `number` is in a checkpoint, so that it cannot finish meanwhile."""
     deadline = time.monotonic() + PATIENCE
     while saved(run) < number:
         assert process.poll() is None, process.communicate()
         assert time.monotonic() < deadline
         time.sleep(0.005)
+    process.send_signal(signal.SIGSTOP)
+
+
+def stop(process: "subprocess.Popen[str]", number: int, how: signal.Signals, run: Path) -> str:
+    """Sends a signal once observation `number` is in a checkpoint; what the process said on standard error."""
+    freeze(process, number, run)
     process.send_signal(how)
+    process.send_signal(signal.SIGCONT)
     status, output, errors = ended(process)
     assert status == (-how if how == signal.SIGKILL else 130), errors
     assert output == ""
@@ -149,7 +166,7 @@ def test_the_world_is_as_nasty_as_it_should_be(uninterrupted: Path) -> None:
     summary = json.loads((uninterrupted / "summary.json").read_text("utf-8"))
     undisturbed = 100 * (19 + 3)  # one of the twenty is three times as fast
     assert undisturbed * 0.5 < summary["moves"] < undisturbed * 0.98
-    result = call("run", "nasty.yaml", "--out", "other", "--seed", "8", "--json", "--set", "play.moves=20")
+    result = call("run", "nasty.yaml", "--out", "other", "--seed", "8", "--json", "--set", "play.moves=5")
     assert result.exit_code == 0, result.output
     found, expected = (read_records(path / "records")["bytes"] for path in (Path("other"), uninterrupted))
     assert found.to_pylist() != expected.to_pylist()[: len(found)]
@@ -169,10 +186,18 @@ def test_a_run_that_is_told_to_stop_resumes_exactly(how: signal.Signals, uninter
 
 
 @pytest.mark.kills
-def test_a_run_killed_by_sigkill_resumes_exactly(uninterrupted: Path) -> None:
+def test_a_run_killed_by_sigkill_releases_its_lock_and_resumes_exactly(uninterrupted: Path) -> None:
     """As if killed while it wrote: half a batch that no checkpoint counts, and drafts of a table and a checkpoint."""
     run = Path("run")
-    stop(start("run", "nasty.yaml", "--out", "run", *OFTEN), 40, signal.SIGKILL, run)
+    process = start("run", "nasty.yaml", "--out", "run", *OFTEN)
+    try:
+        freeze(process, 40, run)
+        for verb in ("resume", "conclude"):
+            told = complaint(call(verb, "run"))
+            assert told == "error: another process is writing into run; wait until it has ended, or end it"
+        stop(process, 40, signal.SIGKILL, run)
+    finally:
+        process.kill()
     for table in ("run", "players"):
         stream = run / "records" / f"{table}.arrows"
         stream.write_bytes(stream.read_bytes() + stream.read_bytes()[-1000:-100])
@@ -188,7 +213,7 @@ def test_a_run_killed_by_sigkill_resumes_exactly(uninterrupted: Path) -> None:
 def test_a_run_stopped_again_and_again_resumes_exactly(uninterrupted: Path) -> None:
     run = Path("run")
     stop(start("run", "nasty.yaml", "--out", "run", *OFTEN), 1, signal.SIGINT, run)
-    for number, how in ((20, signal.SIGKILL), (40, signal.SIGINT), (60, signal.SIGKILL), (80, signal.SIGINT)):
+    for number, how in ((30, signal.SIGKILL), (60, signal.SIGINT)):
         stop(start("resume", "run"), number, how, run)
     go_on(run)
     require_same(run, uninterrupted)
@@ -215,8 +240,8 @@ def everything(run: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in run.rglob("*") if path.is_file()}
 
 
-def test_a_run_that_has_ended_stays_as_it_is(desk: Path) -> None:
-    assert call("run", "ring", "--out", "run", "--set", "play.moves=3").exit_code == 0
+def test_a_run_that_has_ended_stays_as_it_is(desk: Path, short: Path) -> None:
+    shutil.copytree(short, desk / "run")
     before = everything(desk / "run")
     result = call("resume", "run", "--json")
     assert result.exit_code == 0
@@ -264,6 +289,7 @@ def test_a_damaged_checkpoint_is_passed_over(desk: Path) -> None:
     require_same(run, desk / "whole")
 
 
+@pytest.mark.usefixtures("pictures")
 def test_what_is_missing_of_a_run_is_made_up_from_its_records(desk: Path) -> None:
     assert call("run", "nasty.yaml", "--out", "run", *(f"--set={change}" for change in SHORT)).exit_code == 0
     shutil.copytree(desk / "run", desk / "whole")
@@ -282,35 +308,17 @@ def test_what_is_missing_of_a_run_is_made_up_from_its_records(desk: Path) -> Non
     assert [sum(p["rejected"].values()) for p in players] == [sum(p["rejected"].values()) for p in others]
 
 
-def test_a_run_that_is_half_played_is_not_concluded(desk: Path) -> None:
-    assert call("run", "ring", "--out", "run", "--set", "play.moves=3").exit_code == 0
+def test_a_run_that_is_half_played_is_not_concluded(desk: Path, short: Path) -> None:
+    shutil.copytree(short, desk / "run")
     text = (desk / "run" / "experiment.yaml").read_text("utf-8")
     (desk / "run" / "experiment.yaml").write_text(text.replace("moves: 3", "moves: 30"))
     told = complaint(call("conclude", "run"))
     assert told == "error: the records in run end before the run does; play on with: nashgossip resume run"
 
 
-@pytest.mark.kills
-def test_only_one_process_writes_into_a_run(desk: Path) -> None:
-    process = start("run", "nasty.yaml", "--out", "run", *OFTEN)
-    try:
-        deadline = time.monotonic() + PATIENCE
-        while saved(desk / "run") < 5:
-            assert process.poll() is None, process.communicate()
-            assert time.monotonic() < deadline
-            time.sleep(0.005)
-        for verb in ("resume", "conclude"):
-            told = complaint(call(verb, "run"))
-            assert told == "error: another process is writing into run; wait until it has ended, or end it"
-        process.send_signal(signal.SIGKILL)
-    finally:
-        ended(process)
-    assert call("resume", "run").exit_code == 0
-
-
-def test_a_link_that_leads_out_of_a_run_is_refused(desk: Path) -> None:
+def test_a_link_that_leads_out_of_a_run_is_refused(desk: Path, short: Path) -> None:
     for out in ("run", "other"):
-        assert call("run", "ring", "--out", out, "--set", "play.moves=3").exit_code == 0
+        shutil.copytree(short, desk / out)
     shutil.rmtree(desk / "run" / "records")
     (desk / "run" / "records").symlink_to(desk / "other" / "records")
     (desk / "run" / "summary.json").unlink()

@@ -9,6 +9,8 @@ from nashgossip.runners import compare, read_study, save_for_paper, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.studies import StudyError
 
+from ..cli.pictures import no_pictures as no_pictures
+
 
 @pytest.fixture(scope="module")
 def runs(tmp_path_factory):

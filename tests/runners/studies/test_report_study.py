@@ -48,6 +48,11 @@ def small(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
+@pytest.fixture(scope="module")
+def page(small: Path) -> str:
+    return render_study(read_study(small))
+
+
 def columns_of(page: str, title: str) -> dict[str, list[str]]:
     """Heading → cells of a table of the page."""
     table = page[page.index(f"<caption><span>{title}") :].partition("</table>")[0]
@@ -56,9 +61,8 @@ def columns_of(page: str, title: str) -> dict[str, list[str]]:
     return {head.replace("<wbr>", ""): cells[k :: len(heads)] for k, head in enumerate(heads)}
 
 
-def test_a_study_says_what_was_varied_and_what_happened(small: Path) -> None:
+def test_a_study_says_what_was_varied_and_what_happened(small: Path, page: str) -> None:
     found = read_study(small)
-    page = render_study(found)
     assert "Three sizes &amp; a typing error. Varied: topology.arguments (all combinations)." in page
     assert "3 points, each played with 2 seeds." in page
     assert "5 of 6 trials are finished, 2 of them failed. Outcomes: " in page
@@ -69,9 +73,8 @@ def test_a_study_says_what_was_varied_and_what_happened(small: Path) -> None:
     assert page.count('<th scope="row">2</th>') == 1, "the failed trials are listed with their errors"
 
 
-def test_the_tables_hold_the_means_and_every_trial(small: Path) -> None:
+def test_the_tables_hold_the_means_and_every_trial(small: Path, page: str) -> None:
     found = read_study(small)
-    page = render_study(found)
     points = columns_of(page, "Means over seeds ± standard error")
     assert list(points)[:3] == ["topology.arguments", "trials", "distance to the equilibrium"]
     assert [html.unescape(cell) for cell in points["topology.arguments"]] == ['{"n": 4}', '{"n": 6}']
@@ -83,19 +86,16 @@ def test_the_tables_hold_the_means_and_every_trial(small: Path) -> None:
     assert trials["outcome"] == found.table.column("outcome").to_pylist()
 
 
-def test_figures_are_drawn_that_know_something_and_the_rest_is_said_to_be_left_out(small: Path) -> None:
-    page = render_study(read_study(small))
+def test_figures_are_drawn_that_know_something_and_the_rest_is_said_to_be_left_out(page: str) -> None:
     assert page.count("<svg ") == 2
     assert "Speed: every trial, beside the diagonal" in page
     assert "figure &#39;nothing&#39; is left out: no trial knows anything of it" in page
     assert "figure &#39;unknown&#39; is left out: a figure asks for column" in page
     names = re.findall(r' id="([^"]+)"', page)
     assert len(names) == len(set(names)), "no name stands twice in a page"
-    assert render_study(read_study(small)) == page, "the same study gives the same page"
 
 
-def test_nothing_comes_from_elsewhere_and_values_stay_text(small: Path) -> None:
-    page = render_study(read_study(small))
+def test_nothing_comes_from_elsewhere_and_values_stay_text(page: str) -> None:
     assert "<script>alert" not in page
     assert "&lt;script&gt;alert" in page
     assert "default-src 'none'; script-src 'sha256-" in page
@@ -103,16 +103,15 @@ def test_nothing_comes_from_elsewhere_and_values_stay_text(small: Path) -> None:
     assert links == []
 
 
-def test_the_command_reports_on_studies_too(small: Path, tmp_path: Path) -> None:
+def test_the_command_reports_on_studies_too(small: Path, page: str, tmp_path: Path) -> None:
     copy = tmp_path / "study"
     shutil.copytree(small, copy)
     result = CliRunner().invoke(app, ["report", str(copy)])
     assert result.exit_code == 0, result.output
-    assert (copy / "report.html").read_text("utf-8") == render_study(read_study(copy))
-    assert write_study_report(read_study(copy), tmp_path / "other.html") == tmp_path / "other.html"
+    assert (copy / "report.html").read_text("utf-8") == page, "the same study gives the same page"
     shutil.rmtree(copy / "trials")
-    page = render_study(read_study(copy))
-    assert "No trial is finished yet." in page
+    assert write_study_report(read_study(copy), tmp_path / "other.html") == tmp_path / "other.html"
+    assert "No trial is finished yet." in (tmp_path / "other.html").read_text("utf-8")
 
 
 def test_a_directory_that_is_neither_is_refused(tmp_path: Path) -> None:

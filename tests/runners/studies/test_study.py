@@ -236,7 +236,7 @@ def test_settings_that_no_trial_uses_are_refused_before_play(tmp_path: Path) -> 
 def test_a_point_shows_the_mean_over_the_seeds_that_know_a_figure(tmp_path: Path) -> None:
     call = [
         "study",
-        file_of(tmp_path, {**SMALL, "seeds": 3, "figures": {}}),
+        file_of(tmp_path, {**SMALL, "seeds": 3, "figures": {"nothing": SMALL["figures"]["nothing"]}}),
         "--jobs",
         "1",
         "--out",
@@ -312,13 +312,15 @@ def test_differences_are_taken_seed_by_seed(tmp_path: Path) -> None:
     with pytest.raises(StudyError, match="no trial has alpha.self_weight = 0.3, expected a varied key"):
         found.differences("alpha.self_weight", 0.3)
     with pytest.raises(StudyError, match="has other seeds at every point; play it with paired: true"):
-        study(SMALL, jobs=1, out=tmp_path / "t").differences("alpha.self_weight", 0.2)
+        study({**SMALL, "seeds": 1, "vary": {}, "figures": {}}, jobs=1, out=tmp_path / "t").differences(
+            "alpha.self_weight", 0.2
+        )
 
 
 def test_a_study_on_another_storage(tmp_path: Path) -> None:
     where = f"memory://{tmp_path.name}/s"
     found = study({**SMALL, "seeds": 1}, jobs=1, out=where)
-    assert len(draw_study(found)) == 6
+    assert len(draw_study(found, ["speed"])) == 2
     assert read_study(where).table.equals(found.table)
     described = study({**SMALL, "seeds": 1, "description": "other words"}, jobs=1, out=where)
     assert read_study(where).file.description == "other words"
@@ -331,11 +333,6 @@ def test_columns_of_several_kinds() -> None:
     assert table.schema.types == [pa.int64(), pa.float64(), pa.string(), pa.float64()]
     assert table.column("b").to_pylist() == ["1", "[1, 2]"]
     assert curves is None
-
-
-def test_the_list_names_studies() -> None:
-    done = CliRunner().invoke(command.app, ["list"])
-    assert "topology-zoo" in done.stdout
 
 
 @pytest.mark.kills

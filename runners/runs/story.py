@@ -13,10 +13,10 @@ from ..evaluation.outcome import CAN_GENERATE
 from ..storage.paths import RunPath
 from .samples import Sheet, image_variable, read_sheets, sheet_of, write_sheet
 
-_FOLDER = "story"
+_STORY = "story"
 """Where a run directory holds its pictures."""
 
-_MOST_PLAYERS, _MOST_CLASSES = 60, 30
+_MOST_IN_STORY, _MOST_CLASSES = 60, 30
 """Players and classes up to which single ones can be told apart."""
 
 _PICTURES = 30
@@ -52,7 +52,7 @@ class Story:
     def __init__(self, game: Game | FleetGame, examiner: Examiner | None, moves: float, run: RunPath) -> None:
         self._run, self._moves, self._last = run, moves, -math.inf
         self._growth = max(moves, 2.0) ** (1 / _PICTURES)
-        self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_PLAYERS else None
+        self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_IN_STORY else None
         self._examiner = examiner or (None if self._game is None else Examiner(self._game))
 
     def tell(self, observed: Observation) -> None:
@@ -67,7 +67,7 @@ class Story:
         samples = dict(observed.samples) or dict(self._drawn(game, observed))
         cells = _cells(samples, self._examiner)
         if cells is not None:
-            write_sheet(sheet_of(observed.time, tuple(samples), np.concatenate(cells)), self._run, _FOLDER)
+            write_sheet(sheet_of(observed.time, tuple(samples), np.concatenate(cells)), self._run, _STORY)
         self._game, self._last = game, observed.time
 
     def _drawn(self, game: Game, observed: Observation) -> Iterator[tuple[Hashable, Batch | None]]:
@@ -83,7 +83,7 @@ class Story:
 
 def read_story(run: RunPath | str) -> list[Sheet]:
     """The pictures of a story by time. In each the players stand below each other, all as high."""
-    return read_sheets(run, _FOLDER)
+    return read_sheets(run, _STORY)
 
 
 def _cells(samples: Mapping[Hashable, Batch | None], examiner: Examiner) -> list[Pixels] | None:

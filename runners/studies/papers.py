@@ -19,7 +19,7 @@ _COLUMN, _PAGE = 3.35, 6.9
 _LETTERS = 7.0
 """Points of the largest letters in a figure."""
 
-_KINDS = ("pdf", "svg", "png")
+_FORMATS = ("pdf", "svg", "png")
 
 _MOST = 8
 """Columns of a table in LaTeX."""
@@ -63,7 +63,7 @@ def save_for_paper(source: RunPath | str | Run, folder: RunPath | str) -> list[R
     for name, figure in figures.items():
         if figure is not None:
             fit(figure)
-            written += [_write(where / f"{name}.{kind}", figure.encoded(kind, dpi=300)) for kind in _KINDS]
+            written += [_write(where / f"{name}.{kind}", figure.encoded(kind, dpi=300)) for kind in _FORMATS]
     for name, (everything, some) in tables.items():
         known = everything.dropna(axis="columns", how="all")
         written.append(_write(where / f"{name}.csv", known.to_csv(index=False).encode()))

@@ -21,6 +21,7 @@ from ...topology.old_names import takes_old
 from ..evaluation.examiner import Measurement
 from ..evaluation.outcome import Outcome
 from ..evaluation.pictures import COLOURS, Curves, Picture, draw_curves, new_picture, plain_texts, show_image
+from ..runs.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import plan_sheet, read_sheets
 from ..storage.paths import RunPath, write_whole
@@ -33,7 +34,7 @@ _MOST_LINES = 10
 """Players that have a curve."""
 
 _MOST_NAMED = 40
-"""Players up to whose number their names are written."""
+"""Largest number of players whose names are drawn."""
 
 _LONGEST_NAME = 30
 """Letters of a name in a figure."""
@@ -44,7 +45,7 @@ def draw_run(outcome: Outcome, directory: RunPath) -> list[RunPath]:
 
     Returns:
         The files written: `convergence.png` where the equilibrium is known, `measurements.png` where players were
-        looked at closely more than twice, `samples.png` where they generate images.
+        measured more than twice, `samples.png` where they generate images.
     """
     written = []
     for draw in (draw_convergence, draw_measurements, draw_samples):
@@ -71,8 +72,6 @@ def _band(run: Run, times: NDArray[np.float64]) -> tuple[Any, Any, Any] | None:
     if run.expected is None or not len(times):
         return None
     rows = [row for row in run.expected.to_pylist() if row["player"] == ""]
-    if not rows:
-        return None
     at = [row["time"] for row in rows]
     expected, low, high = (np.interp(times, at, [r[k] for r in rows], right=np.nan) for k in ("rms", "low", "high"))
     return expected, low, high
@@ -205,7 +204,7 @@ def draw_sheets(run: Run | RunPath | str, most: int = 6) -> Picture | None:
     sheets = read_sheets(run.folder if isinstance(run, Run) else run)
     if not sheets:
         return None
-    kept = np.unique(np.linspace(0, len(sheets) - 1, min(most, len(sheets))).round().astype(int))
+    kept = evenly_spaced(len(sheets), most)
     images = [np.asarray(Image.open(io.BytesIO(sheets[k].png)).convert("RGB")) for k in kept]
     height = max(3.4, 0.25 * len(sheets[0].players))
     width = height * images[0].shape[1] / images[0].shape[0]
@@ -291,7 +290,7 @@ def _heat_map(
 @takes_old(view="run")
 @plain_texts
 def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | None:
-    """Who listens to whom, lines as wide as α, players coloured by a figure.
+    """Draws the graph, with lines as wide as α and players coloured by a figure.
 
     Arguments:
         run: a game, a run, or one that was read back.

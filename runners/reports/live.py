@@ -18,7 +18,7 @@ from .layout import Drawing, draw_plan
 from .run_page import MOST_POINTS, run_page
 
 _EVERY, _EVERY_REMOTE = 0.5, 3.0
-"""Seconds between two looks at the files of a run."""
+"""Seconds between two polls of the files of a run."""
 
 _PATIENCE = 30.0
 """Seconds for which a run that is not there yet is waited for."""
@@ -154,7 +154,7 @@ class _LivePage:
     def __init__(self, run: Run) -> None:
         self._run, self.news = run, time.monotonic()
         self._state, self._shown, self._text = "", "", b""
-        self._looked = self._due = float("-inf")
+        self._polled = self._due = float("-inf")
         self._drawing: Drawing | None = None
         self._lock = threading.Lock()
 
@@ -164,7 +164,7 @@ class _LivePage:
         Large runs are drawn less often, so that drawing takes a quarter of the time at most.
         """
         with self._lock:  # one at a time: a large run takes seconds and memory
-            state = self._look()
+            state = self._poll()
             if state != self._shown and time.monotonic() >= self._due:
                 begun = time.monotonic()
                 self._shown, self._text = state, self._render(state).encode("utf-8", "replace")
@@ -177,18 +177,18 @@ class _LivePage:
     def has_ended(self) -> bool:
         """Whether the results of the run are there."""
         with self._lock:
-            self._look()
+            self._poll()
         return self._run.ended
 
-    def _look(self) -> str:
-        """A word that changes as soon as a file of the run does."""
-        if time.monotonic() - self._looked > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
+    def _poll(self) -> str:
+        """A hash of the names, sizes and times of the run's files."""
+        if time.monotonic() - self._polled > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))
             files = [file for folder in folders for file in listing(folder) if file.suffix != ".html"]
             stats = [(str(file), file.stat()) for file in files if file.is_file()]
             text = ";".join(f"{name} {stat.st_size} {stat.st_mtime}" for name, stat in stats)
-            state, self._looked = hashlib.sha256(text.encode()).hexdigest()[:16], time.monotonic()
+            state, self._polled = hashlib.sha256(text.encode()).hexdigest()[:16], time.monotonic()
             if state != self._state:
                 self._state, self.news = state, time.monotonic()
         return self._state
@@ -248,7 +248,7 @@ class _Handler(BaseHTTPRequestHandler):
         self._answer(*_reply(self._page, self._hosts, self.path, host, known))
 
     def log_message(self, format: str, *arguments: Any) -> None:
-        """Nothing is written of requests."""
+        """Requests are not logged."""
 
     def _answer(self, status: int, text: bytes, kind: str) -> None:
         self.send_response(status)

@@ -15,17 +15,19 @@ from ...agents.blueprint import model_of
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ...games.data.columns import Column, table_of
 from ...games.data.texts import decode_texts, is_text
-from ...games.data.words import Alphabet, Lexicon
+from ...games.data.words import Alphabet
 from ...topology import require_name
 from ..engines.observation import Observation
 from ..evaluation.outcome import Outcome
 from ..evaluation.resemblance import table_columns
+from ..experiments.data import lexicon_of
 from ..experiments.experiment import Experiment
 from ..experiments.game import build_game
 from ..experiments.graph import by_player
 from ..experiments.players import model_factories
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath, listing, readable, write_whole
+from .records import MOST_PLAYERS
 from .run import Run
 from .samples import image_variable
 from .upgrade import whole_tree
@@ -34,17 +36,14 @@ _COLUMNS = "columns.json"
 
 _MODELS = "models"
 
-_MOST_PLAYERS = 10_000
-"""Players whose models are kept of a game of arrays."""
-
 _GENERATE = 1041
-"""Where the random numbers for rows taken home begin among those spawned from a seed."""
+"""Key of the random stream for generated rows."""
 
 _AT_ONCE = 10_000
 """Rows that a model generates in one call."""
 
 _MANY_TOO_LOW = 0.01
-"""Share of a column's numbers below what is possible from which on a reader is told."""
+"""Share of a column's values below its lower bound, above which a note is added."""
 
 _Make: TypeAlias = Callable[[], GenerativeModel]
 
@@ -82,7 +81,7 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
     """
     spaces: dict[Space, int] = {}
     kept = []
-    for k, player in enumerate(game.players[:_MOST_PLAYERS] if isinstance(game, FleetGame) else game.players):
+    for k, player in enumerate(game.players[:MOST_PLAYERS] if isinstance(game, FleetGame) else game.players):
         spec = PlayerSpec(game.family) if isinstance(game, FleetGame) else game.specs[player]
         if last.mean_parameters is not None:
             state: Any = {"mean": np.asarray(last.mean_parameters[k], np.float64), "steps": 0}
@@ -114,8 +113,8 @@ class Synthetic:
         batches: player → its rows, over the variables that it publishes. A player is called as in the table where that
             says whose row each is, and else as in the graph.
         columns: of the user's table; variables that are no column keep their own names.
-        alphabets: variable → the letters of its words, for those who write some.
-        notes: what a reader should know of them, in sentences.
+        alphabets: variable → the letters of its words, for variables that are words.
+        notes: caveats about the rows, in sentences.
     """
 
     batches: Mapping[str, Batch]
@@ -250,11 +249,11 @@ def generate(
         if silent:
             notes = (*notes, f"left out, as they have learned nothing: {', '.join(silent[:10])}")
     drawn = {one.title: _drawn(one, rows, seed) for one in chosen}
-    return Synthetic(drawn, columns, alphabets, (*notes, *_raised(columns, drawn)))
+    return Synthetic(drawn, columns, alphabets, (*notes, *_clipping_notes(columns, drawn)))
 
 
-def _raised(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
-    """Which columns often came out lower than any real number can be, and what to do."""
+def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
+    """A note with a remedy for each column whose values were often clipped at 0."""
     for column in columns:
         name = column.variable
         found = [column.too_low(batch[name]) for batch in drawn.values() if name is not None and name in batch.space]
@@ -268,7 +267,7 @@ def _raised(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[s
 
 @dataclass(frozen=True)
 class _Player:
-    """A player of a run: its position and name in the graph, who has its rows, and what makes its model, if any.
+    """A player of a run: its position and name in the graph, the owner of its rows, and its model factory, if any.
 
     `latents` are variables of the model that no data hold.
     """
@@ -285,7 +284,7 @@ class _Player:
 
 
 _Found: TypeAlias = tuple[list[_Player], tuple[Column, ...], Mapping[str, Alphabet], tuple[str, ...]]
-"""The players of a run, the columns of their table, alphabets, and what is to be said of the models."""
+"""The players of a run, the columns of their table, alphabets, and notes on the models."""
 
 
 def _drawn(player: _Player, rows: int, seed: int) -> Batch:
@@ -316,8 +315,9 @@ def _players_with(game: Game, states: Mapping[Hashable, Any]) -> list[_Player]:
     found = []
     for k, player in enumerate(game.players):
         state, spec = states.get(player), game.specs[player]
-        ready = state is not None and state["ready"]
-        make = partial(_loaded, partial(model_of, spec), state["model"]) if state is not None and ready else None
+        make = None
+        if state is not None and state["ready"]:
+            make = partial(_loaded, partial(model_of, spec), state["model"])
         found.append(_Player(k, str(player), spec.owner, make))
     return found
 
@@ -326,7 +326,7 @@ def _stored(run: Run) -> _Found:
     """The models that a run directory keeps."""
     plan, store = run.experiment, CheckpointStore(run.folder, _MODELS)
     if not store.numbers():
-        return _saved_on_the_way(run, plan)
+        return _from_checkpoints(run, plan)
     tree = store.load(0)
     spaces = [Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in space)) for space in tree["spaces"]]
     names, found = [kept["name"] for kept in tree["players"]], []
@@ -340,10 +340,7 @@ def _stored(run: Run) -> _Found:
 
 
 def _alphabets(plan: Experiment) -> Mapping[str, Alphabet]:
-    if plan.data.source != "words":
-        return {}
-    options = plan.data.options
-    return Lexicon.read(options["languages"], **{k: v for k, v in options.items() if k in ("length", "top")}).alphabets
+    return lexicon_of(plan).alphabets if plan.data.source == "words" else {}
 
 
 def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:
@@ -368,7 +365,7 @@ def _made(plan: Experiment, names: list[str], k: int, space: Space, kept: Mappin
 
 
 def _loaded(make: _Make, state: Mapping[str, Any]) -> GenerativeModel:
-    """A model in a state. What was spent of a budget of privacy is of no account here, as it learns no more."""
+    """A new model with this state. Its privacy account is not needed, since it learns no more."""
     model = make()
     if getattr(model, "accountant", None) is None:
         state = {key: value for key, value in state.items() if key != "privacy"}
@@ -376,7 +373,7 @@ def _loaded(make: _Make, state: Mapping[str, Any]) -> GenerativeModel:
     return model
 
 
-def _saved_on_the_way(run: Run, plan: Experiment) -> _Found:
+def _from_checkpoints(run: Run, plan: Experiment) -> _Found:
     """The models in the newest checkpoints, of a run that has not ended or that an earlier version played.
 
     They are made as at the start of the run, for which the experiment's data must be at hand.
@@ -421,11 +418,11 @@ _FORMULA = re.compile(r"[=+\-@\t\r].*\w", re.DOTALL)
 """What a spreadsheet may execute; signs alone, as `+` and `-` of a test, it does not."""
 
 _NUMBER = re.compile(r"[+-]?[\d.,\s]*\d[\d.,\s]*([eE][+-]?\d+)?[^\d()|!=+@-]*")
-"""With its unit."""
+"""A number, perhaps with a unit."""
 
 
 def _as_text(cell: Any) -> Any:
-    """A cell as a spreadsheet shows it, not as it would execute it."""
+    """Escapes a cell that a spreadsheet would execute as a formula."""
     if isinstance(cell, str) and _FORMULA.match(cell) and not _NUMBER.fullmatch(cell):
         return f"'{cell}"
     return cell
@@ -478,7 +475,7 @@ def _write_picture(values: Any, file: Path) -> None:
 
 
 def _file_name(word: str) -> str:
-    """A word as the name of a folder that lies nowhere else."""
+    """A word as a safe folder name."""
     return readable(word) or "_"
 
 

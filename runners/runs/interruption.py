@@ -1,4 +1,4 @@
-"""How a run that is told to stop does so within seconds, whatever its models do."""
+"""Stops a run within seconds of a signal, whatever its models do."""
 
 import contextlib
 import signal
@@ -14,7 +14,7 @@ PATIENCE_S = 8.0
 """Seconds that a run may take to come to where it can be saved; `docker stop` kills after ten."""
 
 _SAY_S = 1.0
-"""Seconds after which it is said what the run waits for."""
+"""Seconds after a signal until the run says what it waits for."""
 
 _UNHEARD_S = 2.0
 """Seconds after which a main thread that has not taken a signal is inside a library, such as NumPy or torch."""
@@ -27,11 +27,11 @@ def interruptible(
     saves: bool = True,
     abandon: Callable[[], None] | None = None,
 ) -> Iterator[Callable[[], bool]]:
-    """Hands out a function by which an engine that can save asks whether a signal of `STOPPING` has come.
+    """Yields a function that tells an engine whether a signal of `STOPPING` has arrived.
 
     If it does not ask for `PATIENCE_S` seconds after the signal, as a model learns on, KeyboardInterrupt is raised, and
     so it is at a second signal. A signal that the process ignores, as under `nohup`, stays ignored. Outside the main
-    thread no signal is heard.
+    thread signals are not handled.
 
     Arguments:
         say: is told what the run waits for.
@@ -44,14 +44,14 @@ def interruptible(
         return
     before = {number: signal.getsignal(number) for number in STOPPING}
     before = {number: handler for number, handler in before.items() if handler != signal.SIG_IGN}
-    ears, mouth = socket.socketpair()
-    mouth.setblocking(False)
-    watch = _Watch(ears, say, saves=saves, abandon=abandon)
+    receiver, sender = socket.socketpair()
+    sender.setblocking(False)
+    watch = _Watch(receiver, say, saves=saves, abandon=abandon)
     thread = threading.Thread(target=watch.listen, name="interruption", daemon=True)
     # The system itself writes the number of a signal there, also while the main thread is inside a library.
-    other = signal.set_wakeup_fd(mouth.fileno(), warn_on_full_buffer=False)
+    other = signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
     for number in before:
-        signal.signal(number, watch.hear)
+        signal.signal(number, watch.handle)
     thread.start()
     try:
         yield watch.told_to_stop
@@ -60,9 +60,9 @@ def interruptible(
         for number, handler in before.items():
             signal.signal(number, handler)
         watch.close()
-        mouth.close()
+        sender.close()
         thread.join()
-        ears.close()
+        receiver.close()
 
 
 class _Over(Exception):
@@ -71,17 +71,17 @@ class _Over(Exception):
 
 @final
 class _Watch:
-    """Sees to it that a run ends. `listen` works in a thread of its own, all else in the main thread."""
+    """Makes sure that a run ends. `listen` works in a thread of its own, all else in the main thread."""
 
     def __init__(
-        self, ears: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None
+        self, receiver: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None
     ) -> None:
-        self._ears, self._say, self._saves, self._abandon = ears, say, saves, abandon
+        self._receiver, self._say, self._saves, self._abandon = receiver, say, saves, abandon
         self._came = self._saving = False
         self._leaving = not saves
         self._left = threading.Event()
 
-    def hear(self, number: int, frame: Any) -> None:
+    def handle(self, number: int, frame: Any) -> None:
         """Handles a signal."""
         again, self._came = self._came or self._leaving, True
         if again:
@@ -101,6 +101,7 @@ class _Watch:
         """Waits for signals, and for time to pass."""
         with contextlib.suppress(_Over):
             number = self._next(None)
+            # Wait for the engine to save. If it has not begun in time, send the signal again, which then raises.
             if self._saves and self._next(_SAY_S) is None:
                 self._say(f"stopping: {_reason()}; once more to end at once")
                 if self._next(PATIENCE_S - _SAY_S) is None and not (self._saving and self._next(None)):
@@ -111,9 +112,9 @@ class _Watch:
 
     def _next(self, seconds: float | None) -> int | None:
         """The next signal of `STOPPING`; None if none comes in time."""
-        self._ears.settimeout(seconds)
+        self._receiver.settimeout(seconds)
         with contextlib.suppress(TimeoutError):
-            while heard := self._ears.recv(1):
+            while heard := self._receiver.recv(1):
                 if heard[0] in STOPPING:
                     return heard[0]
             raise _Over

@@ -17,12 +17,13 @@ from ...games.data.words import Alphabet
 from ..evaluation.examiner import Examiner
 from ..evaluation.outcome import CAN_GENERATE, Outcome
 from ..storage.paths import RunPath, listing, run_path, write_whole
+from .records import evenly_spaced
 
 _FOLDER = "sheets"
-"""Where a run directory holds them."""
+"""The folder of sheets in a run directory."""
 
-_WHO = "players"
-"""The text in a PNG file that names them."""
+_PLAYERS_KEY = "players"
+"""Key of the PNG text chunk that lists the players."""
 
 _MOST_SHEETS = 60
 """Sheets that are read of a run."""
@@ -56,7 +57,7 @@ class Sheet:
 
 
 def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> Sheet | None:
-    """A line or more of draws of each player, as many of each class as fit; None if nobody generates images.
+    """A line or more of draws of each player, as many of each class as fit; None if no player generates images.
 
     Arguments:
         time: moves per player.
@@ -74,11 +75,11 @@ def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: 
 
 
 def sheet_of(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8], *, enlarge: int = 0) -> Sheet:
-    """A sheet of what has been drawn.
+    """Encodes pixels as a sheet.
 
     Arguments:
         time: moves per player.
-        players: whose it is, from above.
+        players: their names, from the top.
         pixels: `[rows, columns]`, or `[rows, columns, 3]`.
         enlarge: width up to which it is enlarged, in pixels.
     """
@@ -89,14 +90,14 @@ def sheet_of(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8]
     image = image.resize((image.width * scale, image.height * scale), Image.Resampling.NEAREST)
     names = tuple(str(player) for player in players)
     about = PngImagePlugin.PngInfo()
-    about.add_itxt(_WHO, json.dumps(names))
+    about.add_itxt(_PLAYERS_KEY, json.dumps(names))
     buffer = io.BytesIO()
     image.quantize(64).save(buffer, format="PNG", pnginfo=about, optimize=True)
     return Sheet(time, names, buffer.getvalue())
 
 
 def write_sheet(sheet: Sheet, run: RunPath, kind: str = _FOLDER) -> RunPath:
-    """Writes a sheet to `RUN/KIND/TIME.png`, in place of one of the same time, and tells the file."""
+    """Writes a sheet to `RUN/KIND/TIME.png`, in place of one of the same time, and returns the file."""
     folder = run / kind
     folder.mkdir(parents=True, exist_ok=True)
     file = folder / f"{sheet.time:014.4f}.png"
@@ -115,22 +116,21 @@ def read_sheets(run: RunPath | str, kind: str = _FOLDER) -> list[Sheet]:
 
     files = [file for file in listing(run_path(run) / kind) if file.suffix == ".png"]
     files.sort(key=lambda file: float(file.stem))
-    kept = np.unique(np.linspace(0, max(len(files) - 1, 0), min(len(files), _MOST_SHEETS)).round().astype(int))
     sheets = []
-    for file in (files[k] for k in kept.tolist()):
+    for file in (files[k] for k in evenly_spaced(len(files), _MOST_SHEETS).tolist()):
         png = file.read_bytes()
-        names = json.loads(Image.open(io.BytesIO(png)).info[_WHO])
+        names = json.loads(Image.open(io.BytesIO(png)).info[_PLAYERS_KEY])
         sheets.append(Sheet(float(file.stem), tuple(names), png))
     return sheets
 
 
 @dataclass(frozen=True, eq=False)
 class SheetPlan:
-    """What is drawn.
+    """The layout of a sheet.
 
     Arguments:
         image: the variable that holds the pictures.
-        players: whose, from above.
+        players: those drawn, from the top.
         style: a categorical variable besides the class, whose values have a line each; None for none.
         lines: of each player.
         blank: an empty picture.
@@ -168,7 +168,7 @@ class SheetPlan:
 
 
 def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> SheetPlan | None:
-    """What of samples is drawn: the pictures of at most twenty players, as many of each class as fit.
+    """Lays out a sheet: the pictures of at most twenty players, as many of each class as fit.
 
     Where players have different images, those with the same colour image, else with the same image as the first. Rows
     that hold another categorical variable besides the class, such as a style, have a line for each of its values.

@@ -13,10 +13,10 @@ from ..evaluation.outcome import CAN_GENERATE
 from ..storage.paths import RunPath
 from .samples import Sheet, image_variable, read_sheets, sheet_of, write_sheet
 
-_FOLDER = "story"
+_STORY = "story"
 """Where a run directory holds its pictures."""
 
-_MOST_PLAYERS, _MOST_CLASSES = 60, 30
+_MOST_IN_STORY, _MOST_CLASSES = 60, 30
 """Players and classes up to which single ones can be told apart."""
 
 _PICTURES = 30
@@ -44,7 +44,6 @@ class Story:
     class. Where there are no images a ring shows the share of each class. Only what may be published is drawn.
 
     Arguments:
-        game: the game.
         examiner: tells the classes of what is generated.
         moves: length of the run, in moves per player.
         run: its directory.
@@ -53,8 +52,7 @@ class Story:
     def __init__(self, game: Game | FleetGame, examiner: Examiner | None, moves: float, run: RunPath) -> None:
         self._run, self._moves, self._last = run, moves, -math.inf
         self._growth = max(moves, 2.0) ** (1 / _PICTURES)
-        small = isinstance(game, Game) and len(game.players) <= _MOST_PLAYERS
-        self._game = game if isinstance(game, Game) and small else None
+        self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_IN_STORY else None
         self._examiner = examiner or (None if self._game is None else Examiner(self._game))
 
     def tell(self, observed: Observation) -> None:
@@ -65,15 +63,15 @@ class Story:
         due = max(self._last * self._growth, self._last + 0.5)
         if self._game is None or self._examiner is None or observed.time < min(due, self._moves):
             return
-        game, self._game = self._game, None
+        game, self._game = self._game, None  # restored below, unless drawing raises
         samples = dict(observed.samples) or dict(self._drawn(game, observed))
         cells = _cells(samples, self._examiner)
         if cells is not None:
-            write_sheet(sheet_of(observed.time, tuple(samples), np.concatenate(cells)), self._run, _FOLDER)
+            write_sheet(sheet_of(observed.time, tuple(samples), np.concatenate(cells)), self._run, _STORY)
         self._game, self._last = game, observed.time
 
     def _drawn(self, game: Game, observed: Observation) -> Iterator[tuple[Hashable, Batch | None]]:
-        """Rows of exponential families by their mean parameters, so that nobody has to be asked."""
+        """Samples exponential families from their recorded mean parameters, without calling the players."""
         rng = np.random.default_rng(round(1000 * observed.time))
         for player, view in zip(game.players, observed.players, strict=True):
             family, mean = game.specs[player].family, view.mean
@@ -85,11 +83,11 @@ class Story:
 
 def read_story(run: RunPath | str) -> list[Sheet]:
     """The pictures of a story by time. In each the players stand below each other, all as high."""
-    return read_sheets(run, _FOLDER)
+    return read_sheets(run, _STORY)
 
 
 def _cells(samples: Mapping[Hashable, Batch | None], examiner: Examiner) -> list[Pixels] | None:
-    """The picture of each player, `[height, width, 3]`, all of one size; None where no class is known of anybody."""
+    """The picture of each player, `[height, width, 3]`, all of one size; None if no player has classes."""
     found = [_cell(batch, examiner) for batch in samples.values()]
     shapes = [cell.shape[:2] for cell in found if cell is not None]
     if not shapes:

@@ -24,6 +24,7 @@ from ..evaluation.outcome import Outcome
 from ..experiments.experiment import USED_BY, Experiment, ExperimentError, experiment_of
 from ..experiments.needs import require_play
 from ..experiments.prepare import prepare
+from ..runs.records import evenly_spaced
 from ..storage.paths import RunPath, finite, run_path, without_credentials
 from .measures import CURVE_COLUMNS, MEASURED_CURVES, Played, measured, require_figures, require_measures
 from .results import FAILED, Study, StudyStore
@@ -44,7 +45,7 @@ _SECONDS = 5.0
 Draw: TypeAlias = Callable[[np.random.Generator], Any]
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
-"""Set the random streams of points and of runs apart."""
+"""Keys of the random streams for sampled points and for the seeds of trials."""
 
 _ENGINES = ("fleet", "rounds", "virtual")
 _MOST_TRIALS = 100_000
@@ -98,8 +99,8 @@ def study(
         settings: `key=value` each, see `load_study`.
         seed: of the study, instead of that in the file.
         jobs: trials at a time; as many as there are processors if left out.
-        on_start: is told the directory, how many trials are finished, and how many are to be played.
-        on_trial: is told the row of each trial as it ends.
+        on_start: called with the directory, how many trials are finished, and how many are to be played.
+        on_trial: called with the row of each trial as it ends.
 
     Raises:
         UnknownNameError: no such built-in study.
@@ -111,7 +112,9 @@ def study(
     """
     if jobs is not None and jobs < 1:
         raise StudyError(f"jobs is {jobs}, expected at least 1")
-    file = _file(source, settings)
+    if isinstance(source, StudyFile):
+        source = source.model_dump(mode="json", by_alias=True)
+    file = parse_study(source, settings=settings) if isinstance(source, Mapping) else load_study(source, settings)
     if seed is not None:
         if seed < 0:
             raise StudyError(f"seed is {seed}, expected a whole number of at least 0")
@@ -120,7 +123,12 @@ def study(
     base = file.base()
     trials = plan_trials(file, base)
     require_figures(file)
-    with StudyStore.opened(out if out is not None else _place(source, file), file) as store:
+    if out is None:
+        if not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
+            out = run_path(source)  # the study goes on
+        else:
+            out = StudyStore.fresh(file.name)
+    with StudyStore.opened(out, file) as store:
         found = {number: trial for number, trial in store.finished().items() if trial["row"]["outcome"] != FAILED}
         pending = [trial for trial in trials if trial.number not in found]
         if on_start is not None:
@@ -140,19 +148,6 @@ def study(
             store.tabulate(found)
             raise KeyboardInterrupt(f"go on with: nashgossip study {store.path}") from None
         return store.tabulate(found)
-
-
-def _file(source: str | RunPath | Mapping[str, Any] | StudyFile, settings: Sequence[str]) -> StudyFile:
-    if isinstance(source, StudyFile):
-        source = source.model_dump(mode="json", by_alias=True)
-    return parse_study(source, settings=settings) if isinstance(source, Mapping) else load_study(source, settings)
-
-
-def _place(source: Any, file: StudyFile) -> RunPath | str:
-    """The directory of a study that goes on, else a new one."""
-    if not isinstance(source, Mapping | StudyFile) and (run_path(source) / "study.yaml").is_file():
-        return run_path(source)
-    return StudyStore.fresh(file.name)
 
 
 def _play_all(
@@ -210,11 +205,10 @@ def play_trial(
     curves: bool = True,
     folder: str = ".",
 ) -> dict[str, Any]:
-    """Plays it, and measures what is asked for; an exception becomes the row's `error`.
+    """Plays a trial, and measures what is asked for; an exception becomes the row's `error`.
 
     Arguments:
         base: the experiment of the study.
-        trial: which trial.
         measures: name → options.
         curves: whether a curve is wanted.
         folder: where relative paths begin, if this machine has it: another process may have started elsewhere.
@@ -252,8 +246,7 @@ def _play(base: Mapping[str, Any], trial: Trial) -> Played:
 
 def _curve(outcome: Outcome) -> dict[str, list[Any]]:
     trace = outcome.trace
-    kept = np.unique(np.linspace(0, len(trace) - 1, min(_POINTS, len(trace))).round().astype(int))
-    records = [trace[int(k)].without_players() for k in kept]
+    records = [trace[int(k)].without_players() for k in evenly_spaced(len(trace), _POINTS)]
     measured = {measurement.time: measurement for measurement in outcome.measurements}
     found = {name: [getattr(r, name) for r in records] for name in CURVE_COLUMNS[1:] if name not in MEASURED_CURVES}
     return found | {name: [getattr(measured.get(r.time), name, None) for r in records] for name in MEASURED_CURVES}
@@ -270,13 +263,12 @@ def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
     listed are taken as they are, at all points.
 
     Arguments:
-        study: the study.
         base: its experiment, as `StudyFile.base` gives it.
 
     Raises:
-        StudyError: values that do not fit the mode, laws that there are not, or an engine that studies do not play on.
+        StudyError: values that do not fit the mode, unknown laws, or an engine that studies do not play on.
         ExperimentError: a key or value that the experiment refuses; the nearest key is suggested.
-        UnknownNameError: a measure, generator, scheme or family that there is not.
+        UnknownNameError: a measure, generator, scheme or family that does not exist.
     """
     require_measures(study.measure)
     if study.planned > _MOST_TRIALS:

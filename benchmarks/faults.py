@@ -1,0 +1,112 @@
+"""How sharp the quick tests are: plants one fault at a time in a copy of the code, and runs the tests of its file.
+
+    python benchmarks/faults.py          # all
+    python benchmarks/faults.py 3 17     # by number
+
+The tests must pass without a fault. A fault whose line has changed is an error: bring the table up to date.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+
+FAULTS = {
+    ("topology/matrices.py", "topology/test_influence.py topology/test_spectrum.py"): [
+        ("(edges.listener != edges.speaker) & (edges.alpha > 0)", "edges.alpha > 0"),
+        ("if len(block) > 1]", "if len(block) > 2]"),
+    ],
+    ("topology/graph.py", "topology"): [
+        ("1 + max(len(H.pred[i])", "1 + min(len(H.pred[i])"),
+        ("reached = edges.self_weights > 0", "reached = edges.self_weights >= 0"),
+        ("scale = (1 - kept) /", "scale = kept /"),
+    ],
+    ("games/theory/equilibrium.py", "games/theory/test_equilibrium.py games/test_listening.py"): [
+        ("np.eye(len(anchored)) - self.listening", "np.eye(len(anchored)) - self.listening.T"),
+        ("response += self.listening @ mu", "response -= self.listening @ mu"),
+        ("kl(self.best_response(mu), mu)", "kl(mu, self.best_response(mu))"),
+        ("regrets(game, state).max()", "regrets(game, state).mean()"),
+        ("noise * np.outer(own, own)", "noise * own"),
+    ],
+    ("games/theory/noise_floor.py", "games/theory/test_prediction.py games/theory/test_schedule.py"): [
+        ("np.diag(w**2 @ noise) if fresh", "np.diag(w @ noise) if fresh"),
+        ("eta[:, None] * heard * eta", "eta[:, None] * heard"),
+        ("2 * (w * heard).sum(axis=1)", "(w * heard).sum(axis=1)"),
+    ],
+    ("games/theory/schedule.py", "games/theory/test_schedule.py games/theory/test_prediction.py"): [
+        ("np.exp(c * delay)", "np.exp(-c * delay)"),
+        ("np.zeros(lag - 1)", "np.zeros(lag)"),
+    ],
+    ("agents/models/exponential_family.py", "agents/models/test_exponential.py"): [
+        ("(1.0 - eta) * self._mean + eta * response", "eta * self._mean + (1.0 - eta) * response"),
+        ("/ (own_rows + self.smoothing)", "/ (own_rows + self.smoothing + 1)"),
+    ],
+    ("agents/models/sampling.py", "agents/models/test_allocation.py"): [
+        ("np.minimum(np.cumsum(shares), 1.0) * n", "np.floor(np.minimum(np.cumsum(shares), 1.0) * n)"),
+    ],
+    ("agents/streams.py", "agents/test_player.py"): [
+        ("(player, PURPOSES.index(purpose))", "(0, PURPOSES.index(purpose))"),
+    ],
+    ("agents/player.py", "agents/test_player.py agents/test_memory.py games/test_listening.py"): [
+        ("Source(batch, weight / total, own)", "Source(batch, weight, own)"),
+        ("self.streams[method]", 'self.streams["measure"]'),
+        ("alpha_ij * (len(message.batch) / rows)", "alpha_ij"),
+        ("0 if drawn.shared else index + 1", "0"),
+    ],
+    ("agents/messages.py", "agents/test_mailbox.py agents/test_player.py agents/test_memory.py"): [
+        ("move - received[0].arrived", "move + 1 - received[0].arrived"),
+        ("np.partition(keys, budget - 1)[budget - 1]", "np.partition(keys, budget)[budget]"),
+        ("for listener in listeners:", "for listener in listeners[:-1] or listeners:"),
+    ],
+    ("runners/engines/world.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
+        ("rng.random() < link.loss", "rng.random() > link.loss"),
+        ("takes / self._network.speed", "takes * self._network.speed"),
+        ("at = self.time + takes / self._unit", "at = self.time + takes"),
+    ],
+    ("runners/engines/loop.py", "runners/engines/test_rounds.py"): [
+        ("last = simulation.time >= moves", "last = simulation.time >= moves - 1"),
+    ],
+}
+"""A file and its tests → what is right there, and what is planted in its place."""
+
+
+def main() -> None:
+    """Prints for each fault the first test that fails."""
+    faults = [(*place, *change) for place, changes in FAULTS.items() for change in changes]
+    numbers = [int(number) for number in sys.argv[1:]] or range(len(faults))
+    found = 0
+    with tempfile.TemporaryDirectory() as folder:
+        package = Path(folder) / "nashgossip"
+        shutil.copytree(ROOT / "runners" / "top", package)
+        for room in ("agents", "games", "runners", "topology"):
+            shutil.copytree(ROOT / room, package / room)
+        for number in numbers:
+            file, tests, right, wrong = faults[number]
+            text = (ROOT / file).read_text("utf-8")
+            if right not in text:
+                sys.exit(f"fault {number}: {file} no longer has {right!r}")
+            (package / file).write_text(text.replace(right, wrong), "utf-8")
+            failed = first_failure(tests.split(), folder)
+            shutil.copy2(ROOT / file, package / file)
+            found += failed is not None
+            print(f"{number:2} {file}: {wrong}\n   {failed or 'NOT FOUND'}", flush=True)
+    print(f"{found} of {len(numbers)} found")
+
+
+def first_failure(tests: list[str], path: str) -> str | None:
+    """The first of these tests that fails with the package in `path`; None if all pass."""
+    command = [sys.executable, "-m", "pytest", "-xq", "--tb=no", "--timeout=120", "-m", "not slow", *tests]
+    environment = {**os.environ, "PYTHONPATH": path}
+    done = subprocess.run(command, cwd=ROOT / "tests", env=environment, capture_output=True, text=True, check=False)
+    if done.returncode > 1:
+        sys.exit(done.stdout + done.stderr)
+    return re.findall(r"^(?:FAILED|ERROR) (\S+)", done.stdout, re.MULTILINE)[0] if done.returncode else None
+
+
+if __name__ == "__main__":
+    main()

@@ -10,8 +10,16 @@ from ...games import FleetGame, Game, Prediction
 from ...games.theory.costs import honest_players
 from ...games.theory.noise_floor import floor_limits
 from .comparison import Comparison, compare, critical, fit
-from .evidence import Evidence, gather, unreached_by_real_data
-from .failures import MISLEADING, Signature, find_rhythm, find_signatures, names_of
+from .failures import (
+    MISLEADING,
+    Evidence,
+    Signature,
+    find_rhythm,
+    find_signatures,
+    gather,
+    names_of,
+    unreached_by_real_data,
+)
 from .monitor import Record, average
 from .senders import FALSE_ALARMS, SenderScores
 
@@ -148,7 +156,7 @@ def _misleading(senders: SenderScores, names: Sequence[Hashable]) -> tuple[Signa
         Signature(
             MISLEADING,
             f"{' and '.join(told)} {verb} to send false data (score {highest:.3g}; "
-            f"{100 - 100 * FALSE_ALARMS:.0f} of 100 honest runs stay below 1)",
+            f"honest players have about 1, and are accused in {100 * FALSE_ALARMS:.0f} of 100 runs)",
             "compare messages with what the model generates, give their sender less weight, or the others a defence",
             accused,
         ),

@@ -4,15 +4,16 @@ from .actors.actor import PlayerActor as PlayerActor
 from .blueprint import Blueprint as Blueprint
 from .blueprint import blueprints as blueprints
 from .messages import Message as Message
+from .messages import Move as Move
 from .models.conditional_gaussian import ConditionalGaussianModel as ConditionalGaussianModel
 from .models.conformance import ConformanceError as ConformanceError
 from .models.conformance import check_model as check_model
 from .models.estimators import Commons as Commons
 from .models.estimators import EmpiricalModel as EmpiricalModel
 from .models.estimators import EstimatorModel as EstimatorModel
+from .models.estimators import GeneratorWithClassifier as GeneratorWithClassifier
 from .models.estimators import SynthesizerModel as SynthesizerModel
 from .models.exponential_family import ExponentialFamilyModel as ExponentialFamilyModel
-from .models.generator_with_classifier import GeneratorWithClassifier as GeneratorWithClassifier
 from .models.ngram import NgramModel as NgramModel
 from .models.protocol import GenerativeModel as GenerativeModel
 from .models.protocol import HasByteDensity as HasByteDensity
@@ -27,4 +28,3 @@ from .models.protocol import State as State
 from .models.tables import JointTable as JointTable
 from .models.tables import NaiveBayesModel as NaiveBayesModel
 from .player import Player as Player
-from .speaker import Move as Move

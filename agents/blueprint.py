@@ -8,7 +8,7 @@ from typing import TypeAlias
 import joblib
 
 from ..games import Defence, Game, GameError, PlayerSpec, Space
-from ..games.listening import heard_by
+from ..games.game import heard_by
 from ..games.player_spec import without_rows
 from .guard import Guard
 from .models.estimators import Commons

@@ -15,9 +15,8 @@ from ..games.player_spec import MAX_ROWS, Stream
 from ..topology.old_names import old_member, takes_old
 from .deferred_calls import call_model, flush, run_batched
 from .guard import Defence, Weights
-from .messages import Mailbox, Message, Received
+from .messages import Mailbox, Message, Move, Received, Speaker
 from .models.protocol import GenerativeModel, ModelError, Request, Source, State
-from .speaker import Move, Speaker
 from .streams import PURPOSES, stream
 
 _MOST_LOGGED = 10_000

@@ -28,10 +28,10 @@ from .space import BatchError as BatchError
 from .space import Space as Space
 from .space import SpaceError as SpaceError
 from .space import Variable as Variable
+from .theory.collapse import best_real_share as best_real_share
 from .theory.equilibrium import equilibrium as equilibrium
 from .theory.equilibrium import nash_conv as nash_conv
 from .theory.equilibrium import nash_gap as nash_gap
 from .theory.equilibrium import regrets as regrets
 from .theory.prediction import Prediction as Prediction
 from .theory.prediction import predict as predict
-from .theory.real_share import best_real_share as best_real_share

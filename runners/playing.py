@@ -13,9 +13,9 @@ from .engines.fleet import fleet
 from .engines.loop import rounds, virtual
 from .engines.observation import Engine, Measurements, Observation
 from .evaluation.examiner import Examiner, Measurement
-from .evaluation.forecast import monitor_of
 from .evaluation.monitor import Record
 from .evaluation.outcome import Outcome, conclude
+from .evaluation.prediction import monitor_of
 
 
 def _ray(game: Game, **options: Any) -> Iterator[Observation]:

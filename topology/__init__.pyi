@@ -21,8 +21,12 @@ from .files import read_graph as read_graph
 from .files import write_graph as write_graph
 from .generators import generate_graph as generate_graph
 from .generators import generator_names as generator_names
+from .graph import RULES as RULES
+from .graph import SCHEMES as SCHEMES
 from .graph import EdgeArrays as EdgeArrays
+from .graph import attach_alpha as attach_alpha
 from .graph import edge_arrays as edge_arrays
+from .graph import normalize as normalize
 from .graph import validate as validate
 from .matrices import blend as blend
 from .matrices import effective_sources as effective_sources
@@ -42,10 +46,6 @@ from .names import trusted as trusted
 from .names import trusting as trusting
 from .orphans import Fates as Fates
 from .orphans import fates as fates
-from .weights import RULES as RULES
-from .weights import SCHEMES as SCHEMES
-from .weights import attach_alpha as attach_alpha
-from .weights import normalize as normalize
 
 __all__ = [
     "RULES",

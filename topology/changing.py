@@ -14,10 +14,21 @@ import numpy as np
 from numpy.typing import NDArray
 
 from .errors import GraphError, UnanchoredError, name_some
-from .graph import AnyGraph, Array, DiGraph, EdgeArrays, edge_arrays, validate
+from .graph import (
+    RULES,
+    AnyGraph,
+    Array,
+    DiGraph,
+    EdgeArrays,
+    Scheme,
+    attach_alpha,
+    edge_arrays,
+    remaining,
+    require_simple,
+    validate,
+)
 from .names import UnknownNameError, require_name
 from .old_names import takes_old
-from .weights import RULES, Scheme, attach_alpha, remaining, require_simple
 
 Event: TypeAlias = tuple[float, Any, str]
 """Time, player, and `join` or `leave`."""

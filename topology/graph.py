@@ -1,16 +1,17 @@
-"""A graph of players as arrays, and whether it can be played on."""
+"""A graph of players: α on its edges, its arrays, and whether it can be played on."""
 
 import math
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
 from numbers import Real
-from typing import Any, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from .errors import AlphaError, GraphError, IsolatedPlayerError, RowSumError, UnanchoredError, name_some
+from .errors import AlphaError, GraphError, IsolatedPlayerError, RowSumError, SchemeError, UnanchoredError, name_some
+from .names import named
 
 Array: TypeAlias = NDArray[np.float64]
 DiGraph: TypeAlias = "nx.DiGraph[Any]"
@@ -223,3 +224,275 @@ def _require_anchor(G: DiGraph, edges: EdgeArrays) -> None:
             "self-weight, topology.attach_alpha(G, self_weight=...)",
             lost,
         )
+
+
+_Edge: TypeAlias = tuple[Any, Any]
+"""(j, i): i learns from j."""
+
+Scheme: TypeAlias = Callable[[DiGraph], Mapping[_Edge, float]]
+"""`scheme(G)` says how much each edge of G counts, ≥ 0; G has no self-loops. See `attach_alpha`."""
+
+
+def attach_alpha(
+    G: AnyGraph,
+    self_weight: float | Mapping[Any, float] = 0.3,
+    scheme: str | Scheme = "uniform",
+    *,
+    sizes: Mapping[Any, float] | None = None,
+    alpha: Mapping[Any, float] | None = None,
+    isolated: Literal["refuse", "alone"] = "refuse",
+) -> DiGraph:
+    """A directed copy of G with `alpha` on every edge and on a self-loop of every player.
+
+    With a_i the self-weight of i and N(i) the players i can hear (in-neighbours):
+
+    - "uniform": α_ij = (1 − a_i) / |N(i)|
+    - "degree": α_ij = (1 − a_i) d_j / Σ_{k∈N(i)} d_k, d_j the number of players that hear j
+    - "size": α_ij = (1 − a_i) n_j / Σ_{k∈N(i)} n_k, n_j = `sizes[j]`
+    - "weight": α_ij = (1 − a_i) w_ij / Σ_{k∈N(i)} w_ik, w_ij the attribute `weight` of edge (j, i)
+    - "metropolis": α_ij = (1 − a_i) / (1 + max(d_i, d_j)), α_ii = 1 − Σ_{j≠i} α_ij ≥ a_i. What
+      Metropolis-Hastings keeps for i itself goes to i's own data, so that W stays symmetric where a is
+      uniform.
+    - "explicit": α as given in `alpha`, or as already on the edges of G; `self_weight` is not used.
+
+    In the first four α_ii = a_i exactly. A player that hears no other but is heard (a source of a directed
+    graph, or the only player there is) learns from its own data alone: α_ii = 1 whatever `self_weight`.
+
+    A scheme may be a function of your own. It takes the directed graph and returns a weight w_ij ≥ 0 for each edge
+    (j, i). Then α_ij = (1 − a_i) w_ij / Σ_k w_ik. A weight for (i, i) is optional: its share goes to i's own data, on
+    top of a_i.
+
+    Self-loops of G are read by "explicit" alone, and replaced otherwise. All a_i = 0 is allowed here;
+    `validate` refuses it.
+
+    Arguments:
+        G: graph of players; an undirected edge becomes two directed ones, (j, i) of a directed graph says i
+            hears j.
+        self_weight: a_i in [0, 1], one number for all or a mapping from player to number.
+        scheme: a name of the list above, a function, or `my_module:function` of a trusted module (see `trust`).
+        sizes: player → number of rows of its data, ≥ 0; for "size".
+        alpha: (j, i) → α_ij for every edge, (i, i) → α_ii, 0 where it is left out; for "explicit".
+        isolated: what becomes of a player that has no neighbour: an error, or it plays alone, α_ii = 1. An edge of
+            α = 0 keeps it company then.
+
+    Returns:
+        A new graph with the players in the order of `list(G)`, all attributes of G kept.
+
+    Raises:
+        GraphError: G is a multigraph or empty.
+        IsolatedPlayerError: a player among several has no neighbour.
+        UnknownNameError: no scheme has this name.
+        SchemeError: the scheme lacks what it needs, or is given what it does not use.
+        AlphaError: a self-weight, size or α is missing or out of range.
+        RowSumError: explicit α into a player do not add up to 1.
+
+    Source: Xiao & Boyd, *Fast linear iterations for distributed averaging*, 2004 (Metropolis weights).
+
+    >>> G = attach_alpha(nx.path_graph(3), self_weight=0.4)
+    >>> [round(G.edges[j, 1]["alpha"], 2) for j in range(3)]
+    [0.3, 0.4, 0.3]
+    """
+    H = _directed_copy(G)
+    alone = [i for i in H if not (H.succ[i].keys() | H.pred[i].keys()) - {i}] if len(H) > 1 else []
+    if alone and isolated == "refuse":
+        raise isolated_players(alone)
+    weigh = named("alpha scheme", scheme, SCHEMES) if isinstance(scheme, str) else scheme
+    for given, argument, user in ((sizes, "sizes", "size"), (alpha, "alpha", "explicit")):
+        if given is not None and scheme != user:
+            raise SchemeError(f"scheme {scheme!r} takes no {argument}; drop it, or ask for scheme={user!r}")
+    if scheme == "explicit":
+        H.add_edges_from((i, i, {"alpha": 1.0}) for i in alone)
+        _set_explicit(H, None if alpha is None else {**alpha, **{(i, i): 1.0 for i in alone}})
+    else:
+        a = _per_player(H, self_weight, "self_weight", high=1.0)
+        H.remove_edges_from(list(nx.selfloop_edges(H)))
+        _set_shares(H, a, _by_size(H, sizes) if scheme == "size" else weigh(H))
+    H.add_edges_from((next(j for j in H if j != i), i, {"alpha": 0.0}) for i in alone)
+    return H
+
+
+def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, float]) -> None:
+    """α_ij = (1 − a_i) w_ij / Σ_k w_ik on all edges, with α_ii beside it."""
+    given = {edge: weights.get(edge) for edge in H.edges} | {(i, i): weights.get((i, i), 0.0) for i in H}
+    wrong = [edge for edge, w in given.items() if not (isinstance(w, Real) and 0 <= w < math.inf)]
+    if wrong:
+        raise AlphaError(
+            f"the scheme gives edges {name_some(wrong)} the weights {name_some(map(given.get, wrong))}, expected a "
+            "finite number >= 0 for every edge (j, i) of the graph",
+            wrong,
+        )
+    for i in H:
+        heard = {j: weights[j, i] for j in H.pred[i]}
+        own = weights.get((i, i), 0.0)
+        total = math.fsum([*heard.values(), own])
+        if heard and total <= 0:
+            raise AlphaError(f"the neighbours of player {i!r} have weights that sum to 0, expected one above 0", [i])
+        for j, weight in heard.items():
+            H.adj[j][i]["alpha"] = (1 - a[i]) * (weight / total)
+        H.add_edge(i, i, alpha=a[i] + (1 - a[i]) * own / total if heard else 1.0)
+
+
+def normalize(G: DiGraph) -> DiGraph:
+    """A copy of G with α_ij ← α_ij / Σ_k α_ik, so that the α into every player add up to 1.
+
+    Raises:
+        GraphError, AlphaError: as `validate`.
+        RowSumError: the α into a player sum to 0, so there is nothing to rescale.
+
+    >>> G = nx.DiGraph()
+    >>> G.add_weighted_edges_from([(0, 0, 3), (0, 1, 2), (1, 1, 2)], weight="alpha")
+    >>> list(normalize(G).edges(data="alpha"))
+    [(0, 0, 1.0), (0, 1, 0.5), (1, 1, 0.5)]
+    """
+    edges = edge_arrays(G)
+    sums = edges.row_sums
+    if not (sums > 0).all():
+        players = list(G)
+        silent = [players[k] for k in np.flatnonzero(sums == 0)]
+        raise RowSumError(
+            f"alpha into player{'' if len(silent) == 1 else 's'} {name_some(silent)} sums to 0, expected a "
+            "positive sum to rescale; add a self-loop or an edge of alpha > 0",
+            silent,
+        )
+    H = _directed_copy(G)
+    total = dict(zip(G, sums.tolist(), strict=True))
+    for _, i, attributes in H.edges(data=True):
+        attributes["alpha"] = attributes["alpha"] / total[i]
+    return H
+
+
+def _uniform(H: DiGraph) -> Mapping[_Edge, float]:
+    return dict.fromkeys(H.edges, 1.0)
+
+
+def _by_degree(H: DiGraph) -> Mapping[_Edge, float]:
+    return {(j, i): float(len(H.succ[j])) for j, i in H.edges}
+
+
+def _by_weight(H: DiGraph) -> Mapping[_Edge, float]:
+    weights: dict[_Edge, Any] = {(j, i): there.get("weight") for j, i, there in H.edges(data=True)}
+    lacking = [edge for edge, weight in weights.items() if weight is None]
+    if lacking:
+        raise SchemeError(
+            f"scheme 'weight' goes by the attribute `weight` of the edges, and edges {name_some(lacking)} have none"
+        )
+    return weights
+
+
+def _metropolis(H: DiGraph) -> Mapping[_Edge, float]:
+    one_way = [(j, i) for j, i in H.edges if j not in H.succ[i]]
+    if one_way:
+        raise SchemeError(
+            f"scheme 'metropolis' needs every edge in both directions, got only one of {name_some(one_way)}; "
+            "pass an undirected graph, or take 'uniform'"
+        )
+    weights = {(j, i): 1 / (1 + max(len(H.pred[i]), len(H.pred[j]))) for j, i in H.edges}
+    return weights | {(i, i): max(0.0, 1 - math.fsum(weights[j, i] for j in H.pred[i])) for i in H}
+
+
+def _by_size(H: DiGraph, sizes: Mapping[Any, float] | None = None) -> Mapping[_Edge, float]:
+    if not sizes:
+        raise SchemeError("scheme 'size' needs sizes, got none; pass sizes={player: rows of data}")
+    rows = _per_player(H, sizes, "sizes", high=math.inf)
+    return {(j, i): rows[j] for j, i in H.edges}
+
+
+def _set_explicit(H: DiGraph, alpha: Mapping[_Edge, float] | None = None) -> None:
+    H.add_edges_from((i, i, {"alpha": 0.0}) for i in H if not H.has_edge(i, i))
+    if alpha is not None:
+        strangers = [edge for edge in alpha if not (isinstance(edge, tuple) and H.has_edge(*edge))]
+        if strangers:
+            raise SchemeError(
+                f"alpha names {name_some(strangers)}, expected edges (j, i) of the graph; add the edge first"
+            )
+        for j, i, attributes in H.edges(data=True):
+            attributes.pop("alpha", None)
+            if (j, i) in alpha or j == i:
+                attributes["alpha"] = alpha.get((j, i), 0.0)
+    require_row_sums(H, edge_arrays(H).row_sums)
+
+
+SCHEMES: Mapping[str, Callable[..., Any]] = {
+    "uniform": _uniform,
+    "degree": _by_degree,
+    "size": _by_size,
+    "weight": _by_weight,
+    "metropolis": _metropolis,
+    "explicit": _set_explicit,
+}
+"""The schemes of `attach_alpha` by name."""
+
+
+def require_simple(G: AnyGraph) -> None:
+    """Raises `GraphError` unless G is a graph of networkx without parallel edges."""
+    if not isinstance(G, nx.Graph) or G.is_multigraph():
+        raise GraphError(
+            f"expected a networkx.Graph or DiGraph, got {type(G).__name__}; collapse parallel edges with "
+            "networkx.Graph(G)"
+        )
+
+
+def _directed_copy(G: AnyGraph) -> DiGraph:
+    require_simple(G)
+    if not len(G):
+        raise GraphError("expected at least one player, got an empty graph; add nodes first")
+    return nx.DiGraph(G)
+
+
+def _per_player(H: DiGraph, given: float | Mapping[Any, float], name: str, *, high: float) -> dict[Any, float]:
+    values = given if isinstance(given, Mapping) else dict.fromkeys(H, given)
+    missing = [i for i in H if i not in values]
+    if missing:
+        raise AlphaError(f"{name} is missing for player {name_some(missing)}, expected a number for each", missing)
+    strangers = [i for i in values if i not in H]
+    if strangers:
+        raise AlphaError(f"{name} names {name_some(strangers)}, expected players of the graph", strangers)
+    for i in H:
+        value = values[i]
+        number = isinstance(value, Real) and not isinstance(value, bool)
+        if not (number and math.isfinite(value) and 0 <= value <= high):
+            limits = "in [0, 1]" if high == 1 else ">= 0 and finite"
+            raise AlphaError(f"{name} of player {i!r} is {value!r}, expected a number {limits}", [i])
+    return {i: float(values[i]) for i in H}
+
+
+RULES = ("proportional", "neighbours", "self")
+"""The names of the rules by which a listener makes up for what it lost."""
+
+
+def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
+    """α over the edges that are live, 0 elsewhere, rows summing to 1; rows that lost nothing stay as they were.
+
+    With ℓ_i = Σ of the α_ij that are gone:
+
+    - "proportional": α_ij ← α_ij / (1 − ℓ_i), j = i included
+    - "neighbours": α_ij ← α_ij (1 − α_ii) / (1 − α_ii − ℓ_i) for j ≠ i; α_ii stays
+    - "self": α_ii ← α_ii + ℓ_i; the others stay
+
+    By each of them a player that hears no other any more learns from its own data alone, α_ii = 1.
+
+    Arguments:
+        edges: of a graph whose rows sum to 1, with a self-loop of every player that lost something.
+        live: `[E]`, which edges carry something; self-loops do.
+        rule: one of `RULES`.
+
+    Returns:
+        α, `[E]`.
+    """
+    own = edges.speaker == edges.listener
+    heard = np.where(live & ~own, edges.alpha, 0.0)
+    received: Array = np.bincount(edges.listener, weights=heard, minlength=edges.n_players).astype(np.float64)
+    self_weights = edges.self_weights
+    alone = received == 0
+    kept: Array
+    scale: Array
+    if rule == "self":
+        kept, scale = 1 - received, np.ones_like(received)
+    else:
+        kept = self_weights if rule == "neighbours" else self_weights / np.where(alone, 1.0, self_weights + received)
+        scale = (1 - kept) / np.where(alone, 1.0, received)
+    kept = np.where(alone, 1.0, kept)
+    alpha = np.where(own, kept[edges.listener], heard * np.where(alone, 0.0, scale)[edges.listener])
+    touched = np.zeros(edges.n_players, dtype=bool)
+    touched[edges.listener[~live & (edges.alpha > 0)]] = True
+    return np.where(touched[edges.listener], alpha, edges.alpha)

@@ -121,18 +121,34 @@ _GONE: dict[str, str] = {
 """Old name → what to use instead. Only what no page or example of its release ever showed."""
 
 _MODULES: dict[str, str] = {
+    "agents.models.generator_with_classifier": "agents.models.estimators",
+    "agents.models.neural.features": "agents.models.neural.pretrained",
+    "agents.reading": "agents.evaluation",
+    "agents.speaker": "agents.messages",
     "games.collapse": "games.theory",
     "games.data.bundled": "games.data",
+    "games.listening": "games.game",
     "games.scripts": "games.data.words",
+    "games.theory.curation": "games.theory.costs",
+    "games.theory.real_share": "games.theory.collapse",
+    "games.theory.regret_noise": "games.theory.noise_floor",
     "games.verifier": "games.adversaries",
+    "runners.audits.shadows": "runners.audits.audit",
     "runners.command": "runners.cli.main",
     "runners.diagnosis": "runners.evaluation",
+    "runners.evaluation.evidence": "runners.evaluation.failures",
+    "runners.evaluation.forecast": "runners.evaluation.prediction",
+    "runners.evaluation.variety": "runners.evaluation.examiner",
     "runners.figure_graph": "runners",
     "runners.figure_shares": "runners",
     "runners.figure_sheets": "runners.reports",
     "runners.pictures": "runners",
+    "runners.runs.meanwhile": "runners.runs.session",
+    "runners.runs.story": "runners.runs.samples",
+    "runners.studies.claims": "runners.studies.study",
+    "topology.weights": "topology.graph",
 }
-"""Old module that pages and examples import → where what they take from it is now."""
+"""Old module → where its names are now."""
 
 _PLACES = {
     f"{package}.{old}": f"{place}.{new or old}"

@@ -12,9 +12,8 @@ import numpy as np
 from . import changing as today
 from .errors import GraphFileError
 from .files import read_graph
-from .graph import AnyGraph
+from .graph import AnyGraph, attach_alpha
 from .names import require_name
-from .weights import attach_alpha
 
 Weight = float | Mapping[Any, float]
 

@@ -5,8 +5,7 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, M
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias, final
 
-from ..messages import Message
-from ..speaker import Move
+from ..messages import Message, Move
 
 
 @dataclass(frozen=True, eq=False, slots=True)

@@ -10,8 +10,7 @@ from ...topology import UnanchoredError, self_weights, solve_listening, validate
 from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
-from ..game import Game
-from ..listening import drawing_noise, learned_weights, own_rows, unreached_players
+from ..game import Game, drawing_noise, learned_weights, own_rows, unreached_players
 from ..player_spec import Memory
 
 _DENSE = 2000

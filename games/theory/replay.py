@@ -20,8 +20,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily
-from ..game import Game
-from ..listening import drawing_noise, heard_by, own_rows, rows_held
+from ..game import Game, drawing_noise, heard_by, own_rows, rows_held
 from ..player_spec import Memory, PlayerSpec
 from .equilibrium import ClosedForm, is_of_bits
 

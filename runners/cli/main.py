@@ -43,7 +43,7 @@ def _built_in(*folders: str) -> Callable[[str], list[str]]:
 
 def _claims(incomplete: str) -> list[str]:
     """Shell completion of the names of published claims."""
-    from ..studies.claims import claim_names
+    from ..studies.study import claim_names
 
     return [name for name in claim_names() if name.startswith(incomplete)]
 
@@ -452,7 +452,7 @@ def reproduce(
 ) -> None:
     """Test a published claim: what its authors expect beside what is measured."""
     from ...topology import require_name
-    from ..studies.claims import claim_names
+    from ..studies.study import claim_names
 
     if claim is None:
         for name, says in claim_names().items():
@@ -678,12 +678,12 @@ def topology(
     If players come and go, it shows each change, and then those who are there in the end.
     """
     from ...topology import is_graph_file, validate
-    from ..evaluation.forecast import graph_figures
+    from ..evaluation.prediction import graph_figures
     from ..experiments.experiment import load_experiment
     from ..experiments.graph import bare_graph, graph_notes, graph_with_alpha
     from ..experiments.needs import require_game
     from ..experiments.prepare import prepare, reading
-    from .tables import forecast_parts
+    from .tables import prediction_parts
 
     changes = _changes(settings, {"cluster.address": address, "observe": {}})  # no trackers
     with terminal(as_json=as_json) as told:
@@ -702,7 +702,7 @@ def topology(
                 plan = load_experiment(source, changes)
                 with reading(plan) as elsewhere:
                     figures, graph, come = _predicted(prepare(plan, elsewhere, examined=False), influenced=as_json)
-        told.answer(figures, forecast_parts(figures, graph, come))
+        told.answer(figures, prediction_parts(figures, graph, come))
 
 
 def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], Any, "list[Change]"]:
@@ -714,7 +714,7 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
     """
     from ...games import FleetGame, predict
     from ...topology import validate
-    from ..evaluation.forecast import array_figures, foresee, graph_figures, phases_of, played_schedule
+    from ..evaluation.prediction import array_figures, graph_figures, phases_of, played_schedule, simulate_schedule
 
     game, runner, options = ready.game, ready.plan.play.runner, ready.options
     if isinstance(game, FleetGame):
@@ -726,7 +726,7 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
     played = played_schedule(runner, last, options)
     found = predict(last, played) if phases is None else phases.prediction(len(phases) - 1)
     if found.noise_floor_rms is None:
-        found = foresee(runner, game, ready.options, moves=ready.plan.play.moves) or found
+        found = simulate_schedule(runner, game, ready.options, moves=ready.plan.play.moves) or found
     changes = [] if phases is None else list(phases.planned())
     known = graph_figures(last.graph, last, runner=runner, played=played, found=found, influenced=influenced)
     return {**known, "changes": [change.figures() for change in changes[1:]]}, last.graph, changes

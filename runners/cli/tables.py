@@ -19,9 +19,9 @@ from ..evaluation.costs import privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS, Column, Outcome, PlayerOutcome
 from ..experiments.understood import DataView, shorten, told_rows
 from ..runs.progress import harmless
-from ..studies.claims import finding_cells
 from ..studies.measures import column_title
 from ..studies.results import MAIN_COLUMNS, Study, figure_columns, mean_words
+from ..studies.study import finding_cells
 
 _SHOWN = 40
 """Players that a table has at most."""
@@ -318,11 +318,11 @@ def data_parts(found: DataView) -> Iterator[Table | str]:
         yield f"{found.spare:,} rows are kept for tests, or belong to nobody"
 
 
-def forecast_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
+def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
     """The predictions before play, as tables and lines.
 
     Arguments:
-        figures: as `evaluation.forecast` gives them.
+        figures: as `evaluation.prediction` gives them.
         graph: with α, those present in the end; None for a graph of arrays, which has no line for each player.
         changes: of membership, the start included; none where all stay.
     """
@@ -355,7 +355,7 @@ _PREDICTION_LEGEND = (
 
 
 def _collapse_lines(found: Mapping[str, Any]) -> Iterator[str]:
-    """Which players collapse, and what would help, as `evaluation.forecast` gives it."""
+    """Which players collapse, and what would help, as `evaluation.prediction` gives it."""
     lone, drifting = found["orphans"][0], found["drifting"]
     more = len(found["orphans"]) - 1
     others = f" (nor {more} more such {'group' if more == 1 else 'groups'})" if more else ""
@@ -424,7 +424,7 @@ _SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson c
 
 
 def _prediction_table(predicted: Mapping[str, Any]) -> Table:
-    """One line for each schedule, as `evaluation.forecast` gives them: what it is, its speed, its floor."""
+    """One line for each schedule, as `evaluation.prediction` gives them: what it is, its speed, its floor."""
     table = _bare_table("played", "shrinks", "distance")
     for name, figures in predicted.items():
         own = f"as here, on {figures['runner']} ({figures['schedule']})" if "schedule" in figures else None

@@ -25,7 +25,7 @@ from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
 from ...games.theory.schedule import Schedule
 from ...games.theory.tables import TableClosedForm, closed_form_of
 from ...topology import GraphSequence
-from ...topology.old_names import takes_old
+from ...topology.old_names import old_member, takes_old
 from ..engines.observation import LazySequence, Observation, PlayerArrays
 from .comparison import is_certain, measured_slope
 from .examiner import Examiner, Measurement
@@ -533,7 +533,9 @@ class Monitor:
             since=int(np.searchsorted(times, self._late_means.since)),
         )
 
-    def looks(self) -> tuple[Measurement, ...]:
+    looks = old_member("compared_measurements")
+
+    def compared_measurements(self) -> tuple[Measurement, ...]:
         """The measurements, held against the class shares that the messages heard let expect at each moment."""
         private = None if self._examiner is None or self.changing else self._examiner.private
         times = [record.time for record in self.trace.together]

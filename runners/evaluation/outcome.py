@@ -22,9 +22,8 @@ from ..engines.observation import LazySequence, Observation, PlayerArrays, total
 from ..storage.paths import finite
 from .costs import attack_name, honest_error, honesty_sentence, privacy_figures
 from .diagnosis import Diagnosis, diagnose, judge_variety
-from .examiner import Examiner, Measurement, Quality, References
+from .examiner import Examiner, Measurement, Quality, References, Variety
 from .monitor import WINDOW, Monitor, Record, examine_present
-from .variety import Variety
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -628,7 +627,7 @@ def conclude(
         after=last.samples,
         states=last.states,
         diagnosis=diagnosis,
-        measurements=monitor.looks(),
+        measurements=monitor.compared_measurements(),
         examiner=examiner,
         aside=last.aside,
         privacy=privacy_figures(game, last.players, changing=monitor.changing),

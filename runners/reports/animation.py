@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from PIL import Image, ImageDraw, ImageFont
 
 from ..runs.run import Run, read_run
-from ..runs.story import read_story
+from ..runs.samples import read_story
 from ..storage.paths import RunPath, run_path, write_whole
 from .layout import draw_plan
 

@@ -14,8 +14,7 @@ from ..evaluation.costs import honesty_sentence, privacy_sentence, unpaid_senten
 from ..evaluation.outcome import PLAYER_COLUMNS
 from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
-from ..runs.samples import Sheet, read_sheets
-from ..runs.story import read_story
+from ..runs.samples import Sheet, read_sheets, read_story
 from ..storage.paths import RunPath, run_path
 from .figures import draw_influence, draw_measurements, draw_mixtures, draw_resemblance
 from .frame import png_url, render_page, write_page

@@ -15,10 +15,9 @@ from ...agents.measures import MEASURES, PlayerView
 from ...games.theory.replay import Replay
 from ...topology.old_names import old_member, warn_old
 from ..engines.observation import PlayerArrays
-from ..evaluation.examiner import Measurement
+from ..evaluation.examiner import Measurement, Variety
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
-from ..evaluation.variety import Variety
 from ..storage.formats import format_of, require_readable
 from ..storage.paths import RunPath, listing, run_path
 from ..storage.tables import GrowingTable, RecordsError, read_table, table_parts

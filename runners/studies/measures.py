@@ -13,8 +13,7 @@ from scipy.spatial.distance import pdist
 
 from ...games import FleetGame, Game
 from ...games.theory.collapse import location_statistics, predict_collapse
-from ...games.theory.costs import predict_privacy
-from ...games.theory.curation import equilibrium_with, wanted_distances
+from ...games.theory.costs import equilibrium_with, predict_privacy, wanted_distances
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.tables import closed_form_of
 from ...topology import UnanchoredError, fates, homogenisation, influence, require_name, self_weights

@@ -9,11 +9,10 @@ from markupsafe import Markup, escape
 
 from ..reports.frame import render_page, svg_markup, write_page
 from ..storage.paths import RunPath, run_path
-from .claims import finding_cells
 from .figures import draw_figure
 from .measures import column_title
 from .results import FAILED, MAIN_COLUMNS, Study, figure_columns, mean_words, read_study
-from .study import FigureSection, StudyError
+from .study import FigureSection, StudyError, finding_cells
 
 _MOST_ROWS = 1_000
 _MOST_FAILURES = 50

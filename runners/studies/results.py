@@ -21,8 +21,7 @@ from ..runs.run import about, parquet_bytes
 from ..storage.formats import format_of, write_format
 from ..storage.lock import is_vacant, only_writer
 from ..storage.paths import RunPath, listing, new_folder, readable, run_path, write_whole
-from .claims import Finding, compare
-from .study import FigureSection, StudyError, StudyFile, dump_study, load_study, parse_study
+from .study import FigureSection, Finding, StudyError, StudyFile, compare, dump_study, load_study, parse_study
 
 FAILED = "failed"
 """The outcome of a trial that raised, or whose process died."""

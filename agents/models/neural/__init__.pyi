@@ -4,7 +4,6 @@ from .conditional_networks import FastConditionals as FastConditionals
 from .conditional_networks import PaperConditionals as PaperConditionals
 from .dependency_network import DependencyNetwork as DependencyNetwork
 from .diffusion import DiffusionModel as DiffusionModel
-from .features import PretrainedFeatures as PretrainedFeatures
 from .flow import FlowModel as FlowModel
 from .hvae import HVAE as HVAE
 from .hvae_networks import ARCHITECTURES as ARCHITECTURES
@@ -21,6 +20,7 @@ from .language import LanguageModel as LanguageModel
 from .language import tiny_language_model as tiny_language_model
 from .language import train_language_model as train_language_model
 from .pretrained import PretrainedError as PretrainedError
+from .pretrained import PretrainedFeatures as PretrainedFeatures
 from .steps import ArchitectureError as ArchitectureError
 from .steps import LossError as LossError
 from .steps import MemoryLimitError as MemoryLimitError

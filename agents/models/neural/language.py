@@ -226,7 +226,7 @@ class LanguageModel(TorchModel[nn.Module]):
             if not going.all():
                 for kept in cache.values():
                     kept.reorder_cache(going.nonzero()[:, 0])
-        return self._tokens.write(tokens[:, 1:].cpu().numpy(), length)
+        return self._tokens.write(tokens[:, 1:].tolist(), length)
 
     def _require_readable(self, own: Batch) -> None:
         """Refuses own texts that do not fit the context, or that the tokenizer cannot write."""

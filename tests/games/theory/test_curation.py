@@ -7,7 +7,7 @@ import pytest
 from nashgossip.games import Game, Gaussian, PlayerSpec, Verifier
 from nashgossip.games.adversaries import Near
 from nashgossip.games.theory import NoClosedFormError
-from nashgossip.games.theory.curation import predict_curation
+from nashgossip.games.theory.costs import predict_curation
 from nashgossip.topology import attach_alpha, influence
 
 FAR = 20.0

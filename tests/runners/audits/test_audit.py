@@ -32,8 +32,8 @@ from nashgossip.runners.audits.attacks import (
     nearest,
     reconstruction,
 )
+from nashgossip.runners.audits.audit import likelihood_ratio, shadow_games, twin
 from nashgossip.runners.audits.findings import Scores, exposure, strength
-from nashgossip.runners.audits.shadows import likelihood_ratio, shadow_games, twin
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare

@@ -11,7 +11,7 @@ from nashgossip.games import Game, Gossip, predict
 from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.theory import Schedule
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.evaluation.forecast import array_figures, describe, played_schedule
+from nashgossip.runners.evaluation.prediction import array_figures, describe, played_schedule
 from nashgossip.runners.experiments.experiment import experiment_names, load_experiment
 from nashgossip.runners.experiments.game import build_game
 from nashgossip.runners.experiments.prepare import prepare

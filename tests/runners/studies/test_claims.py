@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import study
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.studies import StudyError, render_study
-from nashgossip.runners.studies.claims import ClaimSection, claim_names, compare
+from nashgossip.runners.studies.study import ClaimSection, claim_names, compare
 
 POINTS = [
     {"memory": "replace", "left": 0.2, "left_error": 0.05},

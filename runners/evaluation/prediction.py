@@ -12,7 +12,7 @@ from ...agents import Source, State
 from ...games import Batch, FleetGame, Game, PlayerSpec, Prediction, predict
 from ...games.fleet.game import FleetClosedForm
 from ...games.fleet.prediction import FleetSchedule, predict_fleet
-from ...games.listening import unreached_players
+from ...games.game import unreached_players
 from ...games.phases import Phases
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.schedule import Schedule
@@ -117,7 +117,7 @@ _VANISHED = 1e-6
 """Share of the first error below which rounding hides how fast the rest falls."""
 
 
-def foresee(
+def simulate_schedule(
     runner: str, game: Game, options: Mapping[str, Any], *, moves: int = 200, known: Prediction | None = None
 ) -> Prediction | None:
     """What is predicted for any schedule: the engine plays it without models, and that is replayed.

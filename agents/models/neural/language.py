@@ -9,7 +9,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, Protocol, final
 
-import joblib
 import numpy as np
 import torch
 from numpy.typing import NDArray
@@ -443,6 +442,7 @@ def train_language_model(
     vocabulary: int = 2000,
     steps: int = 1000,
     seed: int = 0,
+    threads: int = 1,
 ) -> Path:
     """Trains a tokenizer and a small language model from scratch, and saves both as transformers does.
 
@@ -453,6 +453,7 @@ def train_language_model(
         vocabulary: tokens of the tokenizer, byte-pair encoding over bytes, at least 257.
         steps: gradient steps, on 32 rows each.
         seed: of weights and minibatches.
+        threads: of one operation. On a busy machine several wait for each other, and take many times as long.
 
     Returns:
         The folder, for `LanguageModel(space, model=folder)`.
@@ -473,7 +474,7 @@ def train_language_model(
     learned = ByteLevelBPETokenizer()
     learned.train_from_iterator(decode_texts(texts[text.name]), vocabulary, show_progress=False, special_tokens=[end])
     PreTrainedTokenizerFast(tokenizer_object=learned._tokenizer, eos_token=end, bos_token=end).save_pretrained(folder)
-    training = {"steps": steps, "rate": 3e-3, "decay": steps / 4, "seed": seed, "threads": joblib.cpu_count()}
+    training = {"steps": steps, "rate": 3e-3, "decay": steps / 4, "seed": seed, "threads": threads}
     model = LanguageModel(texts.space, model=architecture, tokenizer=str(folder), **training)
     model.learn([Source(texts, 1.0)], np.random.default_rng(seed))
     model.save(folder)

@@ -15,7 +15,7 @@ import numpy as np
 
 from nashgossip.games import Game
 from nashgossip.runners import play
-from nashgossip.runners.evaluation.prediction import simulate_schedule
+from nashgossip.runners.evaluation.prediction import simulate_run
 from nashgossip.runners.experiments.experiment import experiment_names, load_experiment
 from nashgossip.runners.experiments.game import build_game
 from nashgossip.runners.experiments.prepare import prepare
@@ -50,7 +50,7 @@ def compared(words: str, seed: int) -> dict[str, Any] | None:
     if plan.play.runner == "ray":  # there is no folder for checkpoints
         options["deployment"] = replace(options["deployment"], on_failure="fail")
     begun = time.perf_counter()
-    foretold = simulate_schedule(plan.play.runner, game, options, moves=plan.play.moves)
+    foretold = simulate_run(plan.play.runner, game, options, moves=plan.play.moves)
     if foretold is None:
         return None
     foreseen = time.perf_counter() - begun

@@ -714,7 +714,7 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
     """
     from ...games import FleetGame, predict
     from ...topology import validate
-    from ..evaluation.prediction import array_figures, graph_figures, phases_of, played_schedule, simulate_schedule
+    from ..evaluation.prediction import array_figures, graph_figures, phases_of, played_schedule, simulate_run
 
     game, runner, options = ready.game, ready.plan.play.runner, ready.options
     if isinstance(game, FleetGame):
@@ -726,7 +726,7 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
     played = played_schedule(runner, last, options)
     found = predict(last, played) if phases is None else phases.prediction(len(phases) - 1)
     if found.noise_floor_rms is None:
-        found = simulate_schedule(runner, game, ready.options, moves=ready.plan.play.moves) or found
+        found = simulate_run(runner, game, ready.options, moves=ready.plan.play.moves) or found
     changes = [] if phases is None else list(phases.planned())
     known = graph_figures(last.graph, last, runner=runner, played=played, found=found, influenced=influenced)
     return {**known, "changes": [change.figures() for change in changes[1:]]}, last.graph, changes

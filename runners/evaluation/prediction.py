@@ -117,7 +117,7 @@ _VANISHED = 1e-6
 """Share of the first error below which rounding hides how fast the rest falls."""
 
 
-def simulate_schedule(
+def simulate_run(
     runner: str, game: Game, options: Mapping[str, Any], *, moves: int = 200, known: Prediction | None = None
 ) -> Prediction | None:
     """What is predicted for any schedule: the engine plays it without models, and that is replayed.

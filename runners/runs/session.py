@@ -20,7 +20,7 @@ from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.costs import has_hostile, has_private
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
-from ..evaluation.prediction import simulate_schedule
+from ..evaluation.prediction import simulate_run
 from ..experiments.data import data_notes
 from ..experiments.experiment import Experiment, dump_experiment, load_experiment, parse_experiment
 from ..experiments.graph import bare_graph, graph_notes
@@ -137,7 +137,7 @@ class Session:
             if isinstance(game, Game) and plan.play.runner == "ray" and len(game.players) <= _FEW:
                 # not in a thread beside the start of Ray: OpenBLAS waits forever if its process forks while it works
                 with self._optional("a live page has no band"):
-                    expected = simulate_schedule(
+                    expected = simulate_run(
                         plan.play.runner, game, self._ready.options, moves=moves, known=steps.prediction
                     )
                     if expected is not None and expected.replay is not None:

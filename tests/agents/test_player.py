@@ -14,11 +14,11 @@ from hypothesis import strategies as st
 from nashgossip.agents import ExponentialFamilyModel, Message, ModelError, Move, Player, Source, State
 from nashgossip.agents.actors.asynchronous import pause
 from nashgossip.agents.evaluation import estimate_regret, held_out, mean_parameters, measure
-from nashgossip.agents.player import Neighbour
+from nashgossip.agents.player import Neighbour, new_rows
 from nashgossip.agents.streams import PURPOSES, stream
 from nashgossip.games import Batch, Bernoulli, ExponentialFamily, Gaussian, PlayerSpec, Space, StepSize, Variable
 from nashgossip.games.families import FAMILIES, GaussianDiagonal, synthetic_family
-from nashgossip.games.player_spec import MAX_ROWS
+from nashgossip.games.player_spec import MAX_ROWS, Stream
 
 PROPERTY = settings(max_examples=50)
 FAMILY = Gaussian((2,))
@@ -704,3 +704,10 @@ def test_a_state_is_a_copy() -> None:
     p.move()
     pause(p, 1.0)
     assert json.dumps(state, default=lambda a: a.tolist()) == before
+
+
+@pytest.mark.parametrize("shared", [False, True])
+def test_players_draw_the_same_new_rows_only_from_a_shared_stream(shared: bool) -> None:
+    rows = [Space((Variable("x", "real"),)).batch({"x": np.arange(100.0)})]
+    first, second = (new_rows(rows, Stream(10, shared), seed=0, index=index, move=1) for index in (0, 1))
+    assert (first == second) == shared

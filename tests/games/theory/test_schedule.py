@@ -9,7 +9,7 @@ import pytest
 
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, StepSize, predict
 from nashgossip.games.theory import ClosedForm, Schedule
-from nashgossip.games.theory.noise_floor import simulate_schedule
+from nashgossip.games.theory.noise_floor import simulate_schedule, stationary_covariance
 from nashgossip.games.theory.schedule import mode_rates
 from nashgossip.topology import UnknownNameError, attach_alpha
 
@@ -122,3 +122,10 @@ def test_damped_steps_set_the_rate_on_a_graph_without_cycles() -> None:
     game = Game(G, {i: PlayerSpec(family, data=np.array([float(i)]), step=StepSize(0.25)) for i in G})
     assert predict(game, "poisson").asymptotic_rate == pytest.approx(-0.25)
     assert predict(game, "rounds").asymptotic_rate == pytest.approx(np.log(0.75))
+
+
+def test_fresh_batches_add_noise_by_the_squares_of_the_weights() -> None:
+    """A pair: s = w² (s + v) for each, and no noise in common."""
+    w = np.array([[0.0, 0.5], [0.5, 0.0]])
+    found = stationary_covariance(np.ones(2), np.full(2, 3.0), w, Schedule("rounds", fresh=True))
+    assert found == pytest.approx(np.eye(2))

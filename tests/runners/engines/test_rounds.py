@@ -191,3 +191,8 @@ def test_messages_refused_in_a_run_are_counted_in_its_outcome() -> None:
     outcome = play(Game(game.graph, specs), moves=5)
     assert [dict(p.rejected) for p in outcome.players] == [{}, {"size": 5}, {}]
     assert [p.moves for p in outcome.players] == [5, 5, 5]
+
+
+def test_states_come_with_the_last_observation_alone() -> None:
+    seen = rounds(gaussian_ring(), seed=0, moves=3, keep_states=True)
+    assert [bool(observed.states) for observed in seen] == [False, False, False, True]

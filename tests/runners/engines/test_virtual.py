@@ -444,3 +444,15 @@ def test_who_has_left_does_not_join() -> None:
 def test_steps_of_time_go_forward(options: dict[str, Any]) -> None:
     with pytest.raises(ValueError, match="expected"):
         next(virtual(quiet([0.0, 1.0, 2.0, 3.0]), **{"seed": 1, "moves": 5, **options}))
+
+
+def test_latency_counts_in_units_of_the_time_of_a_move() -> None:
+    graph = attach_alpha(generate_graph("ring", n=3), 0.3)
+    game = Game(graph, {i: PlayerSpec(model=Noiseless, data=SPACE.batch({"x": [float(i)]})) for i in graph})
+
+    def played(compute: float, latency: float) -> Any:
+        network = Network(compute=Duration("constant", compute), link=Link(Duration("constant", latency)))
+        *_, last = virtual(game, seed=0, moves=6, network=network)
+        return [view.mean.tolist() for view in last.players]
+
+    assert played(1.0, 1.5) == played(2.0, 3.0) != played(1.0, 3.0)

@@ -77,7 +77,14 @@ _AXES = {
 
 
 def axis_title(name: str) -> str:
-    """The title of a column at an axis, where common keys are put into words too."""
+    """The title of a column at an axis, where common keys are put into words too.
+
+    >>> axis_title("accuracy_2")
+    'accuracy of player 2'
+    """
+    figure, _, player = name.rpartition("_")
+    if figure in _PLAYER_NUMBERS and player.isdigit():
+        return f"{column_title(figure)} of player {player}"
     return _AXES.get(name) or column_title(name)
 
 

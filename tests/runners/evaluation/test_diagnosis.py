@@ -138,7 +138,7 @@ WORLDS: dict[str, Network | None] = {
 def test_healthy_runs_raise_no_alarm(
     world: str, generator: str, family: str, alpha: float, arguments: dict[str, Any]
 ) -> None:
-    """One of the fifty seeds that docs/outcomes.md counts."""
+    """One of the fifty seeds that docs/results.md counts."""
     network = WORLDS[world]
     options = {} if network is None else {"network": network}
     game = game_of(weighted(generator, alpha, **arguments), family, seed=100)

@@ -6,6 +6,7 @@ import shutil
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
+from inspect import signature
 from pathlib import Path
 from typing import Any, Protocol, final
 
@@ -201,16 +202,20 @@ class LanguageModel(TorchModel[nn.Module]):
 
     def _written(self, n: int, stream: torch.Generator) -> NDArray[np.int32]:
         """n texts, token by token. A text that has ended leaves the batch; transformers would compute it on."""
-        from transformers import Cache, TopPLogitsWarper
+        from transformers import Cache, DynamicCache, TopPLogitsWarper
 
         length, sizes = self._text.size, self._tokens.sizes.to(self.device)
         tokens = torch.full((n, min(length + 2, self._context)), self._tokens.end, device=self.device)
         tokens[:, 0] = self._tokens.start
         rows, cache = torch.arange(n, device=self.device), dict[str, Any]()
+        # some models do not count the places in their cache; adapters hide the model that takes the argument
+        placed = any("position_ids" in signature(part.forward).parameters for part in self.network.modules())
         for place in range(1, tokens.shape[1]):
             unread = tokens[rows, place - 1 if cache else 0 : place]
             seen = None if cache else torch.ones_like(unread)  # says that the start is no filling
-            output = self.network(input_ids=unread, attention_mask=seen, use_cache=True, **cache)
+            places = torch.arange(place - unread.shape[1], place, device=self.device).expand_as(unread)
+            more = {**cache, "position_ids": places} if placed else cache
+            output = self.network(input_ids=unread, attention_mask=seen, use_cache=True, **more)
             # Its name differs between models and versions. A model without one reads the whole text again.
             cache = {name: value for name, value in output.items() if isinstance(value, Cache)}
             logits = output.logits[:, -1].float() / self._temperature
@@ -223,6 +228,8 @@ class LanguageModel(TorchModel[nn.Module]):
                 break
             rows = rows[going]
             if not going.all():
+                # a model's own kind of cache may hold more than `reorder_cache` knows of: it is filled anew
+                cache = {name: kept for name, kept in cache.items() if type(kept) is DynamicCache}
                 for kept in cache.values():
                     kept.reorder_cache(going.nonzero()[:, 0])
         return self._tokens.write(tokens[:, 1:].tolist(), length)

@@ -71,9 +71,19 @@ def test_the_probabilities_of_all_texts_sum_to_one_and_draws_follow_them(sampler
 
 
 MAMBA = {"model_type": "mamba", "hidden_size": 16, "num_hidden_layers": 1, "state_size": 4}
+MIXED = {**LLAMA, "num_hidden_layers": 2, "num_key_value_heads": 2, "pad_token_id": None, "initializer_range": 0.3}
+BAMBA = {
+    **MIXED,
+    "model_type": "bamba",
+    "attn_layer_indices": [1],
+    "mamba_n_heads": 2,
+    "mamba_d_state": 4,
+    "mamba_chunk_size": 4,
+}
+MINIMAX = {**MIXED, "model_type": "minimax", "num_local_experts": 2, "block_size": 4}
 
 
-@pytest.mark.parametrize("kind", [GPT, LLAMA, MAMBA], ids=lambda kind: kind["model_type"])
+@pytest.mark.parametrize("kind", [GPT, LLAMA, MAMBA, BAMBA, MINIMAX], ids=lambda kind: kind["model_type"])
 def test_texts_are_those_that_transformers_writes_with_the_same_noise(kind: dict[str, Any]) -> None:
     model = LanguageModel(over(12), model=kind, steps=15, rate=0.03)
     model.learn([Source(batch_of(["a", "abc", "abcdef", "ba"], 12), 1.0)], np.random.default_rng(0))

@@ -50,6 +50,8 @@ class AsynchronousPlay:
     def start(self) -> None:
         """Begins to move, or goes on after `stop`; does nothing while it plays."""
         if self._playing is None or self._playing.done():
+            if self._playing is not None:
+                self._playing.result()  # raises what ended play while it was being halted
             self._stopping.clear()
             self._turns.clear()
             for player in self._host.players:

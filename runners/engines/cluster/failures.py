@@ -142,6 +142,10 @@ class FailurePolicy:
         if stuck:
             self.give_up(stuck)
 
+    def excuse(self, seconds: float) -> None:
+        """Takes a time in which all players were halted out of what counts against patience."""
+        self._moved = {player: (moves, since + seconds) for player, (moves, since) in self._moved.items()}
+
     def give_up(self, players: Sequence[Hashable]) -> NoReturn:
         """Raises StallError in the name of players."""
         homes = {self._layout.homes[player] for player in players}

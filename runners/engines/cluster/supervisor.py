@@ -155,6 +155,7 @@ class Supervisor:
         """
         needed = set(self._layout.living(graph_index)) - self._policy.skipped
         waits = not self._synchronous and not needed <= self._pool.handles.keys()
+        began = perf_counter()
         if waits:  # a process takes seconds to start, in which the others could play the whole stay of its players away
             self.call("halt")
         self._poll(thorough=True)  # the last report of players that leave
@@ -172,7 +173,7 @@ class Supervisor:
         if waits:
             self.call("introduce", on=joining)
             self.call("start")
-            self._policy.require_progress([], {})  # the wait does not count against patience
+            self._policy.excuse(perf_counter() - began)
         leaving = before - set(self._living())
         self._questions.collect(self.call, on=sorted(leaving))
         self._end(leaving)

@@ -72,6 +72,8 @@ def _band(run: Run, times: NDArray[np.float64]) -> tuple[Any, Any, Any] | None:
     if run.expected is None or not len(times):
         return None
     rows = [row for row in run.expected.to_pylist() if row["player"] == ""]
+    if not rows:
+        return None
     at = [row["time"] for row in rows]
     expected, low, high = (np.interp(times, at, [r[k] for r in rows], right=np.nan) for k in ("rms", "low", "high"))
     return expected, low, high

@@ -326,13 +326,17 @@ def _heard_numbers(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
 
 
 def _heard_rows(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
-    """The inverse of `_heard_numbers`: the rows of each player; None if they were not recorded."""
+    """The inverse of `_heard_numbers`: the rows of each player; None if they were not recorded whole."""
     if heard is None or not heard.is_valid:
         return None
     numbers = heard.values.to_numpy(zero_copy_only=False)
     rows, at = list[NDArray[np.int32]](), 0
     for _ in range(players):
+        if at + 2 > len(numbers):
+            return None
         count, width = map(int, numbers[at : at + 2])
+        if count < 0 or width < 0 or at + 2 + count * width > len(numbers):
+            return None
         rows.append(numbers[at + 2 : at + 2 + count * width].reshape(count, width))
         at += 2 + count * width
     return rows

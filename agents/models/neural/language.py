@@ -481,7 +481,7 @@ def train_language_model(
     learned = ByteLevelBPETokenizer()
     learned.train_from_iterator(decode_texts(texts[text.name]), vocabulary, show_progress=False, special_tokens=[end])
     PreTrainedTokenizerFast(tokenizer_object=learned._tokenizer, eos_token=end, bos_token=end).save_pretrained(folder)
-    training = {"steps": steps, "rate": 3e-3, "decay": steps / 4, "seed": seed, "threads": threads}
+    training: dict[str, Any] = {"steps": steps, "rate": 3e-3, "decay": steps / 4, "seed": seed, "threads": threads}
     model = LanguageModel(texts.space, model=architecture, tokenizer=str(folder), **training)
     model.learn([Source(texts, 1.0)], np.random.default_rng(seed))
     model.save(folder)

@@ -275,7 +275,8 @@ class Run:
     def written(self) -> dict[float, dict[str, list[str]]]:
         """What players wrote: moves per player → player → its texts. Empty where they write nothing."""
         file = self.folder / _WRITTEN
-        lines = [json.loads(line) for line in file.read_text("utf-8").splitlines()] if file.is_file() else []
+        # Split the bytes: `str.splitlines` also breaks at characters that JSON leaves in a text, such as U+2028.
+        lines = [json.loads(line) for line in file.read_bytes().splitlines()] if file.is_file() else []
         return {line["time"]: line["players"] for line in sorted(lines, key=lambda line: float(line["time"]))}
 
     def conclude(self, outcome: Outcome) -> list[str]:

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 import yaml
 
-from nashgossip.games import Game
+from nashgossip.games import Game, Space
+from nashgossip.games.data.texts import encode_texts, text_variable
 from nashgossip.runners import Outcome, Run, build_game, load_experiment, play
 from nashgossip.runners.evaluation.outcome import PLAYER_COLUMNS
 from nashgossip.runners.experiments.experiment import dump_experiment
@@ -104,3 +105,9 @@ def test_figures_that_are_not_finite_are_null(tmp_path: Path, outcome: Outcome) 
 
     players = json.loads((directory.path / "players.json").read_text("utf-8"), parse_constant=refuse)
     assert (players[0]["regret"], players[0]["held_out"], players[0]["error"]) == (None, None, None)
+
+
+def test_texts_with_line_separators_of_unicode_are_read_back(tmp_path: Path) -> None:
+    run, texts = Run(tmp_path), ["a\u2028b", "c\x85d"]
+    run.keep_written(1.0, {"p": Space((text_variable(8),)).batch({"text": encode_texts(texts, 8)})}, None)
+    assert run.written == {1.0: {"p": texts}}

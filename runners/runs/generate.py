@@ -25,8 +25,8 @@ from ..experiments.experiment import Experiment
 from ..experiments.game import build_game
 from ..experiments.graph import by_player
 from ..experiments.players import model_factories
-from ..storage.checkpoints import CheckpointStore
-from ..storage.paths import RunPath, listing, readable, write_whole
+from ..storage.checkpoints import CheckpointStore, stores_in
+from ..storage.paths import RunPath, readable, write_whole
 from .records import MOST_PLAYERS
 from .run import Run
 from .samples import image_variable
@@ -402,8 +402,8 @@ def _from_checkpoints(run: Run, plan: Experiment) -> _Found:
 def _checkpointed(where: Path) -> dict[int, Any]:
     """The state of each player by its position, from the newest checkpoints."""
     found: dict[int, Any] = {}
-    for folder_of_actor in (where / "checkpoints", *listing(where / "checkpoints")):
-        newest = CheckpointStore(folder_of_actor.parent, folder_of_actor.name).latest()
+    for store in stores_in(where / "checkpoints"):
+        newest = store.latest()
         tree = {} if newest is None else newest[1]
         if "parts" in tree or "wiring" in tree.get("ensemble", {}):
             tree = whole_tree(tree, None)  # the first release wrote it

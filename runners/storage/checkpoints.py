@@ -166,6 +166,12 @@ class CheckpointStore:
         return self.folder / f"{number:09d}{_SUFFIX}"
 
 
+def stores_in(folder: RunPath) -> list[CheckpointStore]:
+    """The store of a folder of checkpoints, and those of its subfolders, where the actors of a cluster save."""
+    folders = [folder, *(path for path in listing(folder) if path.is_dir())]
+    return [CheckpointStore(path.parent, path.name) for path in folders]
+
+
 def _packed(tree: Any) -> bytes:
     arrays: _Arrays = {}
     text = json.dumps(_flatten(tree, arrays)).encode()

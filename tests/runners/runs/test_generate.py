@@ -226,6 +226,14 @@ def test_a_run_without_kept_models_generates_from_its_checkpoint(tmp_path):
         generate(tmp_path / "run")
 
 
+def test_a_run_that_was_killed_while_it_saved_a_checkpoint_generates(tmp_path):
+    run = run_experiment("ring", ["moves=3"], out=str(tmp_path / "run"), progress=False)
+    shutil.rmtree(run.folder / "models")
+    expected = generate(run.path, rows=2).batches
+    (run.folder / "checkpoints" / ".000000009.safetensors.0a1b2c3d.draft").write_bytes(b"half")
+    assert generate(run.path, rows=2).batches == expected
+
+
 @pytest.mark.parametrize("release", sorted(file.parent.name for file in RELEASES.glob("*/runs.tar.xz")))
 def test_runs_of_released_versions_generate(release, tmp_path):
     with tarfile.open(RELEASES / release / "runs.tar.xz") as archive:

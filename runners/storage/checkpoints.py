@@ -19,7 +19,7 @@ _TREE, _SUM, _FORMAT = "tree", "checksum", "format"
 """Tensors of a file besides those of numbers."""
 
 _REFERENCE = "$array"
-"""Key of what stands in the tree for an array."""
+"""Key of the placeholder of an array in the tree."""
 
 _SUFFIX = ".safetensors"
 
@@ -159,8 +159,8 @@ class CheckpointStore:
 
     def numbers(self) -> list[int]:
         """The numbers of the checkpoints that are there, in rising order."""
-        found = (path.stem for path in listing(self.folder) if path.suffix == _SUFFIX)
-        return sorted(int(stem) for stem in found if stem.isdecimal())
+        stems = (path.stem for path in listing(self.folder) if path.suffix == _SUFFIX)
+        return sorted(int(stem) for stem in stems if stem.isdecimal())
 
     def _file(self, number: int) -> RunPath:
         return self.folder / f"{number:09d}{_SUFFIX}"
@@ -175,7 +175,7 @@ def stores_in(folder: RunPath) -> list[CheckpointStore]:
 def _packed(tree: Any) -> bytes:
     arrays: _Arrays = {}
     text = json.dumps(_flatten(tree, arrays)).encode()
-    tensors = {name: np.concatenate([a.reshape(-1) for a in found]) for name, found in arrays.items()}
+    tensors = {name: np.concatenate([a.reshape(-1) for a in group]) for name, group in arrays.items()}
     tensors[_TREE] = np.frombuffer(text, np.uint8)
     data: bytes = save({**tensors, _SUM: _checksum(tensors), _FORMAT: np.array([FORMAT], np.uint32)})
     return data
@@ -212,20 +212,16 @@ def _unpacked(tensors: dict[str, NDArray[Any]]) -> Any:
     checksum = tensors.pop(_SUM, None)  # checkpoints of earlier versions have none
     if checksum is not None and not np.array_equal(checksum, _checksum(tensors)):
         raise ValueError("its checksum is another one than that of its values")
-    plain = json.loads(tensors.pop(_TREE).tobytes())
+    text = tensors.pop(_TREE).tobytes()
     used = dict.fromkeys(tensors, 0)
 
-    def restored(value: Any) -> Any:
-        """Cuts the arrays out of the tensors, in the order in which `_flatten` met them."""
-        if isinstance(value, list):
-            return [restored(inner) for inner in value]
-        if not isinstance(value, dict):
-            return value
+    def restore_array(value: dict[str, Any]) -> Any:
+        """Cuts the next array out of its tensor; the parser meets them in the order in which `_flatten` did."""
         if _REFERENCE not in value:
-            return {key: restored(inner) for key, inner in value.items()}
+            return value
         name, shape = value[_REFERENCE], value["shape"]
         begin = used[name]
         used[name] += math.prod(shape)
         return tensors[name][begin : used[name]].reshape(shape).copy()
 
-    return restored(plain)
+    return json.loads(text, object_hook=restore_array)

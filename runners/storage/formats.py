@@ -22,11 +22,7 @@ class NewerVersionError(ValueError):
 
 def format_of(folder: RunPath) -> int | None:
     """The format that `about.json` in the directory of a run or study names; None where it names none."""
-    try:
-        found: int | None = json.loads((folder / "about.json").read_text("utf-8")).get("format")
-    except (OSError, ValueError):
-        return None  # there is none, or it is damaged, which is said when it is read
-    return found
+    return _read_note(folder, "format")
 
 
 def require_readable(where: RunPath, stored: int | None) -> None:
@@ -48,7 +44,7 @@ def require_readable(where: RunPath, stored: int | None) -> None:
 
 def write_format(folder: RunPath) -> None:
     """Notes in `about.json` that a run or study of an earlier version has the format of this one from now on."""
-    _note(folder, "format", FORMAT)
+    _write_note(folder, "format", FORMAT)
 
 
 def write_consent(folder: Path) -> None:
@@ -57,21 +53,26 @@ def write_consent(folder: Path) -> None:
     The note is when the file system last changed `experiment.yaml`. That time cannot be chosen: a copy of the
     directory, or one that comes from elsewhere, has another one.
     """
-    _note(folder, "consent", (folder / "experiment.yaml").stat().st_ctime_ns)
+    _write_note(folder, "consent", (folder / "experiment.yaml").stat().st_ctime_ns)
 
 
 def has_consent(experiment: RunPath) -> bool:
     """Whether `write_consent` was called for this file of a run, and it is unchanged since."""
     if not isinstance(experiment, Path):
         return False
+    consent = _read_note(experiment.parent, "consent")
+    return consent is not None and consent == experiment.stat().st_ctime_ns
+
+
+def _read_note(folder: RunPath, key: str) -> int | None:
     try:
-        about = json.loads((experiment.parent / "about.json").read_text("utf-8"))
+        about: dict[str, int] = json.loads((folder / "about.json").read_text("utf-8"))
     except (OSError, ValueError):
-        return False
-    return bool(about.get("consent") == experiment.stat().st_ctime_ns)
+        return None  # missing or damaged; damage is reported where the whole file is read
+    return about.get(key)
 
 
-def _note(folder: RunPath, key: str, value: int) -> None:
+def _write_note(folder: RunPath, key: str, value: int) -> None:
     file = folder / "about.json"
     try:
         about = json.loads(file.read_text("utf-8")) if file.is_file() else {}

@@ -3,7 +3,7 @@
 import json
 import os
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, final
@@ -67,8 +67,14 @@ class Journal:
             raise ValueError("a field is called 'time', which is that of the line; call it otherwise")
         now = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         head = {"time": now, "level": level, "event": event, "player": None if player is None else str(player)}
+        try:
+            line = _json(head | fields)
+        except (TypeError, ValueError):  # keys that are no text, or a value that holds itself
+            line = _json(head | {name: str(value) for name, value in fields.items()})
+        if len(line) > _LONGEST:
+            line = _json(head | {"cut": str(fields)[: _LONGEST // 10]})
         with _LOCK:
-            self._append(_line(head, fields))
+            self._append(line.encode() + b"\n")
 
     def flush(self) -> None:
         """Every line has been written; this is for programs that call it on any log."""
@@ -101,7 +107,7 @@ def read_journal(path: RunPath | str) -> Iterator[dict[str, Any]]:
     What a process that was killed did not write to the end of a line is passed over.
     """
     where = run_path(path)
-    listing(where.parent)  # so that other storage is looked at anew
+    listing(where.parent)  # clears the cache of other storage
     newest = _read(where)  # read first, because it can become the older file meanwhile
     older = _read(_older(where))
     for line in (newest if older == newest else older + newest).splitlines(keepends=True):
@@ -123,16 +129,8 @@ def _read(path: RunPath) -> bytes:
         return b""
 
 
-def _line(head: Mapping[str, Any], fields: Mapping[str, Any]) -> bytes:
-    """An event as one JSON object in ASCII, in which newlines are escaped."""
-    try:
-        line = _json({**head, **fields})
-    except (TypeError, ValueError):  # keys that are no text, or a value that holds itself
-        line = _json({**head, **{name: str(value) for name, value in fields.items()}})
-    return (line if len(line) <= _LONGEST else _json({**head, "cut": str(fields)[: _LONGEST // 10]})).encode() + b"\n"
-
-
 def _json(entry: dict[str, Any]) -> str:
+    """An event as one JSON object in ASCII, in which newlines are escaped."""
     plain = without_credentials(json.loads(json.dumps(entry, default=_plain)))
     return json.dumps(finite(plain), allow_nan=False)
 

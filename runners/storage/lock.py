@@ -50,15 +50,12 @@ def only_writer(folder: RunPath) -> Iterator[None]:
             yield
         return
     _require_inside(folder)
-    lock = FileLock(folder / _NAME, timeout=0, thread_local=False)
     try:
-        lock.acquire()
+        lock = FileLock(folder / _NAME, timeout=0, thread_local=False).acquire()
     except Timeout:
         raise _busy(folder) from None
-    try:
+    with lock:
         yield
-    finally:
-        lock.release()
 
 
 def is_vacant(folder: RunPath) -> bool:
@@ -86,18 +83,18 @@ def _require_inside(folder: Path) -> None:
 def _leased(lock: UPath) -> Iterator[None]:
     """Holds a lock that is an object, and renews it."""
     storage: Any = lock.fs
-    mine, ended = secrets.token_hex(8), threading.Event()
+    token, ended = secrets.token_hex(8), threading.Event()
 
     def renew(**options: Any) -> None:
-        storage.pipe_file(lock.path, f"{mine} {time.time()}".encode(), **options)
+        storage.pipe_file(lock.path, f"{token} {time.time()}".encode(), **options)
 
-    def is_taken() -> bool:
-        return mine.encode() not in (_read(lock) or mine.encode())
+    def taken_by_another() -> bool:
+        return token.encode() not in (_read(lock) or token.encode())
 
-    def keep() -> None:
+    def keep_renewing() -> None:
         while not ended.wait(_RENEWED_S):
             with contextlib.suppress(Exception):  # storage that is away for a moment is asked again
-                if is_taken():
+                if taken_by_another():
                     return  # this process had stood still, and another one has taken over
                 renew()
 
@@ -110,10 +107,10 @@ def _leased(lock: UPath) -> Iterator[None]:
             if not taken:
                 renew()
                 time.sleep(1.0)  # another one may have taken it in the same moment, and the last one has it
-                taken = is_taken()
+                taken = taken_by_another()
     if taken:
         raise _busy(lock.parent)
-    renewing = threading.Thread(target=keep, daemon=True)
+    renewing = threading.Thread(target=keep_renewing, daemon=True)
     renewing.start()
     try:
         yield
@@ -121,16 +118,16 @@ def _leased(lock: UPath) -> Iterator[None]:
         ended.set()
         renewing.join()
         with contextlib.suppress(FileNotFoundError):
-            if not is_taken():
+            if not taken_by_another():
                 storage.rm_file(lock.path)
 
 
 def _is_renewed(lock: UPath) -> bool:
-    """Whether a process still holds a lock; that it does not takes half a minute to see."""
-    found, until = _read(lock), time.monotonic() + _SILENT_S
+    """Whether a process still renews a lock. Waits up to half a minute for a renewal."""
+    content, until = _read(lock), time.monotonic() + _SILENT_S
     while time.monotonic() < until:
         time.sleep(_RENEWED_S / 10)
-        if _read(lock) != found:
+        if _read(lock) != content:
             return True
     return False
 

@@ -3,7 +3,6 @@
 import shutil
 import tempfile
 import weakref
-from collections.abc import Iterator
 from pathlib import Path
 from typing import final
 
@@ -30,9 +29,10 @@ class Mirror:
 
     def __init__(self, url: UPath) -> None:
         self.folder = Path(tempfile.mkdtemp(prefix="nashgossip-"))
-        self._url, self._storage = url, url.fs
-        self._there: dict[str, str] = {}
-        self._here: dict[str, tuple[int, int]] = {}
+        self._url, self._storage, self._root = url, url.fs, url.path.rstrip("/")
+        # File name → its version on each side when it was last copied.
+        self._remote: dict[str, str] = {}
+        self._local: dict[str, tuple[int, int]] = {}
         self._removal = weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
 
     def fetch(self) -> None:
@@ -52,20 +52,20 @@ class Mirror:
 
     def _fetch(self) -> None:
         self._storage.invalidate_cache()
-        root, told = self._url.path.rstrip("/"), self._storage.find(self._url.path, detail=True)
-        there = {path[len(root) :].strip("/"): str(about) for path, about in told.items()}
-        there = {name: about for name, about in there.items() if ".." not in name.split("/")}  # would lead out of here
-        for name in (self._there.keys() | self._here.keys()) - there.keys():
+        details = self._storage.find(self._url.path, detail=True)
+        remote = {path[len(self._root) :].strip("/"): str(about) for path, about in details.items()}
+        remote = {name: about for name, about in remote.items() if ".." not in name.split("/")}  # leads out of here
+        for name in (self._remote.keys() | self._local.keys()) - remote.keys():
             (self.folder / name).unlink(missing_ok=True)
-            self._there.pop(name, None)
+            self._remote.pop(name, None)
         # the table `run` comes before that of the players, whose rows a run writes first
-        for name in sorted(there, reverse=True):
-            if there[name] != self._there.get(name) and Path(name).name != ".lock":
+        for name in sorted(remote, reverse=True):
+            if remote[name] != self._remote.get(name) and Path(name).name != ".lock":
                 file = self.folder / name
                 file.parent.mkdir(parents=True, exist_ok=True)
-                self._storage.get_file(f"{root}/{name}", str(file))
-                self._there[name] = there[name]
-        self._here = dict(self._files())
+                self._storage.get_file(f"{self._root}/{name}", str(file))
+                self._remote[name] = remote[name]
+        self._local = self._local_versions()
 
     def save(self) -> None:
         """Copies to the URL what is new here, and removes there what was removed here.
@@ -77,38 +77,31 @@ class Mirror:
         Raises:
             StorageError: the storage cannot be written to.
         """
-        now = dict(self._files())
-        new = sorted(name for name, state in now.items() if state != self._here.get(name))
-        gone = sorted(self._here.keys() - now.keys(), reverse=True)  # the first of numbered parts is there to the last
+        local = self._local_versions()
+        new = sorted(name for name, version in local.items() if version != self._local.get(name))
+        gone = sorted(self._local.keys() - local.keys(), reverse=True)  # the first of numbered parts is removed last
+        results = [name for name in new if "/" not in name]
+        others = [name for name in new if "/" in name] + gone
+        others.sort(key=lambda name: name.startswith("checkpoints/"))  # stable: copies stay before removals
         with reaching(self._url, "written to"):
-            for checkpoints in (False, True):
-                for name in new:
-                    if "/" in name and name.startswith("checkpoints/") == checkpoints:
-                        self._put(name, now)
-                for name in gone:
-                    if name.startswith("checkpoints/") == checkpoints:
-                        if self._storage.exists(self._place(name)):
-                            self._storage.rm_file(self._place(name))
-                        del self._here[name]
-            for name in (name for name in new if "/" not in name):
-                self._put(name, now)
+            for name in others + results:
+                target = f"{self._root}/{name}"
+                if name in local:
+                    self._storage.makedirs(target.rpartition("/")[0], exist_ok=True)
+                    self._storage.put_file(str(self.folder / name), target)
+                    self._local[name] = local[name]
+                else:
+                    if self._storage.exists(target):
+                        self._storage.rm_file(target)
+                    del self._local[name]
 
     def keep(self) -> Path:
         """Leaves the local folder where it is, for good."""
         self._removal.detach()
         return self.folder
 
-    def _put(self, name: str, now: dict[str, tuple[int, int]]) -> None:
-        self._storage.makedirs(self._place(name).rpartition("/")[0], exist_ok=True)
-        self._storage.put_file(str(self.folder / name), self._place(name))
-        self._here[name] = now[name]
-
-    def _place(self, name: str) -> str:
-        return f"{self._url.path.rstrip('/')}/{name}"
-
-    def _files(self) -> Iterator[tuple[str, tuple[int, int]]]:
-        """The local files, each with what changes whenever it is written to."""
-        for file in self.folder.rglob("*"):
-            if file.is_file() and file.suffix != DRAFT:
-                state = file.stat()
-                yield file.relative_to(self.folder).as_posix(), (state.st_mtime_ns, state.st_size)
+    def _local_versions(self) -> dict[str, tuple[int, int]]:
+        """Name → modification time and size of each local file."""
+        files = (file for file in self.folder.rglob("*") if file.is_file() and file.suffix != DRAFT)
+        stats = {file.relative_to(self.folder).as_posix(): file.stat() for file in files}
+        return {name: (stat.st_mtime_ns, stat.st_size) for name, stat in stats.items()}

@@ -27,10 +27,10 @@ def flat(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
     >>> flat({"play": {"moves": 10}, "seed": 1})
     {'play.moves': 10, 'seed': 1}
     """
-    found: dict[str, Any] = {}
+    leaves: dict[str, Any] = {}
     for name, value in tree.items():
-        found |= flat(value, f"{prefix}{name}.") if isinstance(value, Mapping) else {f"{prefix}{name}": value}
-    return found
+        leaves |= flat(value, f"{prefix}{name}.") if isinstance(value, Mapping) else {f"{prefix}{name}": value}
+    return leaves
 
 
 def finite(value: Any) -> Any:
@@ -65,7 +65,7 @@ _KEY = re.compile(
 
 
 def without_credentials(value: Any) -> Any:
-    """The same text, or tree of dictionaries, lists and tuples, without what URLs in it give access with.
+    """The same text, or tree of dictionaries, lists and tuples, without the passwords and tokens of its URLs.
 
     Whatever is written or shown goes through here; what is opened does not.
 
@@ -89,7 +89,7 @@ _LONGEST, _LONGEST_PATH = 255, 4000
 
 
 def readable(name: str) -> str:
-    """What of a text can stand in a file name: letters, digits, `-`, `_`, and dots inside.
+    """A text reduced to what is safe in a file name: letters, digits, `-`, `_`, and dots inside.
 
     At most 80 bytes of UTF-8, and maybe nothing.
 
@@ -155,10 +155,10 @@ def run_path(text: str | RunPath) -> RunPath:
     if isinstance(text, Path):
         return text
     if not isinstance(text, UPath):
-        found = _URL.match(text)
-        if found is None:
-            return Path(_possible(text))
-        text = _remote(text, found["protocol"])
+        url = _URL.match(text)
+        if url is None:
+            return Path(_require_valid(text))
+        text = _remote(text, url["protocol"])
     return Path(text.path) if text.protocol in _LOCAL else text
 
 
@@ -253,7 +253,7 @@ def write_whole(path: RunPath, data: bytes) -> None:
 
 
 DRAFT = ".draft"
-"""What the names of files end with that are not written to their end."""
+"""Suffix of a file while it is written."""
 
 
 @contextmanager
@@ -276,7 +276,7 @@ def whole_file(path: Path) -> Iterator[IO[bytes]]:
 
 
 def read_times(file: Path, *columns: str) -> list[tuple[Any, ...]]:
-    """What a user's text file holds: on each line a time, and after commas the texts of the named columns.
+    """Reads a user's text file: on each line a time, and after commas the texts of the named columns.
 
     Raises:
         ValueError: it cannot be read, or holds something else.
@@ -289,16 +289,16 @@ def read_times(file: Path, *columns: str) -> list[tuple[Any, ...]]:
         rows = [row for row in csv.reader(data.decode("utf-8").splitlines()) if any(map(str.strip, row))]
     except (OSError, ValueError, csv.Error) as error:
         raise ValueError(f"{file} cannot be read as text: {error}") from None
-    found = list[tuple[Any, ...]]()
+    entries = list[tuple[Any, ...]]()
     for time, *rest in rows:
         if len(rest) != len(columns):
             expected = ",".join(("time", *columns))
             raise ValueError(f"{file} has the line {','.join((time, *rest))!r}, expected {expected}")
         try:
-            found.append((float(time), *map(str.strip, rest)))
+            entries.append((float(time), *map(str.strip, rest)))
         except ValueError:
             raise ValueError(f"{file} has {time.strip()!r} where a time is expected") from None
-    return found
+    return entries
 
 
 def synchronise(folder: Path) -> None:
@@ -310,8 +310,8 @@ def synchronise(folder: Path) -> None:
         os.close(handle)
 
 
-def _possible(text: str) -> str:
-    """A local path that the file system can be asked about."""
+def _require_valid(text: str) -> str:
+    """Refuses a local path that no file system accepts."""
     try:
         name = os.fsencode(text)
     except UnicodeEncodeError:
@@ -324,6 +324,7 @@ def _possible(text: str) -> str:
 
 
 def _remote(text: str, protocol: str) -> UPath:
+    """The path of a URL, with user and password moved to the options of its storage."""
     shown = without_credentials(text)
     try:
         get_filesystem_class(protocol)

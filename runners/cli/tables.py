@@ -16,7 +16,7 @@ from ...games.theory import NoClosedFormError, expected_regrets
 from ...topology import UnanchoredError, effective_sources, influence, self_weights
 from ..engines.observation import LazySequence
 from ..evaluation.costs import privacy_sentence, unpaid_sentence
-from ..evaluation.outcome import PLAYER_COLUMNS, Column, Outcome, PlayerOutcome
+from ..evaluation.outcome import PLAYER_COLUMNS, Outcome, PlayerOutcome
 from ..experiments.understood import DataView, shorten, told_rows
 from ..runs.progress import harmless
 from ..studies.measures import column_title
@@ -63,40 +63,30 @@ _LAST = "rate_ratio"
 
 def run_summary(outcome: Outcome) -> Group:
     """What happened in a sentence, the main figures, and the first warning."""
+    summary = outcome.summary()
+    predicted, error, gap = summary["predicted"], summary["equilibrium_error"], summary["nash_gap"]
     lines = Table.grid(padding=(0, 2, 0, 0))
-    for name, text in _figures(outcome):
-        lines.add_row(name, text)
-    warnings = list(_warnings(outcome))
-    if warnings:
+    lines.add_row("outcome", outcome.outcome)
+    if outcome.outcome != "converged":
+        lines.add_row("reason", outcome.diagnosis.reasons[0])
+    if error["rms"] is not None and outcome.honest_error is None:  # else black boxes, or see the headline
+        floor = _number(predicted["noise_floor_rms"])
+        lines.add_row("distance", f"{_number(error['rms'])} from the equilibrium, predicted {floor}")
+        lines.add_row("speed", _speed(outcome, predicted["rate"]))
+        expected = _expected_regret(outcome)
+        noise = "" if expected is None else f"; the noise of messages alone makes {_number(expected)}"
+        lines.add_row("regret", f"at most {_number(gap['max'])} nats, {_number(gap['mean'])} on average{noise}")
+    setting = f"{_counted(summary['players'], 'player')} on {summary['runner']}, seed {summary['seed']}"
+    traffic = f"{summary['moves']:,} moves and {summary['messages']:,} messages ({decimal(summary['bytes'])})"
+    late = outcome.last.undelivered
+    replaced = f"; {late:,} more were lost or replaced by newer ones" if late else ""
+    lines.add_row("played", f"{setting}: {traffic} in {summary['seconds']:.1f} s{replaced}")
+    if privacy := privacy_sentence(summary["privacy"], summary["players"]):
+        lines.add_row("privacy", privacy)
+    if warnings := list(_warnings(outcome)):
         more = f" ({len(warnings) - 1} more: see `nashgossip report`)" if len(warnings) > 1 else ""
         lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
     return Group(Text(harmless(outcome.headline), style="bold"), "", lines)
-
-
-def _figures(outcome: Outcome) -> Iterator[tuple[str, str]]:
-    """Names and values of the main results of a run."""
-    s = outcome.summary()
-    predicted, error, gap = s["predicted"], s["equilibrium_error"], s["nash_gap"]
-    yield "outcome", outcome.outcome
-    if outcome.outcome != "converged":
-        yield "reason", outcome.diagnosis.reasons[0]
-    if error["rms"] is not None and outcome.honest_error is None:  # else black boxes, or see the headline
-        floor = _number(predicted["noise_floor_rms"])
-        yield "distance", f"{_number(error['rms'])} from the equilibrium, predicted {floor}"
-        yield "speed", _speed(outcome, predicted["rate"])
-        expected = _expected_regret(outcome)
-        noise = "" if expected is None else f"; the noise of messages alone makes {_number(expected)}"
-        yield "regret", f"at most {_number(gap['max'])} nats, {_number(gap['mean'])} on average{noise}"
-    late = outcome.last.undelivered
-    replaced = f"; {late:,} more were lost or replaced by newer ones" if late else ""
-    yield (
-        "played",
-        f"{s['players']:,} player{'s' * (s['players'] != 1)} on {s['runner']}, seed {s['seed']}: "
-        f"{s['moves']:,} moves and {s['messages']:,} "
-        f"messages ({decimal(s['bytes'])}) in {s['seconds']:.1f} s{replaced}",
-    )
-    if told := privacy_sentence(s["privacy"], s["players"]):
-        yield "privacy", told
 
 
 def _speed(outcome: Outcome, predicted: float | None) -> str:
@@ -116,14 +106,14 @@ def _expected_regret(outcome: Outcome) -> float | None:
     if outcome.examiner is None or outcome.outcome != "converged" or outcome.changes:
         return None
     try:
-        found = expected_regrets(outcome.examiner.game, outcome.prediction.schedule)
+        regrets = expected_regrets(outcome.examiner.game, outcome.prediction.schedule)
     except NoClosedFormError:
         return None
-    return None if found is None else float(found.mean())
+    return None if regrets is None else float(regrets.mean())
 
 
 def _shrinks(rate: float | None) -> str:
-    """What a slope of the logarithm does to the distance in a move."""
+    """The percentage by which the distance shrinks in a move, given the slope of its logarithm."""
     return "–" if rate is None else f"{100 * (1 - np.exp(rate)):.3g} %"
 
 
@@ -138,8 +128,8 @@ def _warnings(outcome: Outcome) -> Iterator[str]:
         if c.verdict != "agrees" and outcome.honest_error is None:  # they are of a game in which all are honest
             yield f"prediction and measurement disagree; {c.sentence}" if c.verdict == "disagrees" else c.sentence
     spent = [(p.player, p.privacy.epsilon, p.privacy.exhausted) for p in listed if p.privacy is not None]
-    if told := unpaid_sentence(spent):
-        yield told
+    if unpaid := unpaid_sentence(spent):
+        yield unpaid
     if rejected := sum(sum(p.rejected.values()) for p in listed):
         yield f"{rejected} messages were rejected; players.json names the reasons"
 
@@ -150,14 +140,17 @@ def player_table(outcome: Outcome, width: int) -> Group:
         return Group(f"players.json has the figures of all {len(outcome.players):,} players")
     players = list(outcome.players)
     names = [one_line(p.title if p.present else f"{p.title} (absent)") for p in players]
-    room = width + 1 - _wide({"player": names})  # no blank follows the last column
-    shares, told, room = _fitting_shares(players, room)
+    room = width + 1 - _width({"player": names})  # no blank follows the last column
+    shares, share_legend, room = _fitting_shares(players, room)
     figures: dict[str, list[str]] = {}
     meanings = []
-    for column in _columns(players):
-        head, meaning = _HEADS[column.name]
-        cells = [_cell(column.read(player)) for player in players]
-        if (room := room - _wide({head: cells})) < 0:
+    columns = {column.name: column for column in PLAYER_COLUMNS}
+    for name, (head, meaning) in _HEADS.items():
+        values = [columns[name].read(player) for player in players]
+        if all(value is None for value in values):
+            continue
+        cells = [_cell(value) for value in values]
+        if (room := room - _width({head: cells})) < 0:
             break
         figures[head] = cells
         meanings.append(f"{head}: {meaning}")
@@ -169,7 +162,7 @@ def player_table(outcome: Outcome, width: int) -> Group:
         table.add_column(head, justify="right", no_wrap=True)
     for line in zip(names, *figures.values(), *shares.values(), strict=True):
         table.add_row(*line)
-    return Group(table, *meanings, *told)
+    return Group(table, *meanings, *share_legend)
 
 
 def one_line(text: str, most: int = 40) -> str:
@@ -182,7 +175,7 @@ def one_line(text: str, most: int = 40) -> str:
     return shorten(plain, most)
 
 
-def _wide(columns: Mapping[str, Sequence[str]]) -> int:
+def _width(columns: Mapping[str, Sequence[str]]) -> int:
     """The width of columns, with a space after each."""
     return sum(max(map(cell_len, [head, *cells])) + 1 for head, cells in columns.items())
 
@@ -198,21 +191,16 @@ def _fitting_shares(players: Sequence[PlayerOutcome], room: int) -> tuple[dict[s
     classes, names = range(len(mixture)), [one_line(name) for name in players[0].class_names]
     shares = [[_share(p, c) for p in players] for c in classes]
     if names and len({*names, "owns", "player"}) == len(names) + 2:
-        owned = ["all" if len(p.own_classes) == len(names) else _ranges(p.own_classes, names) for p in players]
+        owned_names = [[names[c] for c in p.own_classes] for p in players]
+        owned = ["all" if len(own) == len(names) else ", ".join(own) for own in owned_names]
         named = {"owns": owned, **dict(zip(names, shares, strict=True))}
-        if _wide(named) <= room - _LEFT:
-            return named, [f"under a class: {_SHARES}"], room - _wide(named)
+        if _width(named) <= room - _LEFT:
+            return named, [f"under a class: {_SHARES}"], room - _width(named)
     numbered = {"owns": [_ranges(p.own_classes) for p in players], **dict(zip(map(str, classes), shares, strict=True))}
-    if _wide(numbered) > room:
+    if _width(numbered) > room:
         return {}, [], room
-    called = [f"classes: {', '.join(f'{c} {name}' for c, name in enumerate(names))}"] if names else []
-    return numbered, [f"0 to {classes[-1]}: {_SHARES}", *called], room - _wide(numbered)
-
-
-def _columns(players: Sequence[PlayerOutcome]) -> list[Column[PlayerOutcome]]:
-    """The figures that at least one player has."""
-    known = {column.name: column for column in PLAYER_COLUMNS}
-    return [known[name] for name in _HEADS if any(known[name].read(player) is not None for player in players)]
+    legend = [f"classes: {', '.join(f'{c} {name}' for c, name in enumerate(names))}"] if names else []
+    return numbered, [f"0 to {classes[-1]}: {_SHARES}", *legend], room - _width(numbered)
 
 
 def _cell(value: Any) -> str:
@@ -226,10 +214,8 @@ def _share(player: PlayerOutcome, c: int) -> str:
     return "/".join("–" if m is None else f"{100 * m[c]:.0f}" for m in (player.mixture, player.predicted_mixture))
 
 
-def _ranges(classes: list[int], names: Sequence[str] = ()) -> str:
-    """`[0, 1, 2, 5]` as `0-2,5`, or by name."""
-    if names:
-        return ", ".join(names[c] for c in classes)
+def _ranges(classes: list[int]) -> str:
+    """`[0, 1, 2, 5]` as `0-2,5`."""
     runs: list[list[int]] = []
     for c in classes:
         if runs and c == runs[-1][1] + 1:
@@ -239,67 +225,54 @@ def _ranges(classes: list[int], names: Sequence[str] = ()) -> str:
     return ",".join(str(a) if a == b else f"{a}-{b}" for a, b in runs)
 
 
-def study_table(found: Study, width: int) -> Table:
+def study_table(study: Study, width: int) -> Table:
     """The points of a study, with as many columns as fit into a width without a broken word or number."""
-    title = f"{found.file.name}: means over {found.file.replicates} seeds"
-    table, names = _bare_table(), _study_columns(found)
-    table.title, table.title_justify = title, "left"
-    rows = found.points.slice(0, _MOST_POINTS).to_pylist()
-    texts = [[_head(name), *(mean_words(row, name, digits=1) for row in rows)] for name in names]
-    widths = _widths(texts, width)
-    for (head, *_), wide in zip(texts, widths, strict=False):
-        table.add_column(head, width=wide, overflow="fold")
-    for cells in list(zip(*texts[: len(widths)], strict=True))[1:]:
-        table.add_row(*cells)
-    if len(widths) < len(names):
-        table.caption, table.caption_justify = f"more in points.parquet: {', '.join(names[len(widths) :])}", "left"
+    table, names = _bare_table(), _study_columns(study)
+    table.title, table.title_justify = f"{study.file.name}: means over {study.file.replicates} seeds", "left"
+    rows = study.points.slice(0, _MOST_POINTS).to_pylist()
+    columns: list[list[str]] = []
+    for k, name in enumerate(names):
+        head, cells = column_title(name).replace(".", ".\n"), [mean_words(row, name, digits=1) for row in rows]
+        needed = max(map(len, [*head.split(), *cells]))  # headings may break between words, values do not
+        if columns and needed > width:
+            table.caption, table.caption_justify = f"more in points.parquet: {', '.join(names[k:])}", "left"
+            break
+        table.add_column(head, width=needed, overflow="fold")
+        columns.append(cells)
+        width -= needed + _BORDER
+    for line in zip(*columns, strict=True):
+        table.add_row(*line)
     return table
 
 
-def claim_table(found: Study) -> Table:
+def claim_table(study: Study) -> Table:
     """What a published claim expects, beside what was measured."""
     table = _bare_table()
     for head in ("setting", "figure", "claimed", "measured", "verdict"):
         table.add_column(head, overflow="fold")
-    for finding in found.findings:
+    for finding in study.findings:
         table.add_row(*finding_cells(finding))
     return table
 
 
-def _study_columns(found: Study) -> list[str]:
+def _study_columns(study: Study) -> list[str]:
     """The varied keys, and the first figures that are known; the measured rate wherever one is predicted."""
-    points = found.points
-    known = [n for n in figure_columns(points.column_names) if points.column(n).null_count < len(points)]
-    chosen = [n for n in MAIN_COLUMNS if n in known or (n == "measured_rate" and "predicted_rate" in known)]
+    points = study.points
+    filled = [n for n in figure_columns(points.column_names) if points.column(n).null_count < len(points)]
+    chosen = [n for n in MAIN_COLUMNS if n in filled or (n == "measured_rate" and "predicted_rate" in filled)]
     own = points.column_names.index(_LAST) + 1 if _LAST in points.column_names else 0  # where those of measures begin
-    rest = [n for n in points.column_names[own:] if n in known and n != "seconds"]
-    missing = ["trials"] if any(n < found.file.replicates for n in points.column("trials").to_pylist()) else []
+    rest = [n for n in points.column_names[own:] if n in filled and n != "seconds"]
+    missing = ["trials"] if any(n < study.file.replicates for n in points.column("trials").to_pylist()) else []
     asked = [n for n in chosen if n in rest]  # by the measures of the study
     names: dict[str, str] = {}  # each title once
-    for name in (*found.varied, *missing, *asked, *chosen, *rest):
+    for name in (*study.varied, *missing, *asked, *chosen, *rest):
         names.setdefault(column_title(name), name)
     return list(names.values())
 
 
-def _head(name: str) -> str:
-    return column_title(name).replace(".", ".\n")
-
-
-def _widths(texts: Sequence[Sequence[str]], room: int) -> list[int]:
-    """Widths of as many columns as have room: headings may break between words, values do not."""
-    widths: list[int] = []
-    for head, *values in texts:
-        width = max(map(len, [*head.split(), *values]))
-        if widths and width > room:
-            break
-        widths.append(width)
-        room -= width + _BORDER
-    return widths
-
-
-def data_parts(found: DataView) -> Iterator[Table | str]:
+def data_parts(data: DataView) -> Iterator[Table | str]:
     """How data was understood, as tables and lines."""
-    for dataset in found.datasets:
+    for dataset in data.datasets:
         yield f"{one_line(dataset.name, _LONGEST)}: {len(dataset):,} rows"
         table = _bare_table()
         table.add_column("column", overflow="fold", max_width=_NAME_WIDE)
@@ -311,11 +284,11 @@ def data_parts(found: DataView) -> Iterator[Table | str]:
         if len(dataset.views) > _MOST_COLUMNS:
             yield f"and {len(dataset.views) - _MOST_COLUMNS:,} columns more: --json has them all"
         yield ""
-    yield from found.notes
-    if found.rows:
-        yield told_rows(found.rows)
-    if found.spare:
-        yield f"{found.spare:,} rows are kept for tests, or belong to nobody"
+    yield from data.notes
+    if data.rows:
+        yield told_rows(data.rows)
+    if data.spare:
+        yield f"{data.spare:,} rows are kept for tests, or belong to nobody"
 
 
 def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
@@ -333,7 +306,7 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
     yield f"{counts}, spectral radius {figures['spectral_radius']:.3g}"
     if graph is not None:
         yield _topology_table(graph)
-        yield _SOURCES
+        yield "sources: from how many players, in effect, its model comes"
         if len(graph) > _SHOWN:
             yield f"{len(graph) - _SHOWN} more players"
     if figures.get("collapse") is not None:
@@ -341,37 +314,31 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
         yield from _collapse_lines(figures["collapse"])
     elif figures.get("unreached"):
         yield ""
-        yield f"collapse: no real data ever reaches {_some(figures['unreached'])} (gossip.echo is 1)"
+        yield f"collapse: no real data ever reaches {_listed(figures['unreached'])} (gossip.echo is 1)"
     yield ""
     yield _prediction_table(figures["predicted"])
-    yield _PREDICTION_LEGEND
+    yield "shrinks: by how much the distance to the equilibrium shrinks in a move"
+    yield "distance: what remains of it, as batches are finite (the noise floor)"
 
 
-_SOURCES = "sources: from how many players, in effect, its model comes"
-_PREDICTION_LEGEND = (
-    "shrinks: by how much the distance to the equilibrium shrinks in a move\n"
-    "distance: what remains of it, as batches are finite (the noise floor)"
-)
-
-
-def _collapse_lines(found: Mapping[str, Any]) -> Iterator[str]:
+def _collapse_lines(collapse: Mapping[str, Any]) -> Iterator[str]:
     """Which players collapse, and what would help, as `evaluation.prediction` gives it."""
-    lone, drifting = found["orphans"][0], found["drifting"]
-    more = len(found["orphans"]) - 1
+    lone, drifting = collapse["orphans"][0], collapse["drifting"]
+    more = len(collapse["orphans"]) - 1
     others = f" (nor {more} more such {'group' if more == 1 else 'groups'})" if more else ""
-    yield f"collapse: no real data ever reaches {_some(lone)}{others}"
-    yield f"{_some(drifting)} {'drifts' if len(drifting) == 1 else 'drift'} away from the equilibrium"
-    if found["uniform"]:
-        yield f"{_some(found['uniform'])} will generate rows that are all alike, or noise if their models blur"
-    edge = "" if found["edge"] is None else f"; so would listening to {found['edge'][0]}"
-    yield f"real data for {found['helper']} would save {found['saved']} of {len(drifting)}{edge}"
+    yield f"collapse: no real data ever reaches {_listed(lone)}{others}"
+    yield f"{_listed(drifting)} {'drifts' if len(drifting) == 1 else 'drift'} away from the equilibrium"
+    if collapse["uniform"]:
+        yield f"{_listed(collapse['uniform'])} will generate rows that are all alike, or noise if their models blur"
+    edge = "" if collapse["edge"] is None else f"; so would listening to {collapse['edge'][0]}"
+    yield f"real data for {collapse['helper']} would save {collapse['saved']} of {len(drifting)}{edge}"
 
 
 def _counted(count: int, thing: str) -> str:
     return f"{count:,} {thing}{'' if count == 1 else 's'}"
 
 
-def _some(players: Sequence[str], most: int = 8) -> str:
+def _listed(players: Sequence[str], most: int = 8) -> str:
     """Names of players, the first of many."""
     named = ", ".join(players[:most]) + (f" and {len(players) - most} more" if len(players) > most else "")
     return f"player{'' if len(players) == 1 else 's'} {named}"
@@ -409,14 +376,8 @@ def _topology_table(graph: Any) -> Table:
     except UnanchoredError:
         sources = np.full(len(shown), np.nan)  # players that no real data reaches have no sources
     for player, weight, effective in zip(shown, self_weights(graph), sources, strict=False):
-        heard, listeners = ([j for j in side if j != player] for side in (graph.pred[player], graph.succ[player]))
-        table.add_row(
-            str(player),
-            f"{weight:.3g}",
-            str(len(heard)),
-            str(len(listeners)),
-            "–" if np.isnan(effective) else f"{effective:.2f}",
-        )
+        degrees = [str(len(side.keys() - {player})) for side in (graph.pred[player], graph.succ[player])]
+        table.add_row(str(player), f"{weight:.3g}", *degrees, "–" if np.isnan(effective) else f"{effective:.2f}")
     return table
 
 

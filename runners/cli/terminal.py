@@ -16,14 +16,14 @@ import typer
 
 @contextlib.contextmanager
 def terminal(*, as_json: bool = False) -> Iterator["Terminal"]:
-    """Where a command writes in this block. What anything else prints goes to standard error.
+    """Yields the terminal of a command. Anything else that is printed in the block goes to standard error.
 
     Arguments:
         as_json: whether standard output is to get a JSON object, and nothing else.
     """
-    found = Terminal(sys.stdout, as_json=as_json)
+    term = Terminal(sys.stdout, as_json=as_json)
     with contextlib.redirect_stdout(sys.stderr):
-        yield found
+        yield term
 
 
 @final
@@ -33,15 +33,13 @@ class Terminal:
     def __init__(self, output: Any, *, as_json: bool) -> None:
         from ..runs.progress import Screen  # help and errors of typing come without it
 
-        self.as_json, self._output = as_json, output
+        self._as_json, self._output, self._results = as_json, output, Screen(file=output)
         self.console = Screen(stderr=True)  # texts come from files and players, too
 
     @property
     def width(self) -> int:
         """The width of standard output, in characters."""
-        from ..runs.progress import Screen
-
-        return Screen(file=self._output).width
+        return self._results.width
 
     def say(self, text: Any, style: str | None = None) -> None:
         """Prints a message to standard error."""
@@ -49,14 +47,11 @@ class Terminal:
 
     def answer(self, figures: Mapping[str, Any], parts: Iterable[Any] = ()) -> None:
         """Prints the result: the figures as JSON if that is wanted, else tables and lines."""
-        if self.as_json:
+        if self._as_json:
             print(json.dumps(figures, allow_nan=False), file=self._output, flush=True)
             return
-        from ..runs.progress import Screen
-
-        tables = Screen(file=self._output)
         for part in parts:
-            tables.print(part, soft_wrap=isinstance(part, str))
+            self._results.print(part, soft_wrap=isinstance(part, str))
 
     def fail(self, text: str, status: int) -> NoReturn:
         """Ends the command with an error."""
@@ -97,7 +92,7 @@ class _LastingStream(io.TextIOWrapper):
 
     @staticmethod
     def of(stream: Any) -> Any:
-        """The same stream; one of nothing where the process was started without."""
+        """Wraps a stream; the null device if the process was started without it."""
         if stream is None:
             return open(os.devnull, "w")
         return _LastingStream(stream.buffer, stream.encoding, "spelled", line_buffering=True)
@@ -133,9 +128,9 @@ def _spelled(error: UnicodeError) -> tuple[str, int]:
     """Characters that an encoding lacks, in plain letters: `α` as `alpha`, `é` as `e`."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
-    found = ""
+    spelling = ""
     for character in error.object[error.start : error.end]:
         greek = unicodedata.name(character, "").partition("GREEK SMALL LETTER ")[2].lower()
         ascii_only = unicodedata.normalize("NFKD", character).encode("ascii", "ignore").decode()
-        found += _SPELLED.get(character) or greek or ascii_only or "?"
-    return found, error.end
+        spelling += _SPELLED.get(character) or greek or ascii_only or "?"
+    return spelling, error.end

@@ -63,7 +63,7 @@ def _common(
         typer.Option("--version", callback=_say_version, is_eager=True, help="Print the version, and nothing else."),
     ] = False,
 ) -> None:
-    """What stands before the name of a command."""
+    """Options that stand before the name of a command."""
 
 
 def main() -> None:
@@ -76,7 +76,7 @@ def main() -> None:
             except Exception:
                 if not told_to_stop():
                     raise
-                # the signal went to the processes of Ray too, and what they did was to fail
+                # the signal went to the processes of Ray too, and made them fail
                 typer.echo("error: interrupted", err=True)
                 raise SystemExit(INTERRUPTED) from None
     except SystemExit as ended:
@@ -171,14 +171,14 @@ def run(
     from ..runs.trackers import require_observers
     from ..storage.paths import run_path
 
-    with terminal(as_json=as_json) as told, contextlib.ExitStack() as stack:
-        with told.request():
+    with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
+        with term.request():
             options = {"play.runner": runner, "seed": seed, "play.moves": moves, "cluster.address": address}
             plan = load_experiment(experiment, _changes(settings, options))
             require_observers(plan.observe, None if out is None else run_path(out))
             ready = prepare(plan, stack.enter_context(reading(plan)))
             directory = stack.enter_context(new_run(ready, out))
-        _play(ready, directory, told)
+        _play(ready, directory, term)
 
 
 @app.command()
@@ -205,29 +205,29 @@ def resume(
     from ..runs.run import read_run
     from ..runs.trackers import require_observers
 
-    with terminal(as_json=as_json) as told, contextlib.ExitStack() as stack:
-        with told.request():
+    with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
+        with term.request():
             for setting in settings or []:
                 if not setting.startswith(("observe.", "observe=")):
                     raise ExperimentError(f"--set {setting}: a run goes on as it began; expected a key of observe")
-            place = read_run(directory)
-            stack.enter_context(place.writing())
-            played = place.experiment.play.moves
-            if place.ended and (moves or played) <= played:
-                told.say(
-                    f"{place.path} has ended: {place.outcome}; nothing was changed. "
+            stored = read_run(directory)
+            stack.enter_context(stored.writing())
+            played = stored.experiment.play.moves
+            if stored.ended and (moves or played) <= played:
+                term.say(
+                    f"{stored.path} has ended: {stored.outcome}; nothing was changed. "
                     "To play on, say up to how many moves: --moves N"
                 )
-                told.answer(place.summary or {})
+                term.answer(stored.summary or {})
                 return
             changes = _changes(settings, {"play.moves": moves, "cluster.address": address})
-            plan = load_experiment(place.folder / "experiment.yaml", changes)
+            plan = load_experiment(stored.folder / "experiment.yaml", changes)
             require_observers(plan.observe)
             ready = prepare(plan, stack.enter_context(reading(plan)))
-        _play(ready, place, told, resumed=True, changed=moves is not None or bool(settings))
+        _play(ready, stored, term, resumed=True, changed=moves is not None or bool(settings))
 
 
-def _play(ready: "Prepared", directory: "Run", told: Terminal, *, resumed: bool = False, changed: bool = False) -> None:
+def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool = False, changed: bool = False) -> None:
     """Plays an experiment to its end in its directory, and shows its results.
 
     A run that does not come to its end leaves the program, and says how to go on.
@@ -239,54 +239,48 @@ def _play(ready: "Prepared", directory: "Run", told: Terminal, *, resumed: bool 
     """
     from ...agents import ModelError
     from ..engines.cluster.errors import StartError, TooLargeError
-    from ..experiments.experiment import dump_experiment
     from ..runs.checkpointing import Interrupted
     from ..runs.progress import ProgressDisplay
     from ..runs.session import Session
     from ..storage.checkpoints import CheckpointError
-    from ..storage.formats import write_consent
-    from ..storage.paths import StorageError, without_credentials, write_whole
+    from ..storage.paths import StorageError, without_credentials
     from ..storage.tables import RecordsError
 
-    def left() -> str:
+    def how_to_resume() -> str:
         if not directory.has_records:
             return " before its first record"
         return f"; what was recorded until then is in {directory.path}; go on with: nashgossip resume {directory.path}"
 
     def abandon() -> None:
-        told.console.show_cursor()  # a bar hides it
+        term.console.show_cursor()  # a bar hides it
         with contextlib.suppress(typer.Exit):
-            told.fail(f"interrupted{left()}", INTERRUPTED)
+            term.fail(f"interrupted{how_to_resume()}", INTERRUPTED)
         os._exit(INTERRUPTED)
 
-    with ProgressDisplay(told.console) as progress:
+    with ProgressDisplay(term.console) as progress:
         session = Session(ready, directory, progress, abandon)
         if resumed:
-            with told.request():
-                session.restore()
-                if changed:
-                    text = without_credentials(dump_experiment(ready.plan))
-                    write_whole(directory.folder / "experiment.yaml", text.encode())
-                write_consent(directory.folder)
+            with term.request():
+                session.restore(changed=changed)
         try:
             outcome = session.play()
         except ModelError as error:
             for note in getattr(error, "__notes__", ()):
-                told.say(without_credentials(note), "dim")
-            told.fail(f"{error}{left()}", 1)
+                term.say(without_credentials(note), "dim")
+            term.fail(f"{error}{how_to_resume()}", 1)
         except (StartError, StorageError) as error:
-            told.fail(str(error), 1)
+            term.fail(str(error), 1)
         except (TooLargeError, CheckpointError, RecordsError) as error:
-            told.fail(str(error), 2)
+            term.fail(str(error), 2)
         except (KeyboardInterrupt, Interrupted):
-            told.fail(f"interrupted{left()}", INTERRUPTED)
+            term.fail(f"interrupted{how_to_resume()}", INTERRUPTED)
         except Exception as error:
             if isinstance(error, ValueError) and not directory.has_records:  # such as a model that cannot be made
-                told.fail(str(error), 2)
+                term.fail(str(error), 2)
             logging.getLogger(__name__).debug("the run failed", exc_info=True)
-            when, then = ("", left()) if directory.has_records else (left(), "")
-            told.fail(f"the run failed{when}: {type(error).__name__}: {error}{then}", 1)
-    _show(outcome, ready, directory, told)
+            when, then = ("", how_to_resume()) if directory.has_records else (how_to_resume(), "")
+            term.fail(f"the run failed{when}: {type(error).__name__}: {error}{then}", 1)
+    _show(outcome, ready, directory, term)
 
 
 @app.command()
@@ -301,19 +295,19 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
     from ..runs.run import read_run
     from ..runs.session import Session
 
-    with terminal(as_json=as_json) as told, contextlib.ExitStack() as stack:
-        with told.request():
-            place = read_run(directory)
-            stack.enter_context(place.writing())
+    with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
+        with term.request():
+            stored = read_run(directory)
+            stack.enter_context(stored.writing())
             changes = _changes(["observe={}"], {"cluster.address": address})  # no trackers
-            plan = load_experiment(place.folder / "experiment.yaml", changes)
+            plan = load_experiment(stored.folder / "experiment.yaml", changes)
             ready = prepare(plan, stack.enter_context(reading(plan)))
-            with ProgressDisplay(told.console) as progress:
-                outcome = Session(ready, place, progress).conclude()
-        _show(outcome, ready, place, told)
+            with ProgressDisplay(term.console) as progress:
+                outcome = Session(ready, stored, progress).conclude()
+        _show(outcome, ready, stored, term)
 
 
-def _show(outcome: "Outcome", ready: "Prepared", directory: "Run", told: Terminal) -> None:
+def _show(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
     """Draws the pictures of a run, and prints its results."""
     from ..reports.figures import draw_run
     from .tables import player_table, run_summary
@@ -322,15 +316,15 @@ def _show(outcome: "Outcome", ready: "Prepared", directory: "Run", told: Termina
     try:
         pictures = draw_run(outcome, directory.path)
     except Exception as error:  # everything else has been written
-        told.say(f"no picture: {type(error).__name__}: {error}", "yellow")
-    told.answer(outcome.summary(), [run_summary(outcome), "", player_table(outcome, told.width), ""])
-    told.console.print(f"written to {directory.path}: records, summary.json, players.json")
+        term.say(f"no picture: {type(error).__name__}: {error}", "yellow")
+    term.answer(outcome.summary(), [run_summary(outcome), "", player_table(outcome, term.width), ""])
+    term.console.print(f"written to {directory.path}: records, summary.json, players.json")
     for picture in pictures:
-        told.say(f"picture: {picture}")
+        term.say(f"picture: {picture}")
     if ready.plan.audit.batches:
-        told.say(f"now: nashgossip audit {directory.path}")
+        term.say(f"now: nashgossip audit {directory.path}")
     if not directory.ended:
-        told.fail(f"make room, then: nashgossip conclude {directory.path}", 1)
+        term.fail(f"make room, then: nashgossip conclude {directory.path}", 1)
 
 
 # --- studies ---------------------------------------------------------------------------------------------------------
@@ -387,34 +381,34 @@ def study(
             progress.say(f"trial {row['trial']} failed: {row['error']}", warning=True)
         progress(done, total, f"{done} of {total} trials" + (f", {failed} failed" if failed else ""))
 
-    with terminal(as_json=as_json) as told:
+    with terminal(as_json=as_json) as term:
         try:
-            with told.request():
+            with term.request():
                 changes = [*(settings or []), *map(varying, vary or [])]
                 changes += [f"measure.{name}" + "={}" * ("=" not in name) for name in measure or []]
-                with ProgressDisplay(told.console) as progress:
-                    found = play_study(
+                with ProgressDisplay(term.console) as progress:
+                    result = play_study(
                         source, out=out, settings=changes, seed=seed, jobs=jobs, on_start=on_start, on_trial=on_trial
                     )
         except KeyboardInterrupt as error:
-            told.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)
+            term.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)
         parts: list[Any] = []
-        if found.file.claim is not None:
-            parts += [f"{found.file.claim.says}\n({found.file.claim.source})\n", claim_table(found), found.verdict]
-        elif found.answer is not None:
-            parts.append(found.answer)
-        if len(found.points):
-            parts.append(study_table(found, told.width))
-        told.answer(found.summary(), parts)
-        curves = "" if found.curves is None else ", curves.parquet"
-        told.say(f"written to {found.path}: table.parquet, points.parquet{curves}")
-        for name in found.figures:
+        if result.file.claim is not None:
+            parts += [f"{result.file.claim.says}\n({result.file.claim.source})\n", claim_table(result), result.verdict]
+        elif result.answer is not None:
+            parts.append(result.answer)
+        if len(result.points):
+            parts.append(study_table(result, term.width))
+        term.answer(result.summary(), parts)
+        curves = "" if result.curves is None else ", curves.parquet"
+        term.say(f"written to {result.path}: table.parquet, points.parquet{curves}")
+        for name in result.figures:
             try:
-                for file in figures.draw_study(found, [name]):
-                    told.say(f"figure: {file}")
+                for file in figures.draw_study(result, [name]):
+                    term.say(f"figure: {file}")
             except StudyError as error:  # everything has been played
-                told.say(f"no figure {name}: {error}", "yellow")
-    if found.failed:
+                term.say(f"no figure {name}: {error}", "yellow")
+    if result.failed:
         raise typer.Exit(1)
 
 
@@ -458,7 +452,7 @@ def reproduce(
         for name, says in claim_names().items():
             typer.echo(f"{name:20s}{says}")
         return
-    with terminal() as told, told.request():
+    with terminal() as term, term.request():
         require_name("claim", claim, claim_names())
     study(claim, settings=settings, jobs=jobs, out=out, as_json=as_json)
 
@@ -491,17 +485,17 @@ def report(
     from ..studies.papers import save_for_paper
     from ..studies.study import StudyError
 
-    with terminal() as told:
-        with told.request():
+    with terminal() as term:
+        with term.request():
             is_study = (run_path(directory) / "study.yaml").is_file()
             if is_study and animate:
                 raise StudyError(f"{directory} is a study, but --animate is for a run; leave it out, or play a run")
             write = write_study_report if is_study else animation.animate if animate else run_page.write_report
             file = write(directory, out)
             saved = [] if save is None else save_for_paper(directory, save)
-        told.say(f"{'picture' if animate else 'report'}: {file}")
+        term.say(f"{'picture' if animate else 'report'}: {file}")
         if saved:
-            told.say(f"for a paper: {', '.join(each.name for each in saved)} in {save}")
+            term.say(f"for a paper: {', '.join(each.name for each in saved)} in {save}")
 
 
 @app.command()
@@ -521,12 +515,12 @@ def compare(
     from ..studies.page import write_study_report
     from .tables import study_table
 
-    with terminal(as_json=as_json) as told:
-        with told.request():
-            found = side_by_side(runs, out=out)
-            files = [*draw_study(found), write_study_report(found)]
-        told.answer(found.summary(), [study_table(found, told.width)])
-        told.say(f"written to {found.path}: {', '.join(file.name for file in files)}, points.parquet")
+    with terminal(as_json=as_json) as term:
+        with term.request():
+            comparison = side_by_side(runs, out=out)
+            files = [*draw_study(comparison), write_study_report(comparison)]
+        term.answer(comparison.summary(), [study_table(comparison, term.width)])
+        term.say(f"written to {comparison.path}: {', '.join(file.name for file in files)}, points.parquet")
 
 
 @app.command()
@@ -543,8 +537,8 @@ def watch(
     """Show a run as a web page while it plays; Ctrl-C ends it."""
     from ..reports.live import watch_run
 
-    with terminal() as told, told.request():
-        on_start: Callable[[str], None] = lambda address: told.say(f"watch: {address}")  # noqa: E731
+    with terminal() as term, term.request():
+        on_start: Callable[[str], None] = lambda address: term.say(f"watch: {address}")  # noqa: E731
         watch_run(directory, host=host, port=port, hosts=allowed or (), until_end=until_end, on_start=on_start)
 
 
@@ -564,15 +558,15 @@ def audit(
     from ..audits.page import audit_lines, write_audit
     from ..runs.progress import ProgressDisplay
 
-    with terminal(as_json=as_json) as told:
-        with told.request():
-            with ProgressDisplay(told.console) as progress:
-                found = audit_run(directory, shadows=shadows, seed=seed, on_step=progress)
-            files = write_audit(directory, found)
-        for line in audit_lines(found):
-            told.say(line)
-        told.say(f"written: {', '.join(map(str, files))}")
-        told.answer(found.figures())
+    with terminal(as_json=as_json) as term:
+        with term.request():
+            with ProgressDisplay(term.console) as progress:
+                result = audit_run(directory, shadows=shadows, seed=seed, on_step=progress)
+            files = write_audit(directory, result)
+        for line in audit_lines(result):
+            term.say(line)
+        term.say(f"written: {', '.join(map(str, files))}")
+        term.answer(result.figures())
 
 
 @app.command()
@@ -593,14 +587,14 @@ def generate(
     """
     from ..runs.generate import generate as rows_of
 
-    with terminal() as told:
-        with told.request():
-            found = rows_of(directory, player, rows=rows, seed=seed)
-            found.write(out)
-        for note in found.notes:
-            told.say(note)
-        players = "player" if len(found.batches) == 1 else "players"
-        told.say(f"{rows:,} rows of each of {len(found.batches)} {players}: {out}")
+    with terminal() as term:
+        with term.request():
+            synthetic = rows_of(directory, player, rows=rows, seed=seed)
+            synthetic.write(out)
+        for note in synthetic.notes:
+            term.say(note)
+        players = "player" if len(synthetic.batches) == 1 else "players"
+        term.say(f"{rows:,} rows of each of {len(synthetic.batches)} {players}: {out}")
 
 
 # --- before a run ----------------------------------------------------------------------------------------------------
@@ -642,18 +636,18 @@ def data(
     from .tables import data_parts
 
     changes = _changes(settings, {"data.label": label, "data.player": player, "data.drop": drop or None})
-    with terminal(as_json=as_json) as told:
-        with told.request():
+    with terminal(as_json=as_json) as term:
+        with term.request():
             experiment = run_path(source) / "experiment.yaml"
             if experiment.is_file():  # a run
                 source = str(experiment)
             if source in experiment_names() or Path(source).suffix.lower() in (".yaml", ".yml"):
-                found = view_data(load_experiment(source, changes, to_play=False))
+                view = view_data(load_experiment(source, changes, to_play=False))
             elif Path(source).exists():
-                found = view_file(source, changes)
+                view = view_file(source, changes)
             else:
                 raise ExperimentError(f"there is no file {source}, and no built-in experiment of this name")
-        told.answer(found.as_json(), data_parts(found))
+        term.answer(view.as_json(), data_parts(view))
 
 
 @app.command()
@@ -686,23 +680,23 @@ def topology(
     from .tables import prediction_parts
 
     changes = _changes(settings, {"cluster.address": address, "observe": {}})  # no trackers
-    with terminal(as_json=as_json) as told:
-        with told.request():
+    with terminal(as_json=as_json) as term:
+        with term.request():
             if is_graph_file(source):  # read as `run` reads it
                 file = {"file": source} | ({} if directed is None else {"directed": directed})
                 plan = load_experiment("ring", [f"topology={json.dumps(file)}", *changes])
                 require_game(plan)
-                read = bare_graph(plan.topology)
-                graph = graph_with_alpha(read, plan.alpha, {})
-                for note in graph_notes(read, plan.alpha, own=True):
-                    told.say(note)
+                bare = bare_graph(plan.topology)
+                graph = graph_with_alpha(bare, plan.alpha, {})
+                for note in graph_notes(bare, plan.alpha, own=True):
+                    term.say(note)
                 validate(graph, anchored=False)
-                figures, come = {**graph_figures(graph, influenced=as_json), "changes": []}, list["Change"]()
+                figures, membership = {**graph_figures(graph, influenced=as_json), "changes": []}, list["Change"]()
             else:
                 plan = load_experiment(source, changes)
-                with reading(plan) as elsewhere:
-                    figures, graph, come = _predicted(prepare(plan, elsewhere, examined=False), influenced=as_json)
-        told.answer(figures, prediction_parts(figures, graph, come))
+                with reading(plan) as reader:
+                    figures, graph, membership = _predicted(prepare(plan, reader, examined=False), influenced=as_json)
+        term.answer(figures, prediction_parts(figures, graph, membership))
 
 
 def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], Any, "list[Change]"]:
@@ -724,9 +718,9 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
         last, options = phases.games[-1], {**options, "graphs": None}
     validate(last.graph, anchored=last.anchored)
     played = played_schedule(runner, last, options)
-    found = predict(last, played) if phases is None else phases.prediction(len(phases) - 1)
-    if found.noise_floor_rms is None:
-        found = simulate_run(runner, game, ready.options, moves=ready.plan.play.moves) or found
+    prediction = predict(last, played) if phases is None else phases.prediction(len(phases) - 1)
+    if prediction.noise_floor_rms is None:
+        prediction = simulate_run(runner, game, ready.options, moves=ready.plan.play.moves) or prediction
     changes = [] if phases is None else list(phases.planned())
-    known = graph_figures(last.graph, last, runner=runner, played=played, found=found, influenced=influenced)
-    return {**known, "changes": [change.figures() for change in changes[1:]]}, last.graph, changes
+    figures = graph_figures(last.graph, last, runner=runner, played=played, found=prediction, influenced=influenced)
+    return {**figures, "changes": [change.figures() for change in changes[1:]]}, last.graph, changes

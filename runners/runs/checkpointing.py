@@ -5,20 +5,17 @@ import json
 import time
 import uuid
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any, TypeAlias
 
 from ..engines.cluster.deployment import Deployment, Persistence
 from ..engines.loop import Simulation
 from ..experiments.experiment import Experiment
-from ..storage.checkpoints import CheckpointError, CheckpointStore
-from ..storage.paths import listing, remove_folder
+from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
+from ..storage.paths import remove_folder
 from .records import read_trace
 from .run import Run
-
-_CLUSTER = "cluster.json"
-"""Written by the engine `cluster`, before it makes any actor."""
 
 _REST = 10.0
 """The pause between two copies of a run to its URL is at least this many times as long as a copy takes."""
@@ -51,31 +48,24 @@ class LocalCheckpointing:
         self._plan, self._run, self._store = plan, run, CheckpointStore(run.folder, "checkpoints")
         self._saved: Any = None
 
-    @property
-    def resumed(self) -> bool:
-        """Whether `restore` found a checkpoint."""
-        return self._saved is not None
+    def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
+        """Finds the newest whole checkpoint; `say` is told of damaged ones, which are passed over.
 
-    def restore(self, say: Callable[[str], None]) -> None:
-        """Finds the newest whole checkpoint; records that came after it are taken back.
-
-        Arguments:
-            say: is told of checkpoints that are damaged and passed over.
+        Returns:
+            The arguments with which `RecordWriter` goes on from there; None if the run has to begin anew.
 
         Raises:
             CheckpointError: it is of a time after the end of the run.
         """
         self._saved = _newest(self._store, say)
-        if self.resumed and not self._saved["time"] < self._plan.play.moves:
+        if self._saved is None:
+            return None
+        if not self._saved["time"] < self._plan.play.moves:
             raise CheckpointError(
                 f"{self._store.folder} holds a checkpoint of time {self._saved['time']}, expected one before the end "
                 f"at {self._plan.play.moves}; there is nothing to go on with"
             )
-
-    @property
-    def writing(self) -> dict[str, Any]:
-        """How records are written: arguments of `RecordWriter`."""
-        return {"rows": self._saved["rows"] if self.resumed else None, "timed": self._plan.play.runner == "rounds"}
+        return {"rows": self._saved["rows"]}
 
     def options(self, flush: Flush, told_to_stop: Callable[[], bool]) -> dict[str, Any]:
         """The additional engine options that save checkpoints and resume from one.
@@ -87,27 +77,21 @@ class LocalCheckpointing:
         moves, spacing = self._plan.play.moves, self._plan.play.checkpoint_seconds
         due = time.monotonic() + spacing
 
-        def save(play: Simulation, number: int, now: float, ahead: float) -> None:
+        def save(play: Simulation, number: int, now: float, next_time: float) -> None:
             nonlocal due
             if now >= moves:
                 return  # the run is over: there is nothing to go on with
             stop = told_to_stop()
-            if stop or ahead >= moves or time.monotonic() >= due:
+            if stop or next_time >= moves or time.monotonic() >= due:
                 self._store.save({"play": play.state(), "time": now, "rows": flush()}, number)
                 if stop:
                     raise Interrupted
-                due = _copied(self._run, spacing)
+                due = _copy_to_url(self._run, spacing)
 
-        def on_round(now: Simulation) -> None:
-            save(now, now.number, now.number - 1.0, now.number)
-
-        def on_observation(now: Simulation) -> None:
-            save(now, now.observations, now.time, now.next_observation)
-
-        resume = {"resume": self._saved["play"]} if self.resumed else {}
+        resume = {} if self._saved is None else {"resume": self._saved["play"]}
         if self._plan.play.runner == "rounds":
-            return {"on_round": on_round, **resume}
-        return {"on_observation": on_observation, **resume}
+            return {"on_round": lambda sim: save(sim, sim.number, sim.number - 1.0, sim.number), **resume}
+        return {"on_observation": lambda sim: save(sim, sim.observations, sim.time, sim.next_observation), **resume}
 
 
 class ClusterCheckpointing:
@@ -123,34 +107,24 @@ class ClusterCheckpointing:
         self._deployment = deployment
         self._store = CheckpointStore(run.folder / "checkpoints", "laboratory")
         self._saved: Any = None
-        self._name = ""
+        self._name = ""  # under which the actors play; known before `options` only if the run is resumed
 
-    @property
-    def resumed(self) -> bool:
-        """See `LocalCheckpointing`."""
-        return bool(self._name)
-
-    def restore(self, say: Callable[[str], None]) -> None:
-        """Finds out under which name the actors play, and in rounds the newest checkpoint that all of them have."""
-        file = self._run.folder / _CLUSTER
+    def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
+        """See `LocalCheckpointing`. Reads the name of the run, and in rounds finds a checkpoint of all actors."""
+        file = self._run.folder / "cluster.json"
         if not file.is_file():
-            return  # no actor was ever started
+            return None  # the engine writes it before it makes any actor
         if self._rounds:
-            self._saved = _newest(self._store, say, self._require_actors)
-        if not self._rounds or self._saved is not None:
-            self._name = json.loads(file.read_text("utf-8"))["run"]
-
-    @property
-    def writing(self) -> dict[str, Any]:
-        """See `LocalCheckpointing`."""
-        if not self.resumed:
-            return {}
+            self._saved = _newest(self._store, say, actors=stores_in(self._store.parent))
+            if self._saved is None:
+                return None
+        self._name = json.loads(file.read_text("utf-8"))["run"]
         return {"rows": self._saved["rows"]} if self._rounds else {"resume": True}
 
     def options(self, flush: Flush, told_to_stop: Callable[[], bool]) -> dict[str, Any]:
         """See `LocalCheckpointing`."""
-        resume = self._totals() if self.resumed else None
-        if not self.resumed:
+        resume = self._totals() if self._name else None
+        if resume is None:
             remove_folder(self._run.folder / "checkpoints")  # of a run that was killed before its first common one
             self._name = f"{self._plan.name}-{uuid.uuid4().hex[:12]}"
         due = time.monotonic() + self._deployment.checkpoint_seconds
@@ -162,7 +136,7 @@ class ClusterCheckpointing:
                 raise Interrupted
             if not self._rounds and time.monotonic() >= due:
                 flush()
-                due = _copied(self._run, self._deployment.checkpoint_seconds)
+                due = _copy_to_url(self._run, self._deployment.checkpoint_seconds)
 
         def on_checkpoint(number: int, totals: dict[str, Any]) -> None:
             self._store.save({"number": number, "rows": flush(), "totals": totals}, number)
@@ -171,13 +145,6 @@ class ClusterCheckpointing:
         persistence = Persistence(resume=resume, on_observation=on_observation, on_checkpoint=on_checkpoint)
         storage = self._run.path.absolute()
         return {"deployment": replace(self._deployment, run=self._name, storage=storage, persistence=persistence)}
-
-    def _require_actors(self, number: int) -> None:
-        """Raises CheckpointError if one of the actors could not go back to a common checkpoint."""
-        for folder in listing(self._store.parent):
-            store = replace(self._store, name=folder.name)
-            if number in store.numbers():  # others came later, or had left
-                store.load(number)
 
     def _totals(self) -> dict[str, Any]:
         """The totals of the run: at the checkpoint in rounds, else at the last record."""
@@ -192,23 +159,21 @@ class ClusterCheckpointing:
         return {}
 
 
-def _copied(run: Run, spacing: float) -> float:
+def _copy_to_url(run: Run, spacing: float) -> float:
     """Copies what is new to the URL of a run, and returns when to do so again, by `time.monotonic`."""
     begun = time.monotonic()
     run.save()
     return time.monotonic() + max(spacing, _REST * (time.monotonic() - begun))
 
 
-def _newest(
-    store: CheckpointStore,
-    say: Callable[[str], None],
-    require_others: Callable[[int], None] = lambda number: None,
-) -> Any:
-    """The tree of the newest whole checkpoint; None where there is none, so that the run begins anew."""
+def _newest(store: CheckpointStore, say: Callable[[str], None], actors: Sequence[CheckpointStore] = ()) -> Any:
+    """The tree of the newest checkpoint that is whole in `store` and in those of the actors; None if there is none."""
     for number in reversed(store.numbers()):
         try:
             saved = store.load(number)
-            require_others(number)
+            for actor in actors:
+                if number in actor.numbers():  # others came later, or had left
+                    actor.load(number)
             return saved
         except CheckpointError as error:
             say(f"{error}; it is passed over")

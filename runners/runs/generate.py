@@ -2,11 +2,11 @@
 
 import json
 import re
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 
@@ -30,7 +30,7 @@ from ..storage.paths import RunPath, readable, write_whole
 from .records import MOST_PLAYERS
 from .run import Run
 from .samples import image_variable
-from .upgrade import whole_tree
+from .upgrade import upgraded_checkpoint
 
 _COLUMNS = "columns.json"
 
@@ -45,8 +45,6 @@ _AT_ONCE = 10_000
 _MANY_TOO_LOW = 0.01
 """Share of a column's values below its lower bound, above which a note is added."""
 
-_Make: TypeAlias = Callable[[], GenerativeModel]
-
 
 class GenerationError(ValueError):
     """A run holds no models that could generate rows here, or its rows cannot be written as asked.
@@ -59,16 +57,10 @@ class GenerationError(ValueError):
 
 
 def keep_columns(run: RunPath, game: Game | FleetGame) -> None:
-    """Writes what the columns of a user's table are, without any row, to `columns.json`; nothing of other data."""
-    if found := table_columns(game):
-        text = json.dumps([column.as_json() for column in found], ensure_ascii=False, indent=2)
+    """Describes the columns of a user's table in `columns.json`, without any row; does nothing for other data."""
+    if columns := table_columns(game):
+        text = json.dumps([column.as_json() for column in columns], ensure_ascii=False, indent=2)
         write_whole(run / _COLUMNS, f"{text}\n".encode())
-
-
-def columns_of(run: RunPath) -> tuple[Column, ...]:
-    """The columns of the table that a run learned from; nothing where it keeps none."""
-    file = run / _COLUMNS
-    return tuple(map(Column.from_json, json.loads(file.read_text("utf-8")))) if file.is_file() else ()
 
 
 def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
@@ -80,15 +72,14 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
         last: the last observation, with the players' states; of a game of arrays their mean parameters are enough.
     """
     spaces: dict[Space, int] = {}
-    kept = []
+    players = []
     for k, player in enumerate(game.players[:MOST_PLAYERS] if isinstance(game, FleetGame) else game.players):
         spec = PlayerSpec(game.family) if isinstance(game, FleetGame) else game.specs[player]
         if last.mean_parameters is not None:
             state: Any = {"mean": np.asarray(last.mean_parameters[k], np.float64), "steps": 0}
         else:
-            whole = last.states.get(player)
-            state = whole["model"] if whole is not None and whole["ready"] else None
-        kept.append(
+            state = _model_state(last.states.get(player))
+        players.append(
             {
                 "name": str(player),
                 "owner": spec.owner,
@@ -99,7 +90,7 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
             }
         )
     described = [[asdict(variable) for variable in space] for space in spaces]
-    CheckpointStore(run, _MODELS, kept=1).save({"spaces": described, "players": kept}, 0)
+    CheckpointStore(run, _MODELS, kept=1).save({"spaces": described, "players": players}, 0)
 
 
 # --- what is generated -----------------------------------------------------------------------------------------------
@@ -135,32 +126,32 @@ class Synthetic:
         if len({tuple(frame) for frame in frames}) > 1:  # else pandas makes 1.0 of 1 where others lack the column
             frames = [frame.astype({c: "Int64" for c in frame if frame[c].dtype.kind in "iu"}) for frame in frames]
         table = pd.concat(frames, ignore_index=True)
-        known = [column.name for column in self.columns if column.name in table]
-        first = [name for name in table if name not in known and name == self._owner]
-        return table[[*first, *known, *(name for name in table if name not in (*first, *known))]]
+        original = [column.name for column in self.columns if column.name in table]
+        first = [name for name in table if name not in original and name == self._owner]
+        return table[[*first, *original, *(name for name in table if name not in (*first, *original))]]
 
     @property
     def _owner(self) -> str | None:
         """The column that says whose row it is; None where nothing need say it."""
-        told = next((column.name for column in self.columns if column.kind == "player"), None)
-        return "player" if told is None and len(self.batches) > 1 else told
+        owner = next((column.name for column in self.columns if column.kind == "player"), None)
+        return "player" if owner is None and len(self.batches) > 1 else owner
 
     def _frame(self, player: str) -> Any:
         import pandas as pd
 
         batch = self.batches[player]
-        single = _part(batch, [variable.name for variable in batch.space if not variable.shape])
-        found = [] if self._owner is None else [pd.DataFrame({self._owner: [player] * len(batch)})]
-        found += [] if single is None else [table_of(self.columns, single)]
+        frames = [] if self._owner is None else [pd.DataFrame({self._owner: [player] * len(batch)})]
+        if scalars := tuple(variable for variable in batch.space if not variable.shape):
+            frames.append(table_of(self.columns, batch.restrict(Space(scalars))))
         for variable in batch.space:
             if is_text(variable):
-                found.append(pd.DataFrame({variable.name: decode_texts(batch[variable.name])}))
+                frames.append(pd.DataFrame({variable.name: decode_texts(batch[variable.name])}))
             elif variable.name in self.alphabets:
-                found.append(pd.DataFrame({variable.name: self.alphabets[variable.name].decode(batch[variable.name])}))
+                frames.append(pd.DataFrame({variable.name: self.alphabets[variable.name].decode(batch[variable.name])}))
             elif variable.shape:
                 values = batch[variable.name].reshape(len(batch), -1)
-                found.append(pd.DataFrame(values, columns=[f"{variable.name} {k}" for k in range(variable.size)]))
-        return pd.concat(found, axis=1)
+                frames.append(pd.DataFrame(values, columns=[f"{variable.name} {k}" for k in range(variable.size)]))
+        return pd.concat(frames, axis=1)
 
     def write(self, out: str | Path) -> Path:
         """Writes the rows to a table (`.csv`, `.tsv`, `.parquet`, `.xlsx`, `.jsonl`), or images and texts to a folder.
@@ -195,23 +186,29 @@ class Synthetic:
                     f"{where}.csv"
                 )
         for name, batch in self.batches.items():
-            self._write_files(batch, where / _file_name(name) if len(self.batches) > 1 else where)
+            self._write_files(batch, where / (readable(name) or "_") if len(self.batches) > 1 else where)
         return where
 
     def _write_files(self, batch: Batch, folder: Path) -> None:
         """A file for each row, in a folder for each class."""
-        image, labels = image_variable(batch), batch.space.labels
-        classes = [""] * len(batch)
-        if labels and (told := _part(batch, labels[:1])) is not None:
-            classes = table_of(self.columns, told).iloc[:, 0].astype(str).tolist()
-        texts = [] if image is not None else decode_texts(batch[next(v.name for v in batch.space if is_text(v))])
-        for k, word in enumerate(classes):
-            place = folder / _file_name(word) if labels else folder
+        folders = [folder] * len(batch)
+        if batch.space.labels:
+            labels = batch.restrict(Space((batch.space[batch.space.labels[0]],)))
+            classes = table_of(self.columns, labels).iloc[:, 0].astype(str)
+            folders = [folder / (readable(name) or "_") for name in classes]
+        for place in set(folders):
             place.mkdir(parents=True, exist_ok=True)
-            if image is not None:
-                _write_picture(batch[image][k], place / f"{k:06d}.png")
-            else:
-                (place / f"{k:06d}.txt").write_text(texts[k], "utf-8")
+        if (image := image_variable(batch)) is not None:
+            from PIL import Image
+
+            for k, values in enumerate(batch[image]):
+                pixels = (values.astype(np.float64).clip(0, 1) * 255).round().astype(np.uint8)
+                picture = Image.fromarray(pixels.transpose(1, 2, 0) if pixels.ndim == 3 else pixels)
+                picture.save(folders[k] / f"{k:06d}.png")
+        else:
+            variable = next(filter(is_text, batch.space))
+            for k, text in enumerate(decode_texts(batch[variable.name])):
+                (folders[k] / f"{k:06d}.txt").write_text(text, "utf-8")
 
 
 def generate(
@@ -235,30 +232,46 @@ def generate(
     """
     if rows < 1:
         raise ValueError(f"rows is {rows}, expected at least 1")
-    players, columns, alphabets, notes = _live(run) if isinstance(run, Outcome) else _stored(Run.existing(run))
-    if player is not None:
-        wanted = str(player)
-        if wanted not in [one.name for one in players]:
-            require_name("player", wanted, [one.title for one in players])
-        chosen = [one for one in players if wanted == one.name] or [one for one in players if wanted == one.title]
+    notes = []
+    if isinstance(run, Outcome):
+        if not run.states or run.examiner is None:
+            raise GenerationError(
+                "this outcome holds no models; play with keep_states=True, on another runner than fleet"
+            )
+        game, alphabets = run.examiner.game, run.examiner.alphabets
+        players, columns = _players_of(game, map(run.states.get, game.players)), table_columns(game)
     else:
-        chosen = [one for one in players if one.make is not None]
-        silent = [one.title for one in players if one.make is None]
+        stored = Run.existing(run)
+        plan, models = stored.experiment, CheckpointStore(stored.folder, _MODELS)
+        if models.numbers():
+            players, columns = _from_models(stored, models.load(0))
+        else:
+            players, columns = _from_checkpoints(stored)
+            notes.append("the models are those of the newest checkpoint, a little before the last move")
+        alphabets = lexicon_of(plan).alphabets if plan.data.source == "words" else {}
+
+    if player is None:
+        chosen = [one for one in players if one.state is not None]
         if not chosen:
             raise GenerationError("no player has learned anything that it could generate from")
-        if silent:
-            notes = (*notes, f"left out, as they have learned nothing: {', '.join(silent[:10])}")
-    drawn = {one.title: _drawn(one, rows, seed) for one in chosen}
-    return Synthetic(drawn, columns, alphabets, (*notes, *_clipping_notes(columns, drawn)))
+        if silent := [one.title for one in players if one.state is None]:
+            notes.append(f"left out, as they have learned nothing: {', '.join(silent[:10])}")
+    else:
+        chosen = [one for one in players if one.name == str(player)]
+        if not chosen:
+            require_name("player", str(player), [one.title for one in players])
+            chosen = [one for one in players if one.title == str(player)]
+    batches = {one.title: one.generate(rows, seed) for one in chosen}
+    return Synthetic(batches, columns, alphabets, (*notes, *_clipping_notes(columns, batches)))
 
 
 def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
     """A note with a remedy for each column whose values were often clipped at 0."""
     for column in columns:
         name = column.variable
-        found = [column.too_low(batch[name]) for batch in drawn.values() if name is not None and name in batch.space]
-        if found and sum(found) / len(found) > _MANY_TOO_LOW:
-            share = 100 * sum(found) / len(found)
+        shares = [column.too_low(batch[name]) for batch in drawn.values() if name is not None and name in batch.space]
+        if shares and sum(shares) / len(shares) > _MANY_TOO_LOW:
+            share = 100 * sum(shares) / len(shares)
             yield (
                 f"{column.name}: {share:.2g} % of its numbers came out below 0, and became 0, as a few real ones are "
                 f"large; --set data.options.kinds='{{{column.name}: log}}' lets players learn its logarithm"
@@ -267,149 +280,115 @@ def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> It
 
 @dataclass(frozen=True)
 class _Player:
-    """A player of a run: its position and name in the graph, the owner of its rows, and its model factory, if any.
+    """A player of a run: its position and name in the graph, the owner of its rows, and its model.
 
-    `latents` are variables of the model that no data hold.
+    `state` is None if the model has learned nothing. `latents` are variables of the model that no data hold.
     """
 
     position: int
     name: str
     owner: str | None
-    make: _Make | None
+    new_model: Callable[[], GenerativeModel]
+    state: Mapping[str, Any] | None
     latents: frozenset[str] = frozenset()
 
     @property
     def title(self) -> str:
         return self.name if self.owner is None else self.owner
 
-
-_Found: TypeAlias = tuple[list[_Player], tuple[Column, ...], Mapping[str, Alphabet], tuple[str, ...]]
-"""The players of a run, the columns of their table, alphabets, and notes on the models."""
-
-
-def _drawn(player: _Player, rows: int, seed: int) -> Batch:
-    if player.make is None:
-        raise GenerationError(
-            f"player {player.title} has learned nothing that it could generate from; choose another one"
-        )
-    model = player.make()
-    told = tuple(v for v in model.space if v.publish and v.name not in player.latents)
-    if not told:
-        raise GenerationError(f"player {player.title} publishes none of its variables; choose another one")
-    space = Space(told)
-    rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_GENERATE, player.position)))
-    sizes = [min(_AT_ONCE, rows - begun) for begun in range(0, rows, _AT_ONCE)]
-    return Batch.concatenate([model.generate(size, rng).restrict(space) for size in sizes])
+    def generate(self, rows: int, seed: int) -> Batch:
+        if self.state is None:
+            raise GenerationError(
+                f"player {self.title} has learned nothing that it could generate from; choose another one"
+            )
+        model, state = self.new_model(), dict(self.state)
+        if getattr(model, "accountant", None) is None:
+            state.pop("privacy", None)  # it learns no more, and so needs no privacy account
+        model.load(state)
+        published = tuple(v for v in model.space if v.publish and v.name not in self.latents)
+        if not published:
+            raise GenerationError(f"player {self.title} publishes none of its variables; choose another one")
+        rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_GENERATE, self.position)))
+        sizes = [min(_AT_ONCE, rows - begun) for begun in range(0, rows, _AT_ONCE)]
+        return Batch.concatenate([model.generate(size, rng).restrict(Space(published)) for size in sizes])
 
 
-def _live(outcome: Outcome) -> _Found:
-    """The models of an outcome that holds the players' states."""
-    if not outcome.states or outcome.examiner is None:
-        raise GenerationError("this outcome holds no models; play with keep_states=True, on another runner than fleet")
-    game = outcome.examiner.game
-    return _players_with(game, outcome.states), table_columns(game), outcome.examiner.alphabets, ()
+def _players_of(game: Game, states: Iterable[Any]) -> list[_Player]:
+    """The players of a game, given their states in the order of the graph."""
+    return [
+        _Player(k, str(player), game.specs[player].owner, partial(model_of, game.specs[player]), _model_state(state))
+        for k, (player, state) in enumerate(zip(game.players, states, strict=True))
+    ]
 
 
-def _players_with(game: Game, states: Mapping[Hashable, Any]) -> list[_Player]:
-    """The players of a game, with models in the states that the players had."""
-    found = []
-    for k, player in enumerate(game.players):
-        state, spec = states.get(player), game.specs[player]
-        make = None
-        if state is not None and state["ready"]:
-            make = partial(_loaded, partial(model_of, spec), state["model"])
-        found.append(_Player(k, str(player), spec.owner, make))
-    return found
+def _model_state(player_state: Mapping[str, Any] | None) -> Any:
+    """The state of a player's model; None if the player is absent, or has learned nothing."""
+    return player_state["model"] if player_state is not None and player_state["ready"] else None
 
 
-def _stored(run: Run) -> _Found:
-    """The models that a run directory keeps."""
-    plan, store = run.experiment, CheckpointStore(run.folder, _MODELS)
-    if not store.numbers():
-        return _from_checkpoints(run, plan)
-    tree = store.load(0)
-    spaces = [Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in space)) for space in tree["spaces"]]
-    names, found = [kept["name"] for kept in tree["players"]], []
-    for k, kept in enumerate(tree["players"]):
-        latents, space = _latents(plan, names, k), spaces[kept["space"]]
-        space = Space(tuple(v for v in space if v.name not in latents))  # the model brings these itself
-        make = partial(_made, plan, names, k, space, kept)
-        made = None if kept["state"] is None else partial(_loaded, make, kept["state"])
-        found.append(_Player(k, kept["name"], kept["owner"], made, latents))
-    return found, columns_of(run.folder), _alphabets(plan), ()
-
-
-def _alphabets(plan: Experiment) -> Mapping[str, Alphabet]:
-    return lexicon_of(plan).alphabets if plan.data.source == "words" else {}
+def _from_models(run: Run, tree: Mapping[str, Any]) -> tuple[list[_Player], tuple[Column, ...]]:
+    """The players in the tree that `keep_models` wrote, and the columns that `keep_columns` wrote, if any."""
+    spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
+    names, players = [entry["name"] for entry in tree["players"]], []
+    for k, entry in enumerate(tree["players"]):
+        latents = _latents(run.experiment, names, k)
+        space = Space(tuple(v for v in spaces[entry["space"]] if v.name not in latents))  # the model adds these itself
+        new_model = partial(_new_model, run.experiment, names, k, space, entry)
+        players.append(_Player(k, entry["name"], entry["owner"], new_model, entry["state"], latents))
+    file = run.folder / _COLUMNS
+    return players, tuple(map(Column.from_json, json.loads(file.read_text("utf-8")))) if file.is_file() else ()
 
 
 def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:
-    """What the options of a player's model, and of one that generates in its place, call latents."""
+    """The latent variables named in the options of a player's model, or of the one that generates in its place."""
     own = by_player(plan.model.players, names, "model.players").get(names[k], {})
     options = {**plan.model.options, **own.get("options", {})}
     beside = (options.get("generator") or {}).get("options") or {}
     return frozenset((*(options.get("latents") or ()), *(beside.get("latents") or ())))
 
 
-def _made(plan: Experiment, names: list[str], k: int, space: Space, kept: Mapping[str, Any]) -> GenerativeModel:
+def _new_model(plan: Experiment, names: list[str], k: int, space: Space, entry: Mapping[str, Any]) -> GenerativeModel:
     """A new model of the kind that a player had, made for its variables alone."""
-    if kept["commons"]:
+    if entry["commons"]:
         return Commons(space)
     family = plan.model.family
     if family is not None:
-        label = kept["label"] if family.startswith("class-conditional-") else None
+        label = entry["label"] if family.startswith("class-conditional-") else None
         return ExponentialFamilyModel(family_for(family, space, label=label, **plan.model.options))
-    label = kept["label"] if kept["label"] in space else None
-    made: GenerativeModel = model_factories(plan, names, {k: Dataset("the run", space.empty(), label)})[0]()
-    return made
-
-
-def _loaded(make: _Make, state: Mapping[str, Any]) -> GenerativeModel:
-    """A new model with this state. Its privacy account is not needed, since it learns no more."""
-    model = make()
-    if getattr(model, "accountant", None) is None:
-        state = {key: value for key, value in state.items() if key != "privacy"}
-    model.load(state)
+    label = entry["label"] if entry["label"] in space else None
+    model: GenerativeModel = model_factories(plan, names, {k: Dataset("the run", space.empty(), label)})[0]()
     return model
 
 
-def _from_checkpoints(run: Run, plan: Experiment) -> _Found:
+def _from_checkpoints(run: Run) -> tuple[list[_Player], tuple[Column, ...]]:
     """The models in the newest checkpoints, of a run that has not ended or that an earlier version played.
 
     They are made as at the start of the run, for which the experiment's data must be at hand.
     """
-    if plan.data.where == "players":
+    if run.experiment.data.where == "players":
         raise GenerationError(
             f"the models of {run.path} stayed with their players (data.where=players); play with data.where=driver to "
             "generate rows afterwards"
         )
-    states = _checkpointed(run.folder)
+    states: dict[int, Any] = {}  # by the position of the player
+    for store in stores_in(run.folder / "checkpoints"):
+        newest = store.latest()
+        tree = {} if newest is None else upgraded_checkpoint(newest[1])
+        if "play" in tree:
+            states.update(enumerate(tree["play"]["players"]))
+        if "ensemble" in tree:
+            states.update(tree["ensemble"]["players"])
     if not states:
         remedy = f"run {run.path / 'experiment.yaml'}" if run.ended else f"resume {run.path}"
         raise GenerationError(f"{run.path} keeps no models; to have some, play: nashgossip {remedy}")
     try:
-        game = build_game(plan)
+        game = build_game(run.experiment)
     except (OSError, ValueError) as error:
         raise GenerationError(
             f"{run.path} keeps its models in checkpoints alone, which need the data of the experiment: {error}"
         ) from error
     assert isinstance(game, Game)  # no game of arrays has checkpoints
-    named = {player: states.get(k) for k, player in enumerate(game.players)}
-    note = "the models are those of the newest checkpoint, a little before the last move"
-    return _players_with(game, named), table_columns(game), _alphabets(plan), (note,)
-
-
-def _checkpointed(where: Path) -> dict[int, Any]:
-    """The state of each player by its position, from the newest checkpoints."""
-    found: dict[int, Any] = {}
-    for store in stores_in(where / "checkpoints"):
-        newest = store.latest()
-        tree = {} if newest is None else newest[1]
-        if "parts" in tree or "wiring" in tree.get("ensemble", {}):
-            tree = whole_tree(tree, None)  # the first release wrote it
-        found |= dict(enumerate(tree["play"]["players"])) if "play" in tree else {}
-        found |= dict(tree["ensemble"]["players"]) if "ensemble" in tree else {}
-    return found
+    return _players_of(game, map(states.get, range(len(game.players)))), table_columns(game)
 
 
 # --- files -----------------------------------------------------------------------------------------------------------
@@ -445,14 +424,14 @@ def _write_workbook(frame: Any, where: Path) -> None:
     book = Workbook(write_only=True)
     sheet = book.create_sheet("synthetic")
 
-    def cell(value: Any) -> Any:
-        made = WriteOnlyCell(sheet, None if pd.isna(value) else value)
+    def cell_of(value: Any) -> Any:
+        cell = WriteOnlyCell(sheet, None if pd.isna(value) else value)
         if isinstance(value, str):
-            made.data_type = "s"
-        return made
+            cell.data_type = "s"
+        return cell
 
     for row in (list(frame), *frame.astype(object).itertuples(index=False, name=None)):
-        sheet.append([cell(value) for value in row])
+        sheet.append([cell_of(value) for value in row])
     book.save(where)
 
 
@@ -465,20 +444,3 @@ _WRITERS: Mapping[str, Callable[[Any, Path], None]] = {
         where, orient="records", lines=True, force_ascii=False, double_precision=15
     ),
 }
-
-
-def _write_picture(values: Any, file: Path) -> None:
-    from PIL import Image
-
-    pixels = (np.clip(np.asarray(values, np.float64), 0, 1) * 255).round().astype(np.uint8)
-    Image.fromarray(pixels.transpose(1, 2, 0) if pixels.ndim == 3 else pixels).save(file)
-
-
-def _file_name(word: str) -> str:
-    """A word as a safe folder name."""
-    return readable(word) or "_"
-
-
-def _part(batch: Batch, names: Sequence[str]) -> Batch | None:
-    chosen = tuple(variable for variable in batch.space if variable.name in names)
-    return batch.restrict(Space(chosen)) if chosen else None

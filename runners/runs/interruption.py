@@ -59,7 +59,7 @@ def interruptible(
         signal.set_wakeup_fd(other)
         for number, handler in before.items():
             signal.signal(number, handler)
-        watch.close()
+        watch.left.set()
         sender.close()
         thread.join()
         receiver.close()
@@ -77,37 +77,33 @@ class _Watch:
         self, receiver: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None
     ) -> None:
         self._receiver, self._say, self._saves, self._abandon = receiver, say, saves, abandon
-        self._came = self._saving = False
-        self._leaving = not saves
-        self._left = threading.Event()
+        self._signalled = self._saving = False
+        self._raise_at_once = not saves
+        self.left = threading.Event()  # set when the main thread leaves the run
 
     def handle(self, number: int, frame: Any) -> None:
-        """Handles a signal."""
-        again, self._came = self._came or self._leaving, True
+        """Notes a signal for the engine; raises KeyboardInterrupt if the engine is not to be waited for."""
+        again, self._signalled = self._signalled or self._raise_at_once, True
         if again:
-            self._left.set()
+            self.left.set()
             raise KeyboardInterrupt
 
     def told_to_stop(self) -> bool:
         """Whether a signal has come. If so the engine saves now, for which it may take its time."""
-        self._saving = self._came
-        return self._came
-
-    def close(self) -> None:
-        """Ends `listen`."""
-        self._left.set()
+        self._saving = self._signalled
+        return self._signalled
 
     def listen(self) -> None:
-        """Waits for signals, and for time to pass."""
+        """Waits for a signal, then for the engine to save, and forces the end if that takes too long."""
         with contextlib.suppress(_Over):
             number = self._next(None)
             # Wait for the engine to save. If it has not begun in time, send the signal again, which then raises.
             if self._saves and self._next(_SAY_S) is None:
-                self._say(f"stopping: {_reason()}; once more to end at once")
+                self._say(f"stopping: {_waiting_for()}; once more to end at once")
                 if self._next(PATIENCE_S - _SAY_S) is None and not (self._saving and self._next(None)):
-                    self._leaving = True
+                    self._raise_at_once = True
                     signal.pthread_kill(threading.main_thread().ident or 0, number or signal.SIGINT)
-            if not self._left.wait(_UNHEARD_S) and self._abandon is not None:
+            if not self.left.wait(_UNHEARD_S) and self._abandon is not None:
                 self._abandon()
 
     def _next(self, seconds: float | None) -> int | None:
@@ -121,7 +117,7 @@ class _Watch:
         return None
 
 
-def _reason() -> str:
+def _waiting_for() -> str:
     from ...agents.models.protocol import busy_players  # every command imports this file, and help comes at once
     from ..engines.cluster.errors import named
 

@@ -3,7 +3,6 @@
 import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields
-from types import TracebackType
 from typing import Any
 
 import numpy as np
@@ -24,22 +23,17 @@ from ..storage.tables import GrowingTable, RecordsError, read_table, table_parts
 
 _BAND = ("rms", "low", "high")
 
-
 RECEIVED = ("accepted", "duplicate", "outdated", "replaced")
-"""What became of the messages of a player, as columns of its rows."""
-
+"""Columns that count the messages which a player received, by what it did with them."""
 
 SCORES = tuple(field.name for field in fields(Scores) if field.compare)
 """Columns of a measurement that are fields of `Scores`."""
 
-
 VARIETY = tuple(field.name for field in fields(Variety))
 """Columns of a measurement that are fields of `Variety`."""
 
-
 FIGURES = tuple(measure.name for measure in MEASURES)
 """Columns of a measurement that players are asked for, see `agents.measures`."""
-
 
 RUN_SCHEMA = pa.schema(
     [
@@ -55,7 +49,6 @@ RUN_SCHEMA = pa.schema(
 )
 """Of `run`: a row a record."""
 
-
 PLAYER_SCHEMA = pa.schema(
     [
         ("time", pa.float64()),
@@ -68,7 +61,6 @@ PLAYER_SCHEMA = pa.schema(
     ]
 )
 """Of `players`: a row a record and player."""
-
 
 MEASUREMENT_SCHEMA = pa.schema(
     [
@@ -84,12 +76,10 @@ MEASUREMENT_SCHEMA = pa.schema(
 )
 """Of `measurements`: a row a measurement and player."""
 
-
 SHARE_SCHEMA = pa.schema(
     [("time", pa.float64()), ("listener", pa.string()), ("sender", pa.string()), ("share", pa.float64())]
 )
 """Of `shares`: a row a record, listener with a defence and neighbour."""
-
 
 MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))])
 """Of `moves`: a row a record, with what the moves since the last one learned from.
@@ -98,31 +88,20 @@ MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))
 `agents.evaluation.take_moves` makes them. It is null where the engine does not tell.
 """
 
-
 EXPECTED_SCHEMA = pa.schema(
     [("time", pa.float64()), ("player", pa.string()), *((name, pa.float64()) for name in _BAND)]
 )
 """Of `expected`, written at the end: the RMS error that theory expects of the moves that were made, and 2 standard
 deviations around it; a row a record and player, and one with an empty name for all of them together."""
 
-
-SURPRISE_SCHEMA = pa.schema([("time", pa.float64()), ("player", pa.string()), ("total_variation", pa.float64())])
+DISTANCE_SCHEMA = pa.schema([("time", pa.float64()), ("player", pa.string()), ("total_variation", pa.float64())])
 """Of `surprises`, written at the end: how far the class shares that a player generated were from those that the
 messages it had heard let expect at that moment; a row a measurement and player."""
 
-
 _MOST_EXPECTED = 100_000
-
 
 MOST_PLAYERS = 10_000
 """Largest number of players that the files of a run list one by one."""
-
-
-_HONEST = pa.field("honest_error_rms", pa.float64())
-
-
-_SPENT = (pa.field("epsilon", pa.float64()), pa.field("delta", pa.float64()))
-
 
 _SCHEMAS = {
     "run": RUN_SCHEMA,
@@ -176,17 +155,17 @@ class RecordWriter:
             raise ValueError("rows and resume were both given, expected one; rows go back, resume keeps all there is")
         directory = run_path(directory)
         directory.mkdir(parents=True, exist_ok=True)
-        self._names, self._players = players, [str(p) for p in players[:MOST_PLAYERS]]
-        self._timed = timed
-        self._hostile, self._spent = hostile, [field.name for field in _SPENT] if private else []
+        self._players, self._timed = players, timed
+        self._names: list[str] = []  # made when first needed: a fleet can have millions
+        self._spent = ("epsilon", "delta") if private else ()
         self.dropped = 0
         if resume:
             rows, self.dropped = _whole_records(directory, len(players))
         schemas = dict(_SCHEMAS)
         if hostile:
-            schemas["run"] = RUN_SCHEMA.append(_HONEST)
+            schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
         if private:
-            schemas["players"] = pa.schema([*PLAYER_SCHEMA, *_SPENT])
+            schemas["players"] = pa.schema([*PLAYER_SCHEMA, *((name, pa.float64()) for name in self._spent)])
         self._tables = {
             name: GrowingTable(directory, name, schema, (rows or {}).get(name, 0)) for name, schema in schemas.items()
         }
@@ -194,9 +173,7 @@ class RecordWriter:
     def __enter__(self) -> "RecordWriter":
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, value: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     def write(self, record: Record) -> None:
@@ -204,7 +181,7 @@ class RecordWriter:
         if not (isinstance(record.players, PlayerArrays) and len(record.players) > MOST_PLAYERS):
             self._write_players(record)
         if not isinstance(record.players, PlayerArrays):
-            self._tables["moves"].add({"time": [record.time], "heard": [_heard_numbers(record.players)]})
+            self._tables["moves"].add({"time": [record.time], "heard": [_pack_heard(record.players)]})
         self._write_shares(record)
         totals = record.all_players
         self._tables["run"].add(  # after the players: a record is whole once its row of the run is there
@@ -214,10 +191,10 @@ class RecordWriter:
                 "messages": [record.messages],
                 "bytes": [record.bytes],
                 "undelivered": [record.undelivered],
-                "nash_gap": [_known(totals.nash_gap)],
-                "error_rms": [_known(totals.error_rms)],
-                "amplitude": [_known(record.amplitude)],
-                **({_HONEST.name: [_known(record.honest_error_rms)]} if self._hostile else {}),
+                "nash_gap": [_nan_to_none(totals.nash_gap)],
+                "error_rms": [_nan_to_none(totals.error_rms)],
+                "amplitude": [_nan_to_none(record.amplitude)],
+                "honest_error_rms": [_nan_to_none(record.honest_error_rms)],  # written only if the schema has it
             }
         )
 
@@ -253,18 +230,17 @@ class RecordWriter:
 
     def _write_players(self, record: Record) -> None:
         views, count = record.players, len(record.players)
-        if len(self._players) < count:
-            self._players = [str(p) for p in self._names]
+        self._names = self._names or [str(player) for player in self._players]
         self._tables["players"].add(
             {
                 "time": [record.time] * count,
-                "player": self._players,
+                "player": self._names,
                 "moves": [view.moves for view in views],
-                "regret": _figures(record.regrets, count),
-                "error": _figures(record.errors, count),
+                "regret": _to_column(record.regrets, count),
+                "error": _to_column(record.errors, count),
                 **{name: [view.received.get(name) for view in views] for name in RECEIVED},
                 "rejected": [sum(view.rejected.values()) for view in views],
-                "staleness": [_known(view.staleness) for view in views],
+                "staleness": [_nan_to_none(view.staleness) for view in views],
                 **{name: [getattr(view.privacy, name, None) for view in views] for name in self._spent},
             }
         )
@@ -272,7 +248,7 @@ class RecordWriter:
     def _write_shares(self, record: Record) -> None:
         if not isinstance(record.players, list):
             return
-        guarded = [(name, v.shares) for name, v in zip(self._names, record.players, strict=False) if v.shares]
+        guarded = [(name, v.shares) for name, v in zip(self._players, record.players, strict=False) if v.shares]
         rows = [(str(listener), str(sender), share) for listener, held in guarded for sender, share in held.items()]
         if rows:
             listeners, senders, shares = map(list, zip(*rows, strict=True))
@@ -309,14 +285,15 @@ def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArra
     return pa.table({"time": np.repeat(times[at], len(players) + 1), "player": names, **columns}, EXPECTED_SCHEMA)
 
 
-def surprises(outcome: Outcome) -> pa.Table | None:
+def distances_to_expected(outcome: Outcome) -> pa.Table | None:
     """The table `surprises` of a run; None where no class shares are expected."""
     measured = [m for m in outcome.measurements if m.surprises]
     rows = [(m.time, str(p), distance) for m in measured for p, distance in zip(m.players, m.surprises, strict=True)]
-    return pa.table(list(map(list, zip(*rows, strict=True))), schema=SURPRISE_SCHEMA) if rows else None
+    return pa.table(list(map(list, zip(*rows, strict=True))), schema=DISTANCE_SCHEMA) if rows else None
 
 
-def _heard_numbers(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
+def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
+    """The value of `heard` for a record, see `MOVE_SCHEMA`."""
     parts = []
     for view in views:
         if view.heard is None:
@@ -325,8 +302,8 @@ def _heard_numbers(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
     return np.concatenate(parts) if parts else None
 
 
-def _heard_rows(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
-    """The inverse of `_heard_numbers`: the rows of each player; None if they were not recorded whole."""
+def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
+    """The inverse of `_pack_heard`: the rows of each player; None if they were not recorded whole."""
     if heard is None or not heard.is_valid:
         return None
     numbers = heard.values.to_numpy(zero_copy_only=False)
@@ -347,16 +324,18 @@ def _whole_records(directory: RunPath, players: int) -> tuple[dict[str, int], in
 
     The rows of players and shares are written before the row of the run.
     """
-    parts = {name: table_parts(directory, name, schema) for name, schema in _SCHEMAS.items()}
-    times = [time for part in parts.pop("run") for time in part["time"].to_pylist()]
-    timed = {name: [part["time"].to_numpy() for part in parts.pop(name)] for name in ("shares", "moves")}
-    rows = {name: sum(map(len, tables)) for name, tables in parts.items()}
-    each = rows["players"]
-    rows["run"] = min(len(times), each // players)
-    rows["players"] = rows["run"] * players
-    last = times[rows["run"] - 1] if rows["run"] else -np.inf
-    rows |= {name: sum(int((part <= last).sum()) for part in found) for name, found in timed.items()}
-    return rows, each - rows["players"]
+
+    def parts(name: str) -> Iterator[pa.Table]:
+        return table_parts(directory, name, _SCHEMAS[name])
+
+    times = [time for part in parts("run") for time in part["time"].to_pylist()]
+    player_rows = sum(map(len, parts("players")))
+    whole = min(len(times), player_rows // players)
+    last = times[whole - 1] if whole else -np.inf
+    rows = {"run": whole, "players": whole * players, "measurements": sum(map(len, parts("measurements")))}
+    for name in ("shares", "moves"):
+        rows[name] = sum(int((part["time"].to_numpy() <= last).sum()) for part in parts(name))
+    return rows, player_rows - rows["players"]
 
 
 def read_records(directory: RunPath | str, name: str = "run") -> Any:
@@ -434,13 +413,13 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
             players=PlayerArrays(
                 views["moves"].to_numpy(),
                 None,
-                {name: _counts(views, name) for name in RECEIVED},
+                {name: views[name].fill_null(0).to_numpy() for name in RECEIVED},
                 views["staleness"].to_numpy(),
-                _counts(views, "rejected"),
-                _heard_rows(next(moves, None), len(views)),
+                views["rejected"].fill_null(0).to_numpy(),
+                _unpack_heard(next(moves, None), len(views)),
             ),
-            regrets=_figures_of(views, "regret"),
-            errors=_figures_of(views, "error"),
+            regrets=_from_column(views, "regret"),
+            errors=_from_column(views, "error"),
             amplitude=row["amplitude"],
             undelivered=row["undelivered"],
         )
@@ -464,38 +443,28 @@ def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterat
 def read_measurements(directory: RunPath) -> Iterator[Measurement]:
     """The measurements of a run that was interrupted, one after the other."""
     table, _ = read_table(directory, "measurements", MEASUREMENT_SCHEMA)
-    rows = [] if table is None else table.to_pylist()
-    for time_, group in itertools.groupby(rows, key=lambda row: row["time"]):
-        views = list(group)
+    for time, group in itertools.groupby([] if table is None else table.to_pylist(), key=lambda row: row["time"]):
+        rows = list(group)
+        scores = [{name: row[name] for name in SCORES} for row in rows]
         yield Measurement(
-            time_,
-            views[0]["seconds"] or 0.0,
-            tuple(v["player"] for v in views),
-            tuple(None if v["shares"] is None else np.array(v["shares"]) for v in views),
-            tuple(v["total_variation"] for v in views),
+            time,
+            rows[0]["seconds"] or 0.0,
+            tuple(row["player"] for row in rows),
+            tuple(None if row["shares"] is None else np.array(row["shares"]) for row in rows),
+            tuple(row["total_variation"] for row in rows),
             tuple(
-                None if v["regret_estimate"] is None else RegretEstimate(v["regret_estimate"], v["regret_error"])
-                for v in views
+                None if row["regret_estimate"] is None else RegretEstimate(row["regret_estimate"], row["regret_error"])
+                for row in rows
             ),
-            tuple({name: v.get(name) for name in FIGURES} for v in views),  # earlier versions had fewer
-            tuple(_scores(v) for v in views),
-            varieties=tuple(_variety(v) for v in views),
+            tuple({name: row[name] for name in FIGURES} for row in rows),
+            tuple(None if all(value is None for value in one.values()) else Scores(**one) for one in scores),
+            varieties=tuple(None if row["diversity"] is None else _variety(row) for row in rows),
         )
 
 
-def _scores(row: dict[str, Any]) -> Scores | None:
-    """The scores in one row of the measurements; None where there are none."""
-    found: dict[str, Any] = {name: row.get(name) for name in SCORES}  # runs of an earlier version have fewer
-    return None if all(value is None for value in found.values()) else Scores(**found)
-
-
-def _variety(row: dict[str, Any]) -> Variety | None:
-    """The variety in one row of the measurements; None where it was not compared."""
-    if row.get("diversity") is None:
-        return None
-    lost = row.get("lost")
-    of_texts = {name: row.get(name) for name in ("distinct", "copied", "unknown")}  # earlier versions lack them
-    return Variety(row["diversity"], row["distance"], None if lost is None else int(lost), **of_texts)
+def _variety(row: dict[str, Any]) -> Variety:
+    lost = None if row["lost"] is None else int(row["lost"])  # stored as a float, like all of its fields
+    return Variety(lost=lost, **{name: row[name] for name in VARIETY if name != "lost"})
 
 
 def names_of_record(rows: pa.Table) -> list[str]:
@@ -508,23 +477,18 @@ def names_of_record(rows: pa.Table) -> list[str]:
     return names
 
 
-def _counts(rows: pa.Table, name: str) -> NDArray[np.int64]:
-    """A count of each player; 0 where it is null."""
-    return rows[name].fill_null(0).to_numpy()  # type: ignore[no-any-return]
-
-
-def _figures_of(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
+def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
     """One figure of each player, NaN for absent ones; None if no player has it."""
     return None if rows[name].null_count == len(rows) else rows[name].to_numpy()
 
 
-def _figures(values: NDArray[np.float64] | None, count: int) -> list[float | None]:
+def _to_column(values: NDArray[np.float64] | None, count: int) -> list[float | None]:
     """Figures of all players, None for those that have none."""
     if values is None:
         return [None] * count
     plain = values.tolist()
-    return [_known(value) for value in plain] if np.isnan(values).any() else plain
+    return [_nan_to_none(value) for value in plain] if np.isnan(values).any() else plain
 
 
-def _known(value: float | None) -> float | None:
+def _nan_to_none(value: float | None) -> float | None:
     return None if value is None or value != value else value

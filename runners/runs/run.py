@@ -48,18 +48,18 @@ from ..storage.paths import (
     without_credentials,
     write_whole,
 )
-from ..storage.tables import half_note, read_table
+from ..storage.tables import read_table
 from .records import (
+    DISTANCE_SCHEMA,
     EXPECTED_SCHEMA,
     MOST_PLAYERS,
     PLAYER_SCHEMA,
     RUN_SCHEMA,
-    SURPRISE_SCHEMA,
+    distances_to_expected,
     evenly_spaced,
     expected_errors,
     names_of_record,
     read_measurements,
-    surprises,
 )
 from .samples import first_words, word_sheet, written
 
@@ -80,7 +80,7 @@ class RunDirectoryError(ValueError):
 
 
 class _Rows(NamedTuple):
-    """What the records say, see the members of `Run` that have these names."""
+    """The records as they were read; see the members of `Run` that have these names."""
 
     run: pa.Table
     detailed: NDArray[np.int64]
@@ -140,16 +140,16 @@ class Run:
             NewerVersionError: a newer version played it.
             StorageError: the storage of the URL cannot be read.
         """
-        found = Run.__new__(Run)
-        found.path, found._most, found._mirror = run_path(path), most, None
-        with reaching(found.path, "read"):
-            begun = (found.path / "experiment.yaml").is_file()
-        if not begun and isinstance(found.path, Path) and not found.path.exists():
-            raise RunDirectoryError(f"there is no directory {found.path}")
+        run = Run.__new__(Run)
+        run.path, run._most, run._mirror = run_path(path), most, None
+        with reaching(run.path, "read"):
+            begun = (run.path / "experiment.yaml").is_file()
+        if not begun and isinstance(run.path, Path) and not run.path.exists():
+            raise RunDirectoryError(f"there is no directory {run.path}")
         if not begun:
-            raise RunDirectoryError(f"{found.path} is no run directory: it holds no experiment.yaml")
-        require_readable(found.path, format_of(found.path))
-        return found
+            raise RunDirectoryError(f"{run.path} is no run directory: it holds no experiment.yaml")
+        require_readable(run.path, format_of(run.path))
+        return run
 
     @staticmethod
     def fresh(name: str, parent: Path = Path("runs")) -> "Run":
@@ -198,7 +198,7 @@ class Run:
         """Clears the cache, so that each part is read again on its next use."""
         if self._mirror is not None:
             self._mirror.fetch()
-        self._forget()
+        self._clear_cache()
 
     def save(self) -> None:
         """Copies what is new to the URL of the run: only then it outlives this process. Local files need no copy.
@@ -221,9 +221,9 @@ class Run:
 
     def _write(self, name: str, content: bytes) -> None:
         write_whole(self.folder / name, content)
-        self._forget()
+        self._clear_cache()
 
-    def _forget(self) -> None:
+    def _clear_cache(self) -> None:
         for name in [name for name in vars(self) if isinstance(getattr(Run, name, None), cached_property)]:
             del vars(self)[name]
 
@@ -262,14 +262,14 @@ class Run:
 
     def keep_first_words(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
         """Writes what players write before the first move, so that it is known if the run is resumed."""
-        if found := first_words(samples, examiner):
-            self._write(_FIRST_WORDS, _json(found))
+        if paragraphs := first_words(samples, examiner):
+            self._write(_FIRST_WORDS, _json(paragraphs))
 
     def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
         """Writes what players write at this moment, a line of `written.jsonl`."""
-        if found := written(samples, examiner):
+        if texts := written(samples, examiner):
             with (self.folder / _WRITTEN).open("a", encoding="utf-8") as file:
-                file.write(json.dumps({"time": time, "players": found}, ensure_ascii=False) + "\n")
+                file.write(json.dumps({"time": time, "players": texts}, ensure_ascii=False) + "\n")
 
     @property
     def written(self) -> dict[float, dict[str, list[str]]]:
@@ -287,25 +287,25 @@ class Run:
         Returns:
             A sentence for each file that could not be written; the others are.
         """
-        made: dict[str, Callable[[], bytes | None]] = {
+        files: dict[str, Callable[[], bytes | None]] = {
             "summary.json": lambda: _json(outcome.summary()),
             "diagnosis.json": lambda: _json(_diagnosis(outcome)),
             "players.json": lambda: _json(_players(outcome)),
             "expected.parquet": lambda: parquet_bytes(_expected(outcome)),
-            "surprises.parquet": lambda: parquet_bytes(surprises(outcome)),
-            _RESEMBLANCE: lambda: None if (found := resemblance_of(outcome)) is None else _json(found.as_json()),
+            "surprises.parquet": lambda: parquet_bytes(distances_to_expected(outcome)),
+            _RESEMBLANCE: lambda: None if (result := resemblance_of(outcome)) is None else _json(result.as_json()),
             "words.txt": lambda: (word_sheet(outcome, before=self._read(_FIRST_WORDS)) or "").encode() or None,
         }
-        lacking = []
-        for name, make in made.items():
+        failures = []
+        for name, make in files.items():
             try:
                 if not (self.folder / name).exists() and (content := make()) is not None:
                     self._write(name, content)
             except Exception as error:
-                lacking.append(f"{name} cannot be written: {type(error).__name__}: {error}")
-        if not lacking:
+                failures.append(f"{name} cannot be written: {type(error).__name__}: {error}")
+        if not failures:
             remove_folder(self.folder / _BEFORE)
-        return lacking
+        return failures
 
     def reopen(self, *, anew: bool = False) -> None:
         """Moves the results of a run that is played on to `before/`, where they stay until it has ended again.
@@ -319,7 +319,7 @@ class Run:
             if (self.folder / name).exists():
                 before.mkdir(exist_ok=True)
                 set_aside(self.folder / name, before / name)
-        self._forget()
+        self._clear_cache()
 
     # --- what is read ------------------------------------------------------------------------------------------------
 
@@ -373,17 +373,17 @@ class Run:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """What of the records could not be used, in sentences."""
+        """A sentence for each part of the records that could not be used."""
         return self._rows.notes
 
     @cached_property
     def measurements(self) -> tuple[Measurement, ...]:
-        """What the measurements showed, with how far it was from what was expected at that moment, where known."""
-        measured, table = read_measurements(self.records), read_table(self.folder, "surprises", SURPRISE_SCHEMA)[0]
+        """The measurements, each with its distances to the class shares expected at that moment, where known."""
+        measured, table = read_measurements(self.records), read_table(self.folder, "surprises", DISTANCE_SCHEMA)[0]
         if table is None:
             return tuple(measured)
-        far = {(row["time"], row["player"]): row["total_variation"] for row in table.to_pylist()}
-        return tuple(replace(m, surprises=tuple(far.get((m.time, str(p))) for p in m.players)) for m in measured)
+        by_key = {(row["time"], row["player"]): row["total_variation"] for row in table.to_pylist()}
+        return tuple(replace(m, surprises=tuple(by_key.get((m.time, str(p))) for p in m.players)) for m in measured)
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:
@@ -393,8 +393,8 @@ class Run:
         if self.summary is None:
             return before  # type: ignore[no-any-return]
         floors = {player["player"]: player["floor"] for player in self.players or ()}
-        known = any(floor is not None for floor in floors.values())  # players of arrays have none of their own
-        return {**self.summary["predicted"], "floors": floors if known else (before or {}).get("floors", {})}
+        has_floors = any(floor is not None for floor in floors.values())  # players of arrays have none
+        return {**self.summary["predicted"], "floors": floors if has_floors else (before or {}).get("floors", {})}
 
     @cached_property
     def expected(self) -> pa.Table | None:
@@ -407,17 +407,21 @@ class Run:
     @cached_property
     def summary(self) -> dict[str, Any] | None:
         """The figures of the run; None before the end."""
-        found = self._read("summary.json")
-        sometimes = ("honest_error", "class_names")  # in the file where they apply
-        names = [column.name for column in RUN_COLUMNS if not column.name.startswith(sometimes)]
-        return None if found is None else _with_all(found, names)
+        summary: dict[str, Any] | None = self._read("summary.json")
+        if summary is None:
+            return None
+        for column in RUN_COLUMNS:  # figures that an earlier version did not write are None
+            if not column.name.startswith(("honest_error", "class_names")):  # these stand only where they apply
+                section, _, key = column.name.rpartition(".")
+                (summary.setdefault(section, {}) if section else summary).setdefault(key, None)
+        return summary
 
     @cached_property
     def players(self) -> list[dict[str, Any]] | None:
         """How each player ended; None before the end."""
-        found = self._read("players.json")
+        rows = self._read("players.json")
         names = [column.name for column in PLAYER_COLUMNS if column.written]
-        return None if found is None else [{**dict.fromkeys(names), **player} for player in found]
+        return None if rows is None else [{**dict.fromkeys(names), **player} for player in rows]
 
     @cached_property
     def diagnosis(self) -> dict[str, Any] | None:
@@ -427,8 +431,8 @@ class Run:
     @cached_property
     def resemblance(self) -> Resemblance | None:
         """How the rows that players generate resemble real ones, of tables; None of other data, and before the end."""
-        found = self._read(_RESEMBLANCE)
-        return None if found is None else Resemblance.from_json(found)
+        stored = self._read(_RESEMBLANCE)
+        return None if stored is None else Resemblance.from_json(stored)
 
     @cached_property
     def events(self) -> tuple[dict[str, Any], ...]:
@@ -450,7 +454,7 @@ class Run:
     def headline(self) -> str:
         """What happened, in one sentence."""
         if self.summary is None:
-            return self._how_far()
+            return self._progress_sentence()
         return str((self.diagnosis or {}).get("headline") or f"The outcome is {self.outcome}.")
 
     @property
@@ -512,19 +516,19 @@ class Run:
         run = RUN_SCHEMA.empty_table() if run is None else run
         count = len(run)
         detailed = evenly_spaced(count, self._most or count)
-        names, seen = tuple[str, ...](), 0
+        names, rows_read = tuple[str, ...](), 0
 
         # The rows of players may not fit into memory, so each part is thinned as it is read.
         def keep(part: pa.Table, begin: int) -> pa.Table:
-            nonlocal names, seen
-            names, seen = names if begin else tuple(names_of_record(part)), begin + len(part)
-            return part.filter(np.isin(np.arange(begin, seen) // len(names), detailed))
+            nonlocal names, rows_read
+            names, rows_read = names if begin else tuple(names_of_record(part)), begin + len(part)
+            return part.filter(np.isin(np.arange(begin, rows_read) // len(names), detailed))
 
         rows, more = read_table(self.records, "players", PLAYER_SCHEMA, keep)
         rows = PLAYER_SCHEMA.empty_table() if rows is None else rows
         if half + more:
-            notes.append(half_note(half + more))
-        whole = min(count, seen // len(names)) if names else count
+            notes.append(f"records were read to the last whole batch; {half + more} bytes after it are half written")
+        whole = min(count, rows_read // len(names)) if names else count
         if whole < count:
             notes.append(f"of {count} records the first {whole} are read: the rows of players end there")
         for note in notes if self.ended else ():
@@ -532,7 +536,7 @@ class Run:
         detailed = detailed[detailed < whole]
         return _Rows(run.slice(0, whole), detailed, rows.slice(0, len(detailed) * len(names)), names, tuple(notes))
 
-    def _how_far(self) -> str:
+    def _progress_sentence(self) -> str:
         """How much of a run that has not ended is played, and how long the rest will take."""
         if not len(self.run) or not self.times[-1] > 0:
             return "The run has not ended; nobody has moved yet."
@@ -578,21 +582,21 @@ def about(seed: int) -> dict[str, Any]:
 
 def versions() -> dict[str, str | None]:
     """Versions of this package and of those that results depend on; None for those that are not installed."""
-    found: dict[str, str | None] = dict.fromkeys(_PACKAGES)
+    installed: dict[str, str | None] = dict.fromkeys(_PACKAGES)
     for name in _PACKAGES:
         with suppress(PackageNotFoundError):
-            found[name] = version(name)
-    return found
+            installed[name] = version(name)
+    return installed
 
 
 def _diagnosis(outcome: Outcome) -> dict[str, Any]:
-    found = outcome.diagnosis
+    diagnosis = outcome.diagnosis
     return {
-        "outcome": found.outcome,
+        "outcome": diagnosis.outcome,
         "headline": outcome.headline,
-        "reasons": list(found.reasons),
-        "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in found.signatures],
-        "sender_scores": None if found.senders is None else found.senders.scores.tolist(),
+        "reasons": list(diagnosis.reasons),
+        "signatures": [{**vars(sign), "players": [str(p) for p in sign.players]} for sign in diagnosis.signatures],
+        "sender_scores": None if diagnosis.senders is None else diagnosis.senders.scores.tolist(),
     }
 
 
@@ -618,14 +622,6 @@ def parquet_bytes(table: pa.Table | None) -> bytes | None:
 
 def _json(value: Any) -> bytes:
     return (json.dumps(finite(value), indent=2, allow_nan=False) + "\n").encode()
-
-
-def _with_all(figures: dict[str, Any], names: Sequence[str]) -> dict[str, Any]:
-    """Figures under dotted names, with None for those that an earlier version did not write."""
-    for name in names:
-        section, _, key = name.rpartition(".")
-        (figures.setdefault(section, {}) if section else figures).setdefault(key, None)
-    return figures
 
 
 def _floats(column: Any) -> NDArray[np.float64]:

@@ -4,17 +4,17 @@ import io
 import json
 import math
 import unicodedata
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import zip_longest
 from textwrap import indent
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games import Batch, FleetGame, Game, Space, Variable
+from ...games import Batch, FleetGame, Game, Variable
 from ...games.data.texts import decode_texts, is_text
-from ...games.data.words import Alphabet
 from ..engines.observation import Observation
 from ..evaluation.examiner import Examiner
 from ..evaluation.outcome import CAN_GENERATE, Outcome
@@ -147,20 +147,22 @@ class SheetPlan:
     def pixels(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> NDArray[np.float64]:
         """Draws of each player, `[rows, columns]` with 1 for ink, or `[rows, columns, 3]`; NaN between pictures."""
         gap = 2 if self.lines > 1 else 0  # sets players apart
-        rows = [self._drawn(samples.get(player), examiner) for player in self.players]
+        rows = [self._player_pixels(samples.get(player), examiner) for player in self.players]
         width = max(row.shape[1] for row in rows)
         margins = [((0, gap), (0, width - row.shape[1])) + ((0, 0),) * (row.ndim - 2) for row in rows]
         return np.concatenate([np.pad(r, m, constant_values=np.nan) for r, m in zip(rows, margins, strict=True)])
 
-    def _drawn(self, batch: Batch | None, examiner: Examiner | None) -> NDArray[np.float64]:
+    def _player_pixels(self, batch: Batch | None, examiner: Examiner | None) -> NDArray[np.float64]:
         """`lines` rows of ten draws: of each class that it can generate as evenly as they allow, or the first ones."""
         if not batch:
             return np.concatenate([self.blank[:, :1]] * self.lines)
         classes = None if examiner is None else examiner.classes(batch)
         tiles = _tiles(batch, self.image)
         if self.style is not None and self.style.name in batch.space and classes is not None:
-            style = batch[self.style.name]
-            chosen = [_one_of_each(np.where(style == value, classes, -1)) for value in range(self.lines)]
+            chosen = []
+            for value in range(self.lines):  # the first row of each class in this style
+                rows = [np.flatnonzero((batch[self.style.name] == value) & (classes == c)) for c in range(_PER_LINE)]
+                chosen.append([int(of_class[0]) if len(of_class) else None for of_class in rows])
         else:
             even: list[int | None] = [*_even_choice(batch, self.lines * _PER_LINE, classes)]
             even += [None] * (-len(even) % self.lines)
@@ -182,18 +184,14 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
     Returns:
         None if players generate no images.
     """
-    images = {player: image_variable(batch) for player, batch in samples.items()}
-    named = [
-        (name, batch)
-        for name, batch in zip(images.values(), samples.values(), strict=True)
-        if name and batch is not None
-    ]
-    if not named:
+    batches = {player: batch for player, batch in samples.items() if batch is not None}
+    images = {player: name for player, batch in batches.items() if (name := image_variable(batch))}
+    if not images:
         return None
-    image = next((name for name, batch in named if batch[name].ndim > 3), named[0][0])
+    coloured = [name for player, name in images.items() if batches[player][name].ndim > 3]
+    image = (coloured or list(images.values()))[0]
     players = tuple(player for player, name in images.items() if name == image)[:_MOST_PLAYERS]
-    first, label = samples[players[0]], None if examiner is None else examiner.label
-    assert first is not None  # it generates images
+    first, label = batches[players[0]], None if examiner is None else examiner.label
     others = [first.space[name] for name in first.space.labels if name != label]
     few = label is not None and len(others) == 1 and (others[0].categories or 0) <= _PER_LINE
     style = others[0] if few else None
@@ -203,32 +201,19 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
 
 def image_variable(batch: Batch | None) -> str | None:
     """The last variable that is a picture: (rows, columns), or three colours (3, rows, columns)."""
-    drawn = [v for v in _space_of(batch) if v.kind in ("binary", "real")]
-    found = [v.name for v in drawn if len(v.shape) == 2 or (len(v.shape) == 3 and v.shape[0] == _COLOURS)]
-    return found[-1] if found else None
-
-
-def _space_of(batch: Batch | None) -> Space | tuple[()]:
-    return () if batch is None else batch.space
+    numeric = [] if batch is None else [v for v in batch.space if v.kind in ("binary", "real")]
+    images = [v.name for v in numeric if len(v.shape) == 2 or (len(v.shape) == 3 and v.shape[0] == _COLOURS)]
+    return images[-1] if images else None
 
 
 def _even_choice(batch: Batch, count: int, classes: NDArray[Any] | None) -> list[int]:
+    """Up to `count` rows, taken from the classes in turn and ordered by class; the first ones without classes."""
     if classes is None:
         return list(range(min(count, len(batch))))
     shares = np.bincount(classes) / len(batch)
     rows = [np.flatnonzero(classes == c) for c in np.flatnonzero(shares >= CAN_GENERATE)]
-    chosen: list[int] = []
-    turn = 0
-    while len(chosen) < min(count, sum(map(len, rows))):
-        chosen += [int(r[turn]) for r in rows if turn < len(r)][: count - len(chosen)]
-        turn += 1
-    return sorted(chosen, key=lambda k: (int(classes[k]), k))
-
-
-def _one_of_each(classes: NDArray[Any]) -> list[int | None]:
-    """The first row of each class up to ten, None where there is none."""
-    found = [np.flatnonzero(classes == c) for c in range(_PER_LINE)]
-    return [int(rows[0]) if len(rows) else None for rows in found]
+    in_turn = [int(k) for turn in zip_longest(*(of_class[:count] for of_class in rows)) for k in turn if k is not None]
+    return sorted(in_turn[:count], key=lambda k: (int(classes[k]), k))
 
 
 def _tiles(batch: Batch, image: str) -> NDArray[np.float64]:
@@ -242,62 +227,60 @@ def _tiles(batch: Batch, image: str) -> NDArray[np.float64]:
 
 def written(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> dict[str, list[str]]:
     """The first texts, or a line of words, that each player writes; empty where players write nothing."""
-    alphabets = {} if examiner is None else examiner.alphabets
-    found = {str(player): _written(batch, alphabets, _WORDS) for player, batch in samples.items() if batch is not None}
-    return {player: texts for player, texts in found.items() if texts}
+    return {str(player): texts for player, batch in samples.items() if (texts := _texts(batch, examiner))}
 
 
 def first_words(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> dict[str, list[str]]:
     """What `word_sheet` says of each player before the first move; empty where players write nothing."""
-    alphabets = {} if examiner is None else examiner.alphabets
-    found = {str(player): _paragraphs(player, "before", batch, alphabets) for player, batch in samples.items()}
-    return {player: paragraphs for player, paragraphs in found.items() if paragraphs}
+    paragraphs = {str(player): _paragraphs(player, "before", batch, examiner) for player, batch in samples.items()}
+    return {player: lines for player, lines in paragraphs.items() if lines}
 
 
-def word_sheet(outcome: Outcome, words: int = _WORDS, before: Mapping[str, list[str]] | None = None) -> str | None:
+def word_sheet(outcome: Outcome, before: Mapping[str, list[str]] | None = None) -> str | None:
     """The first words or texts that each player writes before the first move and after the last, a paragraph each.
 
     A word in several scripts is written in all of them, `za=за`. None where players write nothing.
 
     Arguments:
         outcome: of a run; words are read by the alphabets of its examiner.
-        words: of each player and time; of texts there are fewer.
         before: the `first_words` of a run that was resumed, whose outcome does not know them.
     """
-    alphabets = {} if outcome.examiner is None else outcome.examiner.alphabets
+    examiner = outcome.examiner
     if not outcome.after:
         return None  # it was made up from records alone
-    if not alphabets and not any(is_text(v) for batch in outcome.after.values() for v in _space_of(batch)):
+    if not (examiner and examiner.alphabets) and not any(map(_text_variable, outcome.after.values())):
         return None  # before the players are looked at: a fleet has millions
     lines = []
-    for player in outcome.players:
-        name = player.player
-        known = None if outcome.before or before is None else before.get(str(name))
-        lines += known or _paragraphs(name, "before", outcome.before.get(name), alphabets, words)
-        lines += [*_paragraphs(name, "after", outcome.after.get(name), alphabets, words), ""]
+    for name in (player.player for player in outcome.players):
+        stored = None if outcome.before or before is None else before.get(str(name))
+        lines += stored or _paragraphs(name, "before", outcome.before.get(name), examiner)
+        lines += [*_paragraphs(name, "after", outcome.after.get(name), examiner), ""]
     return "\n".join(lines) if any(lines) else None
 
 
-def _paragraphs(
-    player: Hashable, time: str, batch: Batch | None, alphabets: Mapping[str, Alphabet], words: int = _WORDS
-) -> list[str]:
+def _paragraphs(player: Hashable, time: str, batch: Batch | None, examiner: Examiner | None) -> list[str]:
     """The first words of a batch on one line, and its first texts, each as a paragraph of its own."""
-    if batch is None:
-        return []
-    texts = _written(batch, alphabets, words)
-    if any(is_text(v) for v in batch.space):
+    texts = _texts(batch, examiner)
+    if _text_variable(batch):
         return [f"{player} {time}:", *(indent(text, "    ") + "\n" for text in texts)]
     return [f"{player} {time}: {text}" for text in texts]
 
 
-def _written(batch: Batch, alphabets: Mapping[str, Alphabet], words: int) -> list[str]:
+def _texts(batch: Batch | None, examiner: Examiner | None) -> list[str]:
     """The first texts of a batch, or its first words in one line."""
-    for variable in [v for v in batch.space if is_text(v)][:1]:
+    if batch is None:
+        return []
+    if variable := _text_variable(batch):
         return [text.strip() or "(nothing)" for text in decode_texts(batch[variable.name][:_TEXTS])]
-    spellings = [alphabets[v.name].decode(batch[v.name][:words]) for v in batch.space if v.name in alphabets]
+    alphabets = {} if examiner is None else examiner.alphabets
+    spellings = [alphabets[v.name].decode(batch[v.name][:_WORDS]) for v in batch.space if v.name in alphabets]
     # letters that Unicode joins are written apart: `ǉ` as `lj`
-    found = [unicodedata.normalize("NFKC", "=".join(word)) for word in zip(*spellings, strict=True)]
-    return [" ".join(found)] if found else []
+    words = [unicodedata.normalize("NFKC", "=".join(word)) for word in zip(*spellings, strict=True)]
+    return [" ".join(words)] if words else []
+
+
+def _text_variable(batch: Batch | None) -> Variable | None:
+    return None if batch is None else next(filter(is_text, batch.space), None)
 
 
 _STORY = "story"
@@ -342,7 +325,7 @@ class Story:
         self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_IN_STORY else None
         self._examiner = examiner or (None if self._game is None else Examiner(self._game))
 
-    def tell(self, observed: Observation) -> None:
+    def add(self, observed: Observation) -> None:
         """Keeps a picture of this moment, if it is time for one and what players generate can be drawn.
 
         After an error no more pictures are drawn.
@@ -351,42 +334,27 @@ class Story:
         if self._game is None or self._examiner is None or observed.time < min(due, self._moves):
             return
         game, self._game = self._game, None  # restored below, unless drawing raises
-        samples = dict(observed.samples) or dict(self._drawn(game, observed))
-        cells = _cells(samples, self._examiner)
-        if cells is not None:
-            write_sheet(sheet_of(observed.time, tuple(samples), np.concatenate(cells)), self._run, _STORY)
+        samples: dict[Hashable, Batch | None] = dict(observed.samples)
+        if not samples:  # exponential families are sampled from their recorded mean parameters, without the players
+            rng = np.random.default_rng(round(1000 * observed.time))
+            for player, view in zip(game.players, observed.players, strict=True):
+                family, mean = game.specs[player].family, view.mean
+                samples[player] = None
+                if family is not None and mean is not None and mean.shape == (family.size,) and np.isfinite(mean).all():
+                    samples[player] = family.sample(mean, _ROWS, rng)
+        cells = [_cell(batch, self._examiner) for batch in samples.values()]
+        if shapes := [cell.shape for cell in cells if cell is not None]:
+            canvas = np.full((len(cells), *np.max(shapes, axis=0)), 255, np.uint8)  # [players, height, width, 3]
+            for k, cell in enumerate(cells):
+                if cell is not None:
+                    canvas[k, : cell.shape[0], : cell.shape[1]] = cell
+            write_sheet(sheet_of(observed.time, tuple(samples), np.concatenate(canvas)), self._run, _STORY)
         self._game, self._last = game, observed.time
-
-    def _drawn(self, game: Game, observed: Observation) -> Iterator[tuple[Hashable, Batch | None]]:
-        """Samples exponential families from their recorded mean parameters, without calling the players."""
-        rng = np.random.default_rng(round(1000 * observed.time))
-        for player, view in zip(game.players, observed.players, strict=True):
-            family, mean = game.specs[player].family, view.mean
-            if family is None or mean is None or mean.shape != (family.size,) or not np.isfinite(mean).all():
-                yield player, None
-            else:
-                yield player, family.sample(mean, _ROWS, rng)
 
 
 def read_story(run: RunPath | str) -> list[Sheet]:
     """The pictures of a story by time. In each the players stand below each other, all as high."""
     return read_sheets(run, _STORY)
-
-
-def _cells(samples: Mapping[Hashable, Batch | None], examiner: Examiner) -> list[Pixels] | None:
-    """The picture of each player, `[height, width, 3]`, all of one size; None if no player has classes."""
-    found = [_cell(batch, examiner) for batch in samples.values()]
-    shapes = [cell.shape[:2] for cell in found if cell is not None]
-    if not shapes:
-        return None
-    height, width = (max(sides) for sides in zip(*shapes, strict=True))
-    cells = []
-    for cell in found:
-        whole = np.full((height, width, 3), 255, np.uint8)
-        if cell is not None:
-            whole[: cell.shape[0], : cell.shape[1]] = cell
-        cells.append(whole)
-    return cells
 
 
 def _cell(batch: Batch | None, examiner: Examiner) -> Pixels | None:
@@ -401,10 +369,10 @@ def _cell(batch: Batch | None, examiner: Examiner) -> Pixels | None:
     if image is None:
         return _ring(shares)
     classes = examiner.classes(batch)
-    return None if classes is None else _places(batch[image], np.asarray(classes), shares)
+    return None if classes is None else _class_grid(batch[image], np.asarray(classes), shares)
 
 
-def _places(images: NDArray[np.generic], classes: NDArray[np.int64], shares: NDArray[np.float64]) -> Pixels:
+def _class_grid(images: NDArray[np.generic], classes: NDArray[np.int64], shares: NDArray[np.float64]) -> Pixels:
     """A place for each class: an image of it, the stronger the larger its share; empty if it is hardly generated.
 
     Of tiny images it is the mean of all that are generated of the class.

@@ -3,17 +3,16 @@
 import contextlib
 import logging
 import threading
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
-from typing import Any, final
+from typing import Any
 
 import yaml
 
 from ...agents.models.protocol import Step, busy_players, steps_taken
-from ...games import FleetGame, Game
+from ...games import FleetGame, Game, Prediction
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
@@ -27,7 +26,8 @@ from ..experiments.graph import bare_graph, graph_notes
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.understood import data_lines
 from ..playing import Playthrough
-from ..storage.paths import RunPath, without_credentials
+from ..storage.formats import write_consent
+from ..storage.paths import without_credentials, write_whole
 from ..storage.tables import RecordsError
 from .checkpointing import checkpointing_of
 from .generate import keep_columns, keep_models
@@ -41,6 +41,12 @@ from .upgrade import upgrade_run
 
 _FEW = 20
 """Largest game on Ray whose expected errors are computed for the live page, which takes about a second."""
+
+_QUIET_S = 3.0
+"""Seconds without a record after which the models' progress is shown."""
+
+_LONG_S = 60.0
+"""Total seconds of learning above which an estimate is announced."""
 
 
 class Session:
@@ -59,27 +65,31 @@ class Session:
         self, ready: Prepared, run: Run, progress: Progress, abandon: Callable[[], None] | None = None
     ) -> None:
         self._ready, self._run, self._progress, self._abandon = ready, run, progress, abandon
-        self._plan, self._game, self._examiner = ready.plan, ready.game, ready.examiner
+        self._plan, self._game = ready.plan, ready.game
         self._checkpointing = checkpointing_of(ready.plan, run, ready.options)
+        self._resume: dict[str, Any] | None = None  # arguments of `RecordWriter`, if there is a checkpoint
 
-    def restore(self) -> None:
+    def restore(self, *, changed: bool) -> None:
         """Finds the newest whole checkpoint, to go on from there; without one the run is played from its beginning.
 
         A run of an earlier version is one of today's format from then on.
 
+        Arguments:
+            changed: whether the experiment differs from the stored one, as by more moves; it is then stored instead.
+
         Raises:
             CheckpointError: the checkpoint does not fit the experiment.
         """
-        for lack in upgrade_run(self._run.folder):
-            self._progress.say(lack)
+        folder = self._run.folder
+        for note in upgrade_run(folder):
+            self._progress.say(note)
         if self._checkpointing is not None:
-            self._checkpointing.restore(partial(self._progress.say, warning=True))
-        if not self._resumed:
+            self._resume = self._checkpointing.restore(partial(self._progress.say, warning=True))
+        if self._resume is None:
             self._progress.say("there is no checkpoint to go on from: the run begins anew")
-
-    @property
-    def _resumed(self) -> bool:
-        return self._checkpointing is not None and self._checkpointing.resumed
+        if changed:
+            write_whole(folder / "experiment.yaml", without_credentials(dump_experiment(self._plan)).encode())
+        write_consent(folder)
 
     def play(self) -> Outcome:
         """Plays to the end. Results are written before observers are closed, so that no observer can prevent it.
@@ -90,97 +100,46 @@ class Session:
             OSError: records cannot be written, as on a full disk. The run can go on later.
             StorageError: the run is at a URL that cannot be written to.
         """
-        try:
-            return self._play()
-        finally:
-            self._run.save()
+        plan, game, run, say = self._plan, self._game, self._run, self._progress.say
+        with contextlib.ExitStack() as stack:
+            stack.callback(run.save)
+            published = self._published()
+            run.reopen(anew=self._resume is None)
+            self._introduce()
+            keep_columns(run.folder, game)
 
-    def _play(self) -> Outcome:
-        plan, game, checkpointing, say = self._plan, self._game, self._checkpointing, self._progress.say
-        moves, options, published = plan.play.moves, dict(self._ready.options), self._published()
-        self._run.reopen(anew=not self._resumed)
-        say(f"{plan.name}: {plan.description or f'players: {len(game.players):,}'}")
-        if isinstance(game, Game):
-            for note in graph_notes(bare_graph(plan.topology), plan.alpha, own=plan.topology.file is not None):
-                say(note)
-        for line in data_lines(game, data_notes(plan), f"nashgossip data {self._run.path}"):
-            say(line)
-        keep_columns(self._run.folder, game)
-        with (
-            RecordWriter(
-                self._run.records,
+            writer = RecordWriter(
+                run.records,
                 game.players,
+                timed=plan.play.runner in ("rounds", "fleet", "ray"),
                 hostile=has_hostile(game),
                 private=has_private(game),
-                **({} if checkpointing is None else checkpointing.writing),
-            ) as writer,
-            interruptible(say, saves=checkpointing is not None, abandon=self._abandon) as told_to_stop,
-        ):
-
-            def flush() -> dict[str, int]:
-                if published is not None:
-                    published.save(self._run.folder)
-                return writer.flush()
-
+                **(self._resume or {}),
+            )
+            stack.enter_context(writer)
+            saves = self._checkpointing is not None
+            told_to_stop = stack.enter_context(interruptible(say, saves=saves, abandon=self._abandon))
             if writer.dropped:
                 say(f"dropped {writer.dropped} rows of players whose record was not written to its end")
-            options |= {} if checkpointing is None else checkpointing.options(flush, told_to_stop)
-            if plan.play.runner == "ray":
-                deployment = options["deployment"]
-                persistence = replace(deployment.persistence, say=self._progress.say, kept=published)
-                options["deployment"] = replace(deployment, persistence=persistence)
-            elif published is not None:
-                options["on_delivery"] = published.add
-            steps = self._steps(options, resumed=self._resumed)
-            self._run.predict(steps.prediction, game.players)
-            self._run.save()
-            if isinstance(game, Game) and plan.play.runner == "ray" and len(game.players) <= _FEW:
-                # not in a thread beside the start of Ray: OpenBLAS waits forever if its process forks while it works
-                with self._optional("a live page has no band"):
-                    expected = simulate_run(
-                        plan.play.runner, game, self._ready.options, moves=moves, known=steps.prediction
-                    )
-                    if expected is not None and expected.replay is not None:
-                        self._run.foretell(expected.replay, game.players)
-            with (
-                open_observers(plan, self._run.path, game.players, self._metrics(options)) as observers,
-                telling(self._progress, moves, self._learning) as progress,
-            ):
-                story = Story(game, self._examiner, moves, self._run.folder)
-                last: Observation | None = None
-                try:
-                    for step in steps:
-                        last = step.observed
-                        for change in step.changes:
-                            say(change.sentence)
-                        writer.write(step.record)
-                        if step.measurement is not None:
-                            writer.write_measurement(step.measurement)
-                        self._keep_samples(step.observed)
-                        with self._optional("a picture of the story is missing"):
-                            story.tell(step.observed)
-                        observers.on_step(step)
-                        progress(min(step.record.time, moves), moves, _how_it_goes(step.record))
-                finally:
-                    if published is not None:
-                        with self._optional("the published batches are lost"):
-                            published.save(self._run.folder)
-                if last is not None and plan.data.where == "driver":  # else models, which may hold rows, stay away
-                    with self._optional("no rows can be generated from the models of this run"):
-                        keep_models(self._run.folder, game, last)
-                outcome = steps.outcome()
-                self._conclude(outcome)
-                observers.close(outcome)
-            return outcome
 
-    def _learning(self, step: Step) -> float | None:
-        """Seconds that all learning of the run takes, by a step of one player, if the others are like it."""
-        planned = getattr(step.model, "planned_steps", None)
-        total = None if planned is None else planned(self._plan.play.moves)
-        if total is None or self._plan.play.runner == "ray":
-            return None
-        players = len(self._game.players)
-        return float(step.seconds * total * players / min(self._plan.play.workers or 1, players))
+            options = self._engine_options(writer, published, told_to_stop)
+            steps = self._steps(options, resumed=self._resume is not None)
+            self._write_prediction(steps.prediction)
+            observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(options)))
+            show = stack.enter_context(_showing_progress(self._progress, plan, len(game.players)))
+            try:
+                last = self._record(steps, writer, observers, show)
+            finally:
+                if published is not None:
+                    with self._optional("the published batches are lost"):
+                        published.save(run.folder)
+
+            if last is not None and plan.data.where == "driver":  # else models, which may hold rows, stay away
+                with self._optional("no rows can be generated from the models of this run"):
+                    keep_models(run.folder, game, last)
+            outcome = self._write_results(steps)
+            observers.close(outcome)
+            return outcome
 
     def conclude(self) -> Outcome:
         """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
@@ -196,23 +155,97 @@ class Session:
             raise RecordsError(
                 f"the records in {where} end before the run does; play on with: nashgossip resume {where}"
             )
-        outcome = steps.outcome()
-        self._conclude(outcome)
+        outcome = self._write_results(steps)
         self._run.save()
         return outcome
 
+    def _introduce(self) -> None:
+        """Says what is played, and how its graph and data were understood."""
+        plan, game, say = self._plan, self._game, self._progress.say
+        say(f"{plan.name}: {plan.description or f'players: {len(game.players):,}'}")
+        if isinstance(game, Game):
+            for note in graph_notes(bare_graph(plan.topology), plan.alpha, own=plan.topology.file is not None):
+                say(note)
+        for line in data_lines(game, data_notes(plan), f"nashgossip data {self._run.path}"):
+            say(line)
+
+    def _engine_options(
+        self, writer: RecordWriter, published: PublishedBatches | None, told_to_stop: Callable[[], bool]
+    ) -> dict[str, Any]:
+        """The engine options of the experiment, and those that save checkpoints and collect published batches."""
+
+        def flush() -> dict[str, int]:
+            if published is not None:
+                published.save(self._run.folder)
+            return writer.flush()
+
+        options = dict(self._ready.options)
+        if self._checkpointing is not None:
+            options |= self._checkpointing.options(flush, told_to_stop)
+        if self._plan.play.runner == "ray":
+            persistence = replace(options["deployment"].persistence, say=self._progress.say, kept=published)
+            options["deployment"] = replace(options["deployment"], persistence=persistence)
+        elif published is not None:
+            options["on_delivery"] = published.add
+        return options
+
     def _steps(self, options: dict[str, Any], *, resumed: bool) -> Playthrough:
-        records, players = self._run.records, self._game.players
+        def history() -> Iterator[Record]:
+            with contextlib.suppress(FileNotFoundError):  # the run was killed before its first record
+                yield from read_trace(self._run.records, [str(player) for player in self._game.players])
+
         return self._ready.playthrough(
             keep_states=self._plan.play.runner != "fleet" and self._plan.data.where == "driver",
-            history=_history(records, players) if resumed else (),
-            looked=read_measurements(records) if resumed else (),
+            history=history() if resumed else (),
+            looked=read_measurements(self._run.records) if resumed else (),
             **options,
         )
 
-    def _conclude(self, outcome: Outcome) -> None:
-        for lack in self._run.conclude(outcome):
-            self._progress.say(lack, warning=True)
+    def _write_prediction(self, prediction: Prediction) -> None:
+        game, play = self._game, self._plan.play
+        self._run.predict(prediction, game.players)
+        self._run.save()
+        if isinstance(game, Game) and play.runner == "ray" and len(game.players) <= _FEW:
+            # not in a thread beside the start of Ray: OpenBLAS waits forever if its process forks while it works
+            with self._optional("a live page has no band"):
+                expected = simulate_run(play.runner, game, self._ready.options, moves=play.moves, known=prediction)
+                if expected is not None and expected.replay is not None:
+                    self._run.foretell(expected.replay, game.players)
+
+    def _record(
+        self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[Record], None]
+    ) -> Observation | None:
+        """Plays the steps, writes their records, images and texts, and returns the last observation."""
+        run, examiner = self._run, self._ready.examiner
+        story = Story(self._game, examiner, self._plan.play.moves, run.folder)
+        observed = None
+        for step in steps:
+            observed = step.observed
+            for change in step.changes:
+                self._progress.say(change.sentence)
+            writer.write(step.record)
+            if step.measurement is not None:
+                writer.write_measurement(step.measurement)
+            if observed.samples:
+                with self._optional(f"the sheet of samples at time {observed.time:g} is missing"):
+                    if (sheet := draw_sheet(observed.time, observed.samples, examiner)) is not None:
+                        write_sheet(sheet, run.folder)
+                with self._optional("what players write is not kept"):
+                    run.keep_written(observed.time, observed.samples, examiner)
+            if observed.time == 0:
+                with self._optional("what players write before the first move is not kept"):
+                    run.keep_first_words(observed.samples, examiner)
+            with self._optional("a picture of the story is missing"):
+                story.add(observed)
+            observers.on_step(step)
+            show(step.record)
+        return observed
+
+    def _write_results(self, steps: Playthrough) -> Outcome:
+        outcome = steps.outcome()
+        for failure in self._run.conclude(outcome):
+            self._progress.say(failure, warning=True)
+        return outcome
 
     @contextlib.contextmanager
     def _optional(self, lack: str) -> Iterator[None]:
@@ -227,24 +260,11 @@ class Session:
         settings = self._plan.audit
         if settings.batches == 0 or isinstance(self._game, FleetGame):
             return None
-        kept = PublishedBatches.of(self._game, settings.batches, settings.stride)
-        if self._resumed:
+        published = PublishedBatches.of(self._game, settings.batches, settings.stride)
+        if self._resume is not None:
             with contextlib.suppress(NoBatchesError):
-                kept.merge(read_published(self._run.folder, self._game))
-        return kept
-
-    def _keep_samples(self, observed: Observation) -> None:
-        """Writes the images and texts that players generated at an observation."""
-        run, time, samples, examiner = self._run, observed.time, observed.samples, self._examiner
-        if samples:
-            with self._optional(f"the sheet of samples at time {time:g} is missing"):
-                if (sheet := draw_sheet(time, samples, examiner)) is not None:
-                    write_sheet(sheet, run.folder)
-            with self._optional("what players write is not kept"):
-                run.keep_written(time, samples, examiner)
-        if time == 0:
-            with self._optional("what players write before the first move is not kept"):
-                run.keep_first_words(samples, examiner)
+                published.merge(read_published(self._run.folder, self._game))
+        return published
 
     def _metrics(self, options: dict[str, Any]) -> list[Observer]:
         """The observer that sets Ray's metrics, where the run is on Ray and they are wanted."""
@@ -322,87 +342,64 @@ class _Silent:
             logging.getLogger(__name__).warning("%s", sentence)
 
 
-def _how_it_goes(record: Record) -> str:
-    seconds, made = max(record.seconds, 1e-9), total_moves(record.players)
-    regret = "" if record.nash_gap is None else f", largest regret {record.nash_gap:.3g}"
-    return f"{made / seconds:,.0f} moves/s{regret}"
+@contextlib.contextmanager
+def _showing_progress(progress: Progress, plan: Experiment, players: int) -> Iterator[Callable[[Record], None]]:
+    """Yields a function that shows a record as progress. While none arrives, a thread shows what the models do."""
+    moves, done = plan.play.moves, 0.0
+    arrived, over = threading.Event(), threading.Event()
 
+    def show(record: Record) -> None:
+        nonlocal done
+        done = min(record.time, moves)
+        arrived.set()
+        progress(done, moves, _record_line(record))
 
-def _history(records: RunPath, players: Sequence[Hashable]) -> Iterator[Record]:
-    """The records of a run that goes on; none of one that was killed before its first."""
-    with contextlib.suppress(FileNotFoundError):
-        yield from read_trace(records, [str(player) for player in players])
-
-
-_QUIET_S = 3.0
-"""Seconds without a record after which the models' progress is shown."""
-
-_LONG_S = 60.0
-"""Total seconds of learning above which an estimate is announced."""
-
-
-@final
-class Meanwhile:
-    """Forwards the progress of a run, and reports on the models between two records; see `telling`."""
-
-    def __init__(self, progress: Progress, total: float, learning: Callable[[Step], float | None]) -> None:
-        self._progress, self._total, self._learning = progress, total, learning
-        self._done, self._said, self._came, self._over = 0.0, False, threading.Event(), threading.Event()
-
-    def __call__(self, done: float, total: float, words: str) -> None:
-        """See `Progress`."""
-        self._done, self._total = done, total
-        self._came.set()
-        self._progress(done, total, words)
-
-    def watch(self) -> None:
-        """Says what players do whenever no record has come for some seconds, until `close`."""
-        while not self._over.is_set():
-            if self._came.wait(_QUIET_S):
-                self._came.clear()
+    def watch() -> None:
+        announced = False
+        while not over.is_set():
+            if arrived.wait(_QUIET_S):
+                arrived.clear()
                 continue
             steps = steps_taken()
-            if steps and not self._said and (seconds := self._learning(steps[0])) is not None and seconds > _LONG_S:
-                self._said = True
-                self._progress.say(f"the models will learn for about {_duration(seconds)} in all, and write besides")
-            if words := _words(steps):
-                self._progress(self._done, self._total, words)
+            if steps and not announced and (seconds := _learning_seconds(steps[0], plan, players)) > _LONG_S:
+                announced = True
+                duration = timedelta(seconds=round(seconds))
+                progress.say(f"the models will learn for about {duration} in all, and write besides")
+            if line := _busy_line(steps):
+                progress(done, moves, line)
 
-    def close(self) -> None:
-        """Ends `watch`."""
-        self._over.set()
-        self._came.set()
-
-
-@contextmanager
-def telling(progress: Progress, total: float, learning: Callable[[Step], float | None]) -> Iterator[Meanwhile]:
-    """Reports the models' progress from a thread while no record arrives, for the duration of the block.
-
-    Arguments:
-        total: moves per player of the run.
-        learning: seconds that all learning of the run takes, by one player's step; None where that is not known.
-    """
-    found = Meanwhile(progress, total, learning)
-    thread = threading.Thread(target=found.watch, name="meanwhile", daemon=True)
+    thread = threading.Thread(target=watch, name="meanwhile", daemon=True)
     thread.start()
     try:
-        yield found
+        yield show
     finally:
-        found.close()
+        over.set()
+        arrived.set()  # wakes the thread
         thread.join()
 
 
-def _words(steps: Sequence[Step]) -> str:
+def _record_line(record: Record) -> str:
+    seconds, moves = max(record.seconds, 1e-9), total_moves(record.players)
+    regret = "" if record.nash_gap is None else f", largest regret {record.nash_gap:.3g}"
+    return f"{moves / seconds:,.0f} moves/s{regret}"
+
+
+def _learning_seconds(step: Step, plan: Experiment, players: int) -> float:
+    """Seconds that all learning of the run takes if all steps are like this one; 0 where that is not known."""
+    planned = getattr(step.model, "planned_steps", None)
+    total = None if planned is None else planned(plan.play.moves)
+    if total is None or plan.play.runner == "ray":
+        return 0.0
+    return float(step.seconds * total * players / min(plan.play.workers or 1, players))
+
+
+def _busy_line(steps: Sequence[Step]) -> str:
     """A line about the busy players, the first of them in detail."""
     if not steps:
         names = sorted(map(str, busy_players()))
         others = f" and {len(names) - 1} others" if len(names) > 1 else ""
         return f"waiting for player {names[0]}{others}" if names else ""
     step = steps[0]
-    left = (step.steps - step.number) * step.seconds
+    left = timedelta(seconds=round((step.steps - step.number) * step.seconds))
     others = f"; {len(steps) - 1} more learn" if len(steps) > 1 else ""
-    return f"player {step.player} learns: step {step.number} of {step.steps}, about {_duration(left)} left{others}"
-
-
-def _duration(seconds: float) -> str:
-    return str(timedelta(seconds=round(seconds)))
+    return f"player {step.player} learns: step {step.number} of {step.steps}, about {left} left{others}"

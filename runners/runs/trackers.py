@@ -8,7 +8,7 @@ import re
 import time
 import warnings
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Protocol, Self, final
@@ -16,7 +16,7 @@ from typing import Any, Protocol, Self, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.measures import MEASURES, Measure
+from ...agents.measures import MEASURES
 from ...games.theory.equilibrium import ClosedForm
 from ...topology.old_names import old_member, released, warn_old
 from ..engines.observation import total_moves, total_rejected
@@ -143,13 +143,13 @@ def open_observers(
         "mlflow": MlflowObserver,
         "wandb": WandbObserver,
     }
-    found: list[Observer] = []
+    observers: list[Observer] = []
     for kind in (kind for name, kind in kinds.items() if getattr(plan.observe, name).enabled):
         try:
-            found.append(kind(plan, directory, players))
+            observers.append(kind(plan, directory, players))
         except (Exception, SystemExit) as error:
             _warn(kind.__name__, error)
-    return Observers([*found, *more])
+    return Observers([*observers, *more])
 
 
 def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str, float]:
@@ -166,23 +166,19 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
         "seconds": record.seconds,
     }
     if record.regrets is not None:
-        regrets = zip(_plain(map(str, players[:most])), record.regrets[:most], strict=True)
+        regrets = zip(_safe_names(map(str, players[:most])), record.regrets[:most], strict=True)
         figures |= {f"regret/{name}": float(regret) for name, regret in regrets}
     if measurement is not None:
-        each = {
+        by_player = {
             "measurement/total_variation": measurement.total_variations,
             "measurement/regret_estimate_nats": [None if r is None else r.gain for r in measurement.regrets],
-            **{f"measurement/{_with_unit(m)}": measurement.figure(m.name) for m in MEASURES},
+            # with the unit in the name, as `held_out_nats`
+            **{"_".join([f"measurement/{m.name}", *m.unit.split()[:1]]): measurement.figure(m.name) for m in MEASURES},
             "measurement/accuracy": measurement.accuracies,
         }
-        known = {name: [v for v in values if v is not None] for name, values in each.items()}
-        figures |= {name: float(np.mean(values)) for name, values in known.items() if values}
+        present = {name: [v for v in values if v is not None] for name, values in by_player.items()}
+        figures |= {name: float(np.mean(values)) for name, values in present.items() if values}
     return _finite(figures)
-
-
-def _with_unit(measure: Measure) -> str:
-    """The name of a figure with its unit, as `held_out_nats`."""
-    return "_".join([measure.name, *measure.unit.split()[:1]])
 
 
 def _run_figures(record: Record) -> dict[str, float | None]:
@@ -216,10 +212,10 @@ def _finite(figures: Mapping[str, float | None]) -> dict[str, float]:
     return {name: float(v) for name, v in figures.items() if v is not None and math.isfinite(v)}
 
 
-def _plain(names: Iterable[str]) -> list[str]:
+def _safe_names(names: Iterable[str]) -> list[str]:
     """The names in characters and lengths that all trackers accept; names that would collide get a hash.
 
-    >>> _plain(["Oslo", "Charité (Berlin)", "Köln", "Kéln"])
+    >>> _safe_names(["Oslo", "Charité (Berlin)", "Köln", "Kéln"])
     ['Oslo', 'Charit___Berlin_', 'K_ln-430b4fc5', 'K_ln-541bd440']
     """
     names = list(names)
@@ -276,11 +272,8 @@ class TensorBoardObserver:
             self._writer.add_scalar(name, value, self._step)
 
 
-_LONGEST = 6000
-
-
-_MOST = 100
-
+_LONGEST, _MOST = 6000, 100
+"""Letters of a parameter, and entries of a batch, that MLflow accepts."""
 
 _TAG = "nashgossip.directory"
 
@@ -309,12 +302,12 @@ class MlflowObserver:
         from mlflow import MlflowClient
         from mlflow.entities import Metric, Param
 
-        asked = plan.observe.mlflow
+        section = plan.observe.mlflow
         self._metric: Any = Metric
-        self._players, self._series, self._step = players, asked.series, 0
-        self._client: Any = MlflowClient(tracking_uri=asked.tracking or (directory / "mlruns").resolve().as_uri())
-        found = self._client.get_experiment_by_name(asked.experiment)
-        group = self._client.create_experiment(asked.experiment) if found is None else found.experiment_id
+        self._players, self._series, self._step = players, section.series, 0
+        self._client: Any = MlflowClient(tracking_uri=section.tracking or (directory / "mlruns").resolve().as_uri())
+        experiment = self._client.get_experiment_by_name(section.experiment)
+        group = self._client.create_experiment(section.experiment) if experiment is None else experiment.experiment_id
         path = str(directory.resolve()).replace("'", "_")
         before = self._client.search_runs([group], f"tags.`{_TAG}` = '{path}'", max_results=1)
         if before:
@@ -323,9 +316,8 @@ class MlflowObserver:
             return
         self._run = self._client.create_run(group, run_name=directory.name, tags={_TAG: path}).info.run_id
         settings = setting_figures(plan)
-        named = zip(_plain(settings), settings.values(), strict=True)
-        for part in _parts([Param(name, str(value)[:_LONGEST]) for name, value in named]):
-            self._client.log_batch(self._run, params=part)
+        named = zip(_safe_names(settings), settings.values(), strict=True)
+        self._log("params", [Param(name, str(value)[:_LONGEST]) for name, value in named])
 
     def on_step(self, step: Step) -> None:
         """Adds the figures of a step."""
@@ -341,15 +333,11 @@ class MlflowObserver:
 
     def _add(self, figures: Mapping[str, float]) -> None:
         now = int(time.time() * 1000)
-        metrics = [self._metric(name, value, now, self._step) for name, value in figures.items()]
-        for part in _parts(metrics):
-            self._client.log_batch(self._run, metrics=part)
+        self._log("metrics", [self._metric(name, value, now, self._step) for name, value in figures.items()])
 
-
-def _parts(entries: list[Any]) -> Iterator[list[Any]]:
-    """Splits entries into batches that MLflow accepts."""
-    for low in range(0, len(entries), _MOST):
-        yield entries[low : low + _MOST]
+    def _log(self, kind: str, entries: list[Any]) -> None:
+        for start in range(0, len(entries), _MOST):
+            self._client.log_batch(self._run, **{kind: entries[start : start + _MOST]})
 
 
 @final
@@ -374,8 +362,8 @@ class WandbObserver:
         os.environ.setdefault("WANDB_ERROR_REPORTING", "false")
         import wandb
 
-        asked = plan.observe.wandb
-        self._players, self._series = players, asked.series
+        section = plan.observe.wandb
+        self._players, self._series = players, section.series
         quiet = wandb.Settings(
             console="off",
             silent=True,
@@ -386,14 +374,15 @@ class WandbObserver:
             x_disable_stats=True,
             x_save_requirements=False,
         )
+        digest = hashlib.sha256(str(directory.resolve()).encode()).hexdigest()[:12]
         self._run: Any = wandb.init(
-            project=asked.project,
-            entity=asked.entity,
+            project=section.project,
+            entity=section.entity,
             name=directory.name,
-            id=_identity(directory),
-            resume="allow" if asked.online else None,
+            id=f"{re.sub(r'[^A-Za-z0-9_-]', '-', directory.name)[:50]}-{digest}",  # unique, and the same when resumed
+            resume="allow" if section.online else None,
             dir=str(directory),
-            mode="online" if asked.online else "offline",
+            mode="online" if section.online else "offline",
             config=setting_figures(plan),
             settings=quiet,
             reinit="create_new",
@@ -409,12 +398,6 @@ class WandbObserver:
         if outcome is not None:
             self._run.summary.update({**closing_figures(outcome), "outcome": outcome.outcome})
         self._run.finish(exit_code=1 if outcome is None else 0)
-
-
-def _identity(directory: Path) -> str:
-    """A stable, unique run ID made from the path of the directory."""
-    path = str(directory.resolve())
-    return f"{re.sub(r'[^A-Za-z0-9_-]', '-', directory.name)[:50]}-{hashlib.sha256(path.encode()).hexdigest()[:12]}"
 
 
 _GAUGES = {
@@ -464,7 +447,7 @@ class PlayerMetrics:
         if most < 0:
             raise ValueError(f"most is {most}, expected at least 0 players")
         self._closed_form, self._tags = closed_form, {"run": run}
-        self._each = [{"run": run, "player": str(player)} for player in players[:most]]
+        self._player_tags = [{"run": run, "player": str(player)} for player in players[:most]]
         self._gauges: dict[str, Any] = {}
         self._last: tuple[float, float, list[int]] | None = None
         self._published = -math.inf
@@ -475,8 +458,8 @@ class PlayerMetrics:
             return
         self._published = time.monotonic()
         means = [view.mean for view in step.record.players if view.mean is not None]
-        known = self._closed_form is not None and len(means) == len(step.record.players)
-        self.publish(step.record, self._closed_form.utilities(np.stack(means)) if self._closed_form and known else None)
+        closed_form = self._closed_form if len(means) == len(step.record.players) else None
+        self.publish(step.record, None if closed_form is None else closed_form.utilities(np.stack(means)))
 
     def close(self, outcome: Outcome | None) -> None:
         """The gauges stay as they are until this process ends."""
@@ -487,18 +470,18 @@ class PlayerMetrics:
         Arguments:
             utilities: of all players, `[N]`, as `ClosedForm.utilities` gives them; None where there is no closed form.
         """
-        views = record.players[: len(self._each)]
-        moves, made = [view.moves for view in views], float(total_moves(record.players))
-        last_seconds, last_made, last_moves = self._last or (math.nan, made, moves)
+        views = record.players[: len(self._player_tags)]
+        moves, total = [view.moves for view in views], float(total_moves(record.players))
+        last_seconds, last_total, last_moves = self._last or (math.nan, total, moves)
         seconds = record.seconds - last_seconds
-        for k, (tags, view) in enumerate(zip(self._each, views, strict=True)):
+        for k, (tags, view) in enumerate(zip(self._player_tags, views, strict=True)):
             figures = {
-                "regret_nats": _at(record.regrets, k),
-                "utility_nats": _at(utilities, k),
-                "error": _at(record.errors, k),
+                "regret_nats": None if record.regrets is None else record.regrets[k],
+                "utility_nats": None if utilities is None else utilities[k],
+                "error": None if record.errors is None else record.errors[k],
                 "staleness_moves": view.staleness,
                 "moves": view.moves,
-                "moves_per_second": _ratio(moves[k] - last_moves[k], seconds),
+                "moves_per_second": (moves[k] - last_moves[k]) / seconds if seconds > 0 else None,
                 "accepted": view.received.get("accepted"),
                 "rejected": sum(view.rejected.values()),
                 "bytes": view.bytes,
@@ -507,11 +490,11 @@ class PlayerMetrics:
         totals = {
             **_run_figures(record),
             "time_moves": record.time,
-            "moves_per_second": _ratio(made - last_made, seconds),
+            "moves_per_second": (total - last_total) / seconds if seconds > 0 else None,
             "rejected": total_rejected(record.players),
         }
         self._set("nashgossip_run_", totals, self._tags)
-        self._last = (record.seconds, made, moves)
+        self._last = (record.seconds, total, moves)
 
     def _set(self, prefix: str, figures: Mapping[str, float | None], tags: dict[str, str]) -> None:
         from ray.util.metrics import Gauge  # only runs on Ray import it
@@ -521,11 +504,3 @@ class PlayerMetrics:
             if gauge not in self._gauges:
                 self._gauges[gauge] = Gauge(gauge, _GAUGES[gauge], tuple(tags))
             self._gauges[gauge].set(value, tags)
-
-
-def _at(figures: NDArray[np.float64] | None, number: int) -> float | None:
-    return None if figures is None else float(figures[number])
-
-
-def _ratio(count: float, seconds: float) -> float | None:
-    return count / seconds if seconds > 0 else None

@@ -11,7 +11,7 @@ import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
 from ..experiments.experiment import dump_experiment, load_experiment
-from ..storage.checkpoints import CheckpointError, CheckpointStore
+from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ..storage.formats import format_of, write_format
 from ..storage.paths import whole_file, without_credentials, write_whole
 from .records import unrecorded_moves
@@ -37,52 +37,57 @@ def upgrade_run(run: Path) -> list[str]:
         return []
     # Formats 1 and 2 say no number. In 1 the experiment named every default, and measurements were called looks.
     first = re.search(r"^  looks: ", (run / "experiment.yaml").read_text("utf-8"), re.MULTILINE)
-    notes = _from_first(run) if first else []
+    notes = _upgrade_format_1(run) if first else []
     write_format(run)
     return notes
 
 
-def _from_first(run: Path) -> list[str]:
-    """Upgrades format 1. The experiment is written last, since it identifies the format."""
+def _upgrade_format_1(run: Path) -> list[str]:
+    """Upgrades checkpoints, moves and experiment. The experiment is written last, since it identifies the format."""
     plan, notes = load_experiment(run / "experiment.yaml", to_play=False), list[str]()
     if plan.changes.kind == "rewiring":
         notes.append("an earlier version drew the changes of the graph in another way, so that nothing can go on here")
     else:
-        checkpoints = run / "checkpoints"
-        for folder in (checkpoints, *(path for path in checkpoints.glob("*") if path.is_dir())):
-            _renew_checkpoints(run, CheckpointStore(folder.parent, folder.name))
-        notes += _fill_moves(run / "records")
+        for store in stores_in(run / "checkpoints"):
+            _upgrade_store(store, run / "records")
+        if (moves := unrecorded_moves(run / "records")) is not None:
+            with whole_file(run / "records" / "moves.parquet") as file:
+                pq.write_table(moves, file)
+            notes.append(
+                "an earlier version began this run, and did not record what each move learned from: what theory "
+                "expects of these very moves is not known"
+            )
     write_whole(run / "experiment.yaml", without_credentials(dump_experiment(plan)).encode())
     return notes
 
 
-def _renew_checkpoints(run: Path, store: CheckpointStore) -> None:
-    """Checkpoints of format 1 as those of today; one that is damaged stays, and is passed over when it is read."""
+def _upgrade_store(store: CheckpointStore, records: Path) -> None:
+    """Rewrites the checkpoints of format 1; one that is damaged stays, and is passed over when it is read."""
     for number in store.numbers():
         with contextlib.suppress(CheckpointError):
             tree = store.load(number)
-            if "parts" in tree or "wiring" in tree.get("ensemble", {}):
-                rows = _rows_in(run / "records", tree["parts"]) if "parts" in tree else None
-                store.replace(whole_tree(tree, rows), number)
+            if (upgraded := upgraded_checkpoint(tree, records)) is not tree:
+                store.replace(upgraded, number)
 
 
-def whole_tree(tree: Mapping[str, Any], rows: Mapping[str, int] | None) -> dict[str, Any]:
-    """The checkpoint of a simulation, of the supervisor of players on Ray, or of one of their actors.
+def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> dict[str, Any]:
+    """A checkpoint of a simulation, a supervisor on Ray or an actor in today's format; `tree` itself if it has that.
 
     Arguments:
-        tree: of format 1.
-        rows: of each table of records at that moment; None for an actor.
+        records: the folder of records, from which the checkpoint's `rows` are counted; None leaves them out.
     """
-    found: dict[str, Any] = _renamed({key: value for key, value in tree.items() if key != "parts"})
-    if rows is not None:
-        found["rows"] = dict(rows)
-    if "simulation" in found:
-        found["play"] = found.pop("simulation")
-        found["time"] = found["play"]["time"]
-    if "ensemble" in found:
-        ensemble = found["ensemble"]
-        found["ensemble"] = {"graph_index": ensemble.pop("wiring"), "heard": [], **ensemble}
-    return found
+    if "parts" not in tree and "wiring" not in tree.get("ensemble", {}):
+        return tree
+    new: dict[str, Any] = _renamed({key: value for key, value in tree.items() if key != "parts"})
+    if "parts" in tree and records is not None:
+        new["rows"] = _rows_in(records, tree["parts"])
+    if "simulation" in new:
+        new["play"] = new.pop("simulation")
+        new["time"] = new["play"]["time"]
+    if "ensemble" in new:
+        ensemble = new["ensemble"]
+        new["ensemble"] = {"graph_index": ensemble.pop("wiring"), "heard": [], **ensemble}
+    return new
 
 
 def _renamed(value: Any) -> Any:
@@ -91,14 +96,14 @@ def _renamed(value: Any) -> Any:
         return [_renamed(inner) for inner in value]
     if not isinstance(value, dict):
         return value
-    found = {key: _renamed(inner) for key, inner in value.items()}
-    if found.keys() == {"counts", "read_up_to", "letters"}:
-        found["received"] = found.pop("letters")
-    elif found.keys() == {"table", "steps"}:
-        found["mean"] = found.pop("table")
-    elif found.keys() == {"shares", "means", "covariances", "learned", "steps"}:
-        return {"mean": _moments(found) if found["learned"] else None, "steps": found["steps"]}
-    return found
+    state = {key: _renamed(inner) for key, inner in value.items()}
+    if state.keys() == {"counts", "read_up_to", "letters"}:
+        state["received"] = state.pop("letters")
+    elif state.keys() == {"table", "steps"}:
+        state["mean"] = state.pop("table")
+    elif state.keys() == {"shares", "means", "covariances", "learned", "steps"}:
+        return {"mean": _moments(state) if state["learned"] else None, "steps": state["steps"]}
+    return state
 
 
 def _moments(member: Mapping[str, Any]) -> NDArray[np.float64]:
@@ -114,23 +119,8 @@ def _moments(member: Mapping[str, Any]) -> NDArray[np.float64]:
 
 def _rows_in(records: Path, parts: Mapping[str, int]) -> dict[str, int]:
     """The rows of each table in its first parts, of which format 1 saved the number."""
-    rows = {
-        table: sum(
-            pq.read_metadata(records / f"{name}-{number:05d}.parquet").num_rows for number in range(parts.get(name, 0))
-        )
-        for table, name in _PARTS.items()
-    }
+    rows = {}
+    for table, name in _PARTS.items():
+        files = (records / f"{name}-{number:05d}.parquet" for number in range(parts.get(name, 0)))
+        rows[table] = sum(pq.read_metadata(file).num_rows for file in files)
     return {**rows, "moves": rows["run"]}
-
-
-def _fill_moves(records: Path) -> list[str]:
-    """Writes what is known of the moves that format 1 did not record; a sentence on it, if there were any."""
-    moves = unrecorded_moves(records)
-    if moves is None:
-        return []
-    with whole_file(records / "moves.parquet") as file:
-        pq.write_table(moves, file)
-    return [
-        "an earlier version began this run, and did not record what each move learned from: what theory expects of "
-        "these very moves is not known"
-    ]

@@ -61,8 +61,9 @@ class GrowingTable:
         if rows != 0 and (before := _files(directory, name)):
             with whole_file(self._path) as file:
                 file.write(schema.serialize())
-                for table in _first(rows, _Reader(before, schema)):
-                    for batch in table.select(schema.names).combine_chunks().to_batches():
+                for table in _Reader(before, schema):
+                    kept = table if rows is None else table.slice(0, rows - self._rows)
+                    for batch in kept.select(schema.names).combine_chunks().to_batches():
                         file.write(batch.serialize())
                         self._rows += len(batch)
         if rows is not None and self._rows < rows:
@@ -154,11 +155,6 @@ def table_parts(directory: RunPath, name: str, schema: pa.Schema) -> Iterator[pa
     return iter(_Reader(_files(directory, name), schema))
 
 
-def half_note(half: int) -> str:
-    """The sentence that says how many bytes at the end of records are half written."""
-    return f"records were read to the last whole batch; {half} bytes after it are half written"
-
-
 def _files(directory: RunPath, name: str) -> list[RunPath]:
     """The files of a table in the order of their rows.
 
@@ -176,19 +172,12 @@ def _files(directory: RunPath, name: str) -> list[RunPath]:
 def _numbered(paths: Iterable[RunPath], name: str) -> dict[int, RunPath]:
     """Number → part of a table. The first release wrote a log of what came after the last part, and other names."""
     names = "|".join(re.escape(one) for one in (name, *_EARLIER.get(name, ())))
-    found: dict[int, RunPath] = {}
+    parts: dict[int, RunPath] = {}
     for path in paths:
         match = re.fullmatch(rf"(?:{names})-([0-9]+)", path.stem)
-        if match and (path.suffix == _PARQUET or (path.suffix == _STREAM and int(match[1]) not in found)):
-            found[int(match[1])] = path
-    return dict(sorted(found.items()))
-
-
-def _first(rows: int | None, tables: Iterable[pa.Table]) -> Iterator[pa.Table]:
-    """The first so many rows of tables; all of them for None."""
-    for table in tables:
-        yield table if rows is None else table.slice(0, rows)
-        rows = None if rows is None else rows - min(rows, len(table))
+        if match and (path.suffix == _PARQUET or (path.suffix == _STREAM and int(match[1]) not in parts)):
+            parts[int(match[1])] = path
+    return dict(sorted(parts.items()))
 
 
 @final
@@ -206,9 +195,12 @@ class _Reader:
         for path in self._files:
             source = pa.OSFile(str(path)) if isinstance(path, Path) else pa.BufferReader(path.read_bytes())
             try:
-                for table in self._stream(source) if path.suffix == _STREAM else _parquet(source):
-                    if len(table):
-                        yield _fitting(table, self._schema)
+                if path.suffix == _STREAM:
+                    tables = self._stream(source)
+                else:
+                    file = pq.ParquetFile(source)
+                    tables = map(file.read_row_group, range(file.num_row_groups))
+                yield from (_with_schema(table, self._schema) for table in tables if len(table))
             except _DAMAGE as error:
                 if getattr(error, "errno", None) is not None:
                     raise  # the storage failed, and says nothing of what the file holds
@@ -237,12 +229,7 @@ class _Reader:
         self.half = max(0, source.size() - end)  # a file that grows is read further than it was long at first
 
 
-def _parquet(source: pa.NativeFile) -> Iterator[pa.Table]:
-    file = pq.ParquetFile(source)
-    yield from map(file.read_row_group, range(file.num_row_groups))
-
-
-def _fitting(table: pa.Table, schema: pa.Schema) -> pa.Table:
+def _with_schema(table: pa.Table, schema: pa.Schema) -> pa.Table:
     """A table whose columns are those of a schema, and then its others; a missing one is null."""
     columns = {
         field.name: table[field.name].cast(field.type)

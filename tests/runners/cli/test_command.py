@@ -605,7 +605,7 @@ def test_an_interrupted_run_keeps_its_records(desk: Path, monkeypatch: pytest.Mo
             raise KeyboardInterrupt
         return "fine"
 
-    monkeypatch.setattr(session, "_how_it_goes", interrupted)
+    monkeypatch.setattr(session, "_record_line", interrupted)
     result = call("run", "ring", "--out", "run")
     assert result.exit_code == 130
     assert "interrupted; what was recorded until then is in run" in result.stderr

@@ -159,9 +159,9 @@ class GradientAccountant:
 
     def spent(self) -> PrivacySpent:
         """ε of all steps so far at the budget's δ; exhausted where one more like the last is not paid for."""
-        over = self._rate is not None and self.affordable(self._rate, 1) == 0
+        exhausted = self._rate is not None and self.affordable(self._rate, 1) == 0
         epsilon = 0.0 if not self.steps else max(0.0, float(np.min(self._rho - self._caps)) + self.budget.epsilon)
-        return PrivacySpent(epsilon, self.budget.delta, over)
+        return PrivacySpent(epsilon, self.budget.delta, exhausted)
 
     def state(self) -> State:
         """The number of steps, the last rate, the position of the order, and the costs so far at all orders."""
@@ -233,8 +233,7 @@ def _least_noise(epsilon: float, delta: float, schedule: tuple[tuple[float, int]
 def _caps(epsilon: float, delta: float) -> NDArray[np.float64]:
     """What may be spent at each order for the whole to be (ε, δ)-differentially private; none where below 0."""
     orders = np.array(ORDERS)
-    caps: NDArray[np.float64] = epsilon - np.log1p(-1 / orders) + np.log(delta * orders) / (orders - 1)
-    return caps
+    return np.asarray(epsilon - np.log1p(-1 / orders) + np.log(delta * orders) / (orders - 1))
 
 
 @lru_cache(maxsize=512)
@@ -243,8 +242,7 @@ def _cost(rate: float, noise: float) -> NDArray[np.float64]:
     events, rdp = _accounting()
     accountant = rdp.RdpAccountant(ORDERS)
     accountant.compose(events.PoissonSampledDpEvent(rate, events.GaussianDpEvent(noise)))
-    found: NDArray[np.float64] = np.asarray(accountant.rdp, np.float64)
-    return found
+    return np.asarray(accountant.rdp, np.float64)
 
 
 def _accounting() -> tuple[Any, Any]:

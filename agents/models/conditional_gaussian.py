@@ -1,5 +1,6 @@
 """A class and real values that are Gaussian given it, any of which a row may lack."""
 
+from collections.abc import Hashable
 from dataclasses import dataclass
 from typing import Literal, final
 
@@ -10,6 +11,7 @@ from scipy.special import logsumexp
 
 from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable
 from ...games.space import from_matrix, require_real
+from .checks import require_choice
 from .exponential_family import Array, ExponentialFamilyModel, PartialFamily
 
 
@@ -59,8 +61,7 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
         smoothing: float = 0.0,
         step: StepSize | None = None,
     ) -> None:
-        if covariance not in ("shared", "per-class"):
-            raise ValueError(f"covariance is {covariance!r}, expected 'shared' or 'per-class'")
+        require_choice("covariance", covariance, ("shared", "per-class"))
         family = ConditionalGaussian(space, shared=covariance == "shared", components=components)
         super().__init__(family, smoothing=smoothing, step=step)
 
@@ -89,10 +90,7 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
 class ConditionalGaussian(PartialFamily):
     """The conditional Gaussian distributions: φ(c, x) = 1{c = k}, 1{c = k} x, and x xᵀ or 1{c = k} x xᵀ.
 
-    Arguments:
-        space: one scalar categorical variable, the class, or none; and real variables without bounds, of any shape.
-        shared: whether all classes have one covariance, whose statistic is x xᵀ.
-        components: as of the model.
+    Its arguments are those of the model. The statistic of a `shared` covariance is x xᵀ.
 
     Source: Lauritzen & Wermuth, *Graphical models for associations between variables, some of which are qualitative
     and some quantitative*, 1989.
@@ -109,7 +107,7 @@ class ConditionalGaussian(PartialFamily):
         require_real(Space(self._blocks), "a conditional Gaussian")
         self.label: Variable | None = classes[0] if classes else None
         self.space = space
-        ends = np.cumsum([0, *(int(np.prod(v.shape, dtype=int)) for v in self._blocks)])
+        ends = np.cumsum([0, *(v.size for v in self._blocks)])
         self._columns = {v.name: np.arange(ends[k], ends[k + 1]) for k, v in enumerate(self._blocks)}
         self._classes = 1 if self.label is None else int(self.label.categories or 0)
         self._dimension = int(ends[-1])
@@ -123,6 +121,7 @@ class ConditionalGaussian(PartialFamily):
         second = np.tile(np.eye(self._dimension).ravel() / self._groups, self._groups)
         self.reference = np.concatenate([shares, first, second])
         self.size = len(self.reference)
+        self._settings: Hashable = space, self._groups, components
 
     def __eq__(self, other: object) -> bool:
         """Families of the same distributions are equal, so that listeners share the statistics of what they hear."""
@@ -130,10 +129,6 @@ class ConditionalGaussian(PartialFamily):
 
     def __hash__(self) -> int:
         return hash(self._settings)
-
-    @property
-    def _settings(self) -> tuple[Space, int, int | None]:
-        return self.space, self._groups, self._components
 
     def moments(self, mu: Array) -> tuple[Array, Array, Array]:
         """μ in its parts.
@@ -174,9 +169,8 @@ class ConditionalGaussian(PartialFamily):
             )
         return ClassGaussians(shares, means, covariances)
 
-    def require_member(self, mu: Array) -> Array:
+    def require_member(self, mu: Array) -> None:
         self.member(mu)
-        return mu
 
     def mean_statistics(self, batch: Batch) -> Array:
         return self.expected_statistics(batch, self.reference)
@@ -185,22 +179,22 @@ class ConditionalGaussian(PartialFamily):
         x, seen, labels = self.values(batch)
         rest = np.setdiff1d(np.arange(self._dimension), seen)
         member = self.member(mu) if labels is None or len(rest) else None  # whole rows leave nothing to expect
-        belief = np.eye(self._classes)[labels] if member is None or labels is not None else member.posterior(x, seen)
+        posterior = np.eye(self._classes)[labels] if member is None or labels is not None else member.posterior(x, seen)
         first = np.zeros((self._classes, self._dimension))
         second = np.zeros((self._classes, self._dimension, self._dimension))
         whole = np.empty((len(x), self._dimension))
         whole[:, seen] = x
         for c in range(self._classes):
-            weight = belief[:, c] / len(x)
+            weight = posterior[:, c] / len(x)
             if member is not None and len(rest):
-                whole[:, rest], spread = member.conditional(c, x, seen, rest)
-                second[c][np.ix_(rest, rest)] = weight.sum() * spread
-            its = slice(None) if labels is None else np.flatnonzero(weight)
-            first[c] = weight[its] @ whole[its]
-            second[c] += (whole[its] * weight[its, None]).T @ whole[its]
+                whole[:, rest], covariance = member.conditional(c, x, seen, rest)
+                second[c][np.ix_(rest, rest)] = weight.sum() * covariance
+            in_class = slice(None) if labels is None else np.flatnonzero(weight)
+            first[c] = weight[in_class] @ whole[in_class]
+            second[c] += (whole[in_class] * weight[in_class, None]).T @ whole[in_class]
         if self._groups == 1:
             second = second.sum(axis=0)
-        return np.concatenate([belief.mean(axis=0), first.ravel(), second.ravel()])
+        return np.concatenate([posterior.mean(axis=0), first.ravel(), second.ravel()])
 
     def sample(self, mu: Array, n: int, rng: np.random.Generator) -> Batch:
         return self.rows(*self.member(mu).draw(np.empty((n, 0)), np.empty(0, np.int64), None, rng))
@@ -219,8 +213,7 @@ class ConditionalGaussian(PartialFamily):
         values = [batch[name].reshape(len(batch), self.space[name].size) for name in held]
         x = np.concatenate([np.empty((len(batch), 0)), *values], axis=1)
         seen = np.concatenate([np.empty(0, np.int64), *(self._columns[name] for name in held)])
-        named = self.label is not None and self.label.name in batch.space
-        return x, seen, batch[self.label.name] if self.label is not None and named else None
+        return x, seen, None if self.label is None else batch.arrays.get(self.label.name)
 
     def rows(self, classes: NDArray[np.int64], x: Array) -> Batch:
         real = from_matrix(Space(self._blocks), x)
@@ -245,13 +238,13 @@ class ClassGaussians:
 
     def log_joint(self, x: Array, seen: NDArray[np.int64]) -> Array:
         """log p(c) + log N(x; m_c, Σ_c) over the values at `seen`, of rows x `[n, |seen|]`: `[n, C]`."""
-        found = np.empty((len(x), len(self.shares)))
+        logs = np.empty((len(x), len(self.shares)))
         for c, share in enumerate(self.shares):
             root = np.linalg.cholesky(self._covariance(c)[np.ix_(seen, seen)])
             scaled = np.linalg.solve(root, (x - self.means[c, seen]).T)
             log_volume = np.log(np.diagonal(root)).sum() + len(seen) * _HALF_LOG_TAU
-            found[:, c] = np.log(share) - 0.5 * (scaled**2).sum(axis=0) - log_volume
-        return found
+            logs[:, c] = np.log(share) - 0.5 * (scaled**2).sum(axis=0) - log_volume
+        return logs
 
     def conditional(self, c: int, x: Array, seen: NDArray[np.int64], rest: NDArray[np.int64]) -> tuple[Array, Array]:
         """p(x_rest | c, x_seen): its means, one a row, `[n, |rest|]`, and its covariance `[|rest|, |rest|]`.
@@ -268,9 +261,8 @@ class ClassGaussians:
     def posterior(self, x: Array, seen: NDArray[np.int64]) -> Array:
         """p(c | x_seen) of each row: `[n, C]`."""
         log_joint = self.log_joint(x, seen)
-        found: Array = np.exp(log_joint - log_joint.max(axis=1, keepdims=True))
-        found /= found.sum(axis=1, keepdims=True)
-        return found
+        odds = np.exp(log_joint - log_joint.max(axis=1, keepdims=True))
+        return np.asarray(odds / odds.sum(axis=1, keepdims=True))
 
     def draw(
         self, x: Array, seen: NDArray[np.int64], labels: NDArray[np.int32] | None, rng: np.random.Generator
@@ -295,8 +287,7 @@ class ClassGaussians:
         return chosen, whole
 
     def _covariance(self, c: int) -> Array:
-        found: Array = self.covariances[0 if len(self.covariances) == 1 else c]
-        return found
+        return np.asarray(self.covariances[0 if len(self.covariances) == 1 else c])
 
 
 def _principal(covariance: Array, count: int) -> Array:
@@ -304,8 +295,7 @@ def _principal(covariance: Array, count: int) -> Array:
     d = len(covariance)
     variances, directions = eigh(covariance, subset_by_index=[d - count, d - 1])
     rest = (np.trace(covariance) - variances.sum()) / (d - count)
-    found: Array = (directions * (variances - rest)) @ directions.T + rest * np.eye(d)
-    return found
+    return np.asarray((directions * (variances - rest)) @ directions.T + rest * np.eye(d))
 
 
 _HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)

@@ -13,6 +13,7 @@ from threadpoolctl import threadpool_limits
 
 from ...games import Batch, Space, Variable
 from ...games.data.texts import is_text
+from .estimators import copied_arrays
 from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
 
 
@@ -23,7 +24,7 @@ class ConformanceError(AssertionError):
     """
 
     def __init__(self, failures: Mapping[str, str]) -> None:
-        lines = [f"- {name}: {found}. What to do: {_REMEDIES[name]}." for name, found in failures.items()]
+        lines = [f"- {name}: {fault}. What to do: {_REMEDIES[name]}." for name, fault in failures.items()]
         count = f"{len(failures)} checks" if len(failures) > 1 else "1 check"
         super().__init__("\n".join([f"the model fails {count}:", *lines]))
         self.failures = dict(failures)
@@ -84,14 +85,14 @@ def check_model(factory: Callable[[], Any], *, rows: int = 400, learn_calls: int
     with threadpool_limits(1):  # threads of small networks mostly wait for each other
         for name in _REMEDIES:
             try:
-                found = getattr(bench, name.replace("-", "_"))()
+                fault = getattr(bench, name.replace("-", "_"))()
             except _CannotLearnError as error:
                 failures[name] = str(error)
                 break
             except Exception as error:
-                found = f"raised {type(error).__name__}: {error}"
-            if found is not None:
-                failures[name] = found
+                fault = f"raised {type(error).__name__}: {error}"
+            if fault is not None:
+                failures[name] = fault
             if failures and name in ("methods", "space"):
                 break
     if failures:
@@ -119,7 +120,7 @@ class _Bench:
         first, second = self._factory().space, self._factory().space
         if not isinstance(first, Space):
             return f"space is {type(first).__name__}, expected Space"
-        self._low, self._high = (_made_up(first, self._rows, high, self._rng(7)) for high in (False, True))
+        self._low, self._high = (_example_batch(first, self._rows, high, self._rng(7)) for high in (False, True))
         return None if first == second else "two models of one factory have different spaces"
 
     @cached_property
@@ -131,13 +132,13 @@ class _Bench:
             random.seed(None)
             before, rows = _global_states(), _copied(self._low)
             try:
-                model = self._taught(rows)
+                model = self._train(self._factory(), Source(rows, 1.0))
             except Exception as error:
                 raise _CannotLearnError(f"learn raised {type(error).__name__}: {error}") from error
             self._first = None
             with suppress(Exception):  # another check tells that it cannot generate
-                self._first = model.generate(50, self._rng())
-            self._stays_off = _global_states() == before
+                self._first = self._sample(model)
+            self._globals_kept = _global_states() == before
         finally:
             np.random.set_state(kept[0])  # noqa: NPY002
             random.setstate(kept[1])
@@ -152,10 +153,10 @@ class _Bench:
         return None
 
     def reproducible(self) -> str | None:
-        second = self._taught(_copied(self._low))
-        if second.generate(50, self._rng()) != self._first:
+        second = self._train(self._factory(), Source(_copied(self._low), 1.0))
+        if self._sample(second) != self._first:
             return "the same calls with the same streams gave different rows"
-        if second.generate(50, self._rng(1)) == second.generate(50, self._rng(2)):
+        if self._sample(second, 1) == self._sample(second, 2):
             return "different streams gave the same rows: generate does not use its rng"
         return None
 
@@ -163,24 +164,28 @@ class _Bench:
         return None if self._rows_kept else "learn changed the rows of a source"
 
     def global_randomness(self) -> str | None:
-        return None if self._stays_off else "a global random generator was used"
+        return None if self._globals_kept else "a global random generator was used"
 
     def generate_is_pure(self) -> str | None:
-        first = self._model.generate(50, self._rng())
+        first = self._sample(self._model)
         self._model.generate(13, self._rng(1))
-        return None if self._model.generate(50, self._rng()) == first else "generate changed the model"
+        return None if self._sample(self._model) == first else "generate changed the model"
 
     def learns(self) -> str | None:
-        models = self._model, self._taught(_copied(self._high))
+        models = self._model, self._train(self._factory(), Source(_copied(self._high), 1.0))
         for model, mine, other in zip(models, (self._low, self._high), (self._high, self._low), strict=True):
-            made = _centre(model.generate(self._rows, self._rng()))
-            if np.linalg.norm(made - _centre(mine)) >= np.linalg.norm(made - _centre(other)):
+            centre = _centre(model.generate(self._rows, self._rng()))
+            if np.linalg.norm(centre - _centre(mine)) >= np.linalg.norm(centre - _centre(other)):
                 return "what is generated after learning from one batch lies closer to another batch"
         return None
 
     def weights(self) -> str | None:
         direction = _centre(self._high) - _centre(self._low)
-        position = [self._mixed(w).dot(direction) for w in (0.1, 0.9)]
+        position = []
+        for weight in (0.1, 0.9):
+            sources = Source(_copied(self._low), 1 - weight), Source(_copied(self._high), weight)
+            model = self._train(self._factory(), *sources)
+            position.append(_centre(model.generate(self._rows, self._rng())).dot(direction))
         return None if position[0] < position[1] else "a source of weight 0.9 pulls no more than one of weight 0.1"
 
     def state_is_plain(self) -> str | None:
@@ -188,25 +193,25 @@ class _Bench:
         return None if odd is None else f"state holds a {odd}, expected arrays, numbers, strings, booleans or None"
 
     @cached_property
-    def _gone_on(self) -> tuple[bool, bool]:
+    def _resumed(self) -> tuple[bool, bool]:
         """Whether a state stays unchanged while its model learns on, and whether another model resumes from it."""
         model, other = self._model, self._factory()
         state = model.state()
         before = _frozen(state)
         other.load(state)
-        alike = model.generate(50, self._rng()) == other.generate(50, self._rng())
-        self._teach(model, [Source(self._low, 0.5), Source(self._high, 0.5)])
+        alike = self._sample(model) == self._sample(other)
+        self._train(model, Source(self._low, 0.5), Source(self._high, 0.5))
         kept = _frozen(state) == before
         if alike:
-            self._teach(other, [Source(self._low, 0.5), Source(self._high, 0.5)])
-            alike = model.generate(50, self._rng()) == other.generate(50, self._rng())
+            self._train(other, Source(self._low, 0.5), Source(self._high, 0.5))
+            alike = self._sample(model) == self._sample(other)
         return kept, alike
 
     def state_is_a_copy(self) -> str | None:
-        return None if self._gone_on[0] else "a state changed when its model went on"
+        return None if self._resumed[0] else "a state changed when its model went on"
 
     def resumes(self) -> str | None:
-        return None if self._gone_on[1] else "a model that loaded a state does not go on like the one whose state it is"
+        return None if self._resumed[1] else "a model that loaded a state does not go on like the one whose state it is"
 
     def abilities(self) -> str | None:
         if isinstance(self._model, HasLogDensity):
@@ -250,36 +255,30 @@ class _Bench:
     def _rng(self, key: int = 0) -> np.random.Generator:
         return np.random.default_rng([self._seed, key])
 
-    def _teach(self, model: GenerativeModel, sources: list[Source]) -> None:
+    def _train(self, model: GenerativeModel, *sources: Source) -> Any:
+        """Lets the model learn, and returns it."""
         rng = self._rng(3)
         for _ in range(self._calls):
-            model.learn(sources, rng)
-
-    def _taught(self, batch: Batch) -> Any:
-        model = self._factory()
-        self._teach(model, [Source(batch, 1.0)])
+            model.learn(list(sources), rng)
         return model
 
-    def _mixed(self, weight: float) -> NDArray[np.float64]:
-        model = self._factory()
-        self._teach(model, [Source(_copied(self._low), 1 - weight), Source(_copied(self._high), weight)])
-        return _centre(model.generate(self._rows, self._rng()))
+    def _sample(self, model: GenerativeModel, key: int = 0) -> Batch:
+        return model.generate(50, self._rng(key))
 
 
 def _copied(batch: Batch) -> Batch:
-    return batch.space.batch({name: values.copy() for name, values in batch.arrays.items()})
+    return batch.space.batch(copied_arrays(batch))
 
 
-def _made_up(space: Space, rows: int, high: bool, rng: np.random.Generator) -> Batch:
-    return space.batch({v.name: _values(v, (rows, *v.shape), high, rng) for v in space})
+def _example_batch(space: Space, rows: int, high: bool, rng: np.random.Generator) -> Batch:
+    return space.batch({v.name: _example_values(v, (rows, *v.shape), high, rng) for v in space})
 
 
-def _values(v: Variable, shape: tuple[int, ...], high: bool, rng: np.random.Generator) -> NDArray[Any]:
+def _example_values(v: Variable, shape: tuple[int, ...], high: bool, rng: np.random.Generator) -> NDArray[Any]:
     if is_text(v):  # high: longer texts of n to z; low: shorter ones of a to m
         letters = rng.integers(*((110, 123) if high else (97, 110)), size=shape)
-        ends = rng.integers(
-            *((shape[1] // 2 + 1, shape[1] + 1) if high else (1, shape[1] // 2 + 2)), size=(shape[0], 1)
-        )
+        half = shape[1] // 2
+        ends = rng.integers(*((half + 1, shape[1] + 1) if high else (1, half + 2)), size=(shape[0], 1))
         return np.where(np.arange(shape[1]) < ends, letters, 0)
     if v.kind == "binary":
         return (rng.random(shape) < (0.8 if high else 0.2)).astype(np.uint8)
@@ -299,8 +298,7 @@ def _values(v: Variable, shape: tuple[int, ...], high: bool, rng: np.random.Gene
 
 
 def _centre(batch: Batch) -> NDArray[np.float64]:
-    centre: NDArray[np.float64] = batch.matrix().mean(axis=0)
-    return centre
+    return np.asarray(batch.matrix().mean(axis=0))
 
 
 def _global_states() -> tuple[Any, ...]:

@@ -14,40 +14,34 @@ from numpy.typing import NDArray
 
 from ...games import Batch, ExponentialFamily, Space, SpaceError
 from ...games.space import from_matrix, require_real, to_matrix
+from .checks import not_learned, require_at_least
 from .protocol import GenerativeModel, HasClasses, Source, State
 from .sampling import allocate
 
 
 class _Refitted(ABC):
-    """Fits something new to rows that are resampled from the sources, each time that it learns.
+    """Fits a new estimator in each `learn`, to rows that are resampled from the sources."""
 
-    Its state holds the rows of the last fit and its seed, from which `load` fits again.
-    """
+    space: Space
 
     def __init__(self, space: Space, rows: int) -> None:
-        if rows < 1:
-            raise ValueError(f"rows is {rows}, expected at least 1")
-        self._space, self._rows = space, rows
+        require_at_least(1, rows=rows)
+        self.space, self._rows = space, rows
         self._fitted: Any = None
         self._training: Any = None
         self._seed = 0
 
     @abstractmethod
-    def _plain(self, rows: Batch) -> Any:
+    def _to_training(self, rows: Batch) -> Any:
         """The rows as they are fitted to, and kept in a state."""
 
     @abstractmethod
-    def _made(self, training: Any, seed: int) -> Any:
-        """Something fitted to what `_plain` gave."""
+    def _fit_new(self, training: Any, seed: int) -> Any:
+        """A new estimator, fitted to the result of `_to_training`."""
 
     @abstractmethod
-    def _drawn(self, n: int, rng: np.random.Generator) -> Batch:
+    def _sample(self, n: int, rng: np.random.Generator) -> Batch:
         """n ≥ 1 rows of what was fitted."""
-
-    @property
-    def space(self) -> Space:
-        """The variables."""
-        return self._space
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Fits to `rows` rows drawn with replacement from the sources, an unbiased share from each.
@@ -55,7 +49,7 @@ class _Refitted(ABC):
         Raises:
             SpaceError: a source lacks variables.
         """
-        self._fit(self._plain(resampled(sources, self._space, self._rows, rng)), int(rng.integers(2**31)))
+        self._fit(self._to_training(_resampled(sources, self.space, self._rows, rng)), int(rng.integers(2**31)))
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """n rows of what was fitted last.
@@ -64,8 +58,8 @@ class _Refitted(ABC):
             ValueError: nothing was learned yet.
         """
         if self._fitted is None:
-            raise ValueError("this model has not learned yet; a player without data starts when it has heard somebody")
-        return self._drawn(n, rng) if n else self._space.empty()
+            raise not_learned("model")
+        return self._sample(n, rng) if n else self.space.empty()
 
     def state(self) -> State:
         """The rows of the last fit and its seed."""
@@ -79,7 +73,7 @@ class _Refitted(ABC):
             self._fit(copy.deepcopy(state["training"]), int(state["seed"]))
 
     def _fit(self, training: Any, seed: int) -> None:
-        self._fitted = self._made(training, seed)
+        self._fitted = self._fit_new(training, seed)
         self._training, self._seed = training, seed
 
 
@@ -106,13 +100,13 @@ class EstimatorModel(_Refitted):
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
         """log p of each row, in nats: `[n]`."""
-        density: NDArray[np.float64] = self._fitted.score_samples(to_matrix(self._space, batch))
+        density: NDArray[np.float64] = self._fitted.score_samples(to_matrix(self.space, batch))
         return density
 
-    def _plain(self, rows: Batch) -> Any:
-        return to_matrix(self._space, rows)
+    def _to_training(self, rows: Batch) -> Any:
+        return to_matrix(self.space, rows)
 
-    def _made(self, training: Any, seed: int) -> Any:
+    def _fit_new(self, training: Any, seed: int) -> Any:
         from sklearn.base import clone  # not at import: players without scikit-learn start without it
 
         fitted = clone(self._estimator)
@@ -120,7 +114,7 @@ class EstimatorModel(_Refitted):
             fitted.set_params(random_state=seed)
         return fitted.fit(training)
 
-    def _drawn(self, n: int, rng: np.random.Generator) -> Batch:
+    def _sample(self, n: int, rng: np.random.Generator) -> Batch:
         seed = int(rng.integers(2**31))
         if "random_state" in self._fitted.get_params():
             self._fitted.set_params(random_state=seed)
@@ -128,7 +122,7 @@ class EstimatorModel(_Refitted):
         else:
             drawn = self._fitted.sample(n, random_state=seed)
         rows = drawn[0] if isinstance(drawn, tuple) else drawn
-        return from_matrix(self._space, rows[rng.permutation(n)])  # a mixture draws component by component
+        return from_matrix(self.space, rows[rng.permutation(n)])  # a mixture draws component by component
 
 
 @final
@@ -176,10 +170,10 @@ class SynthesizerModel(_Refitted):
         super().__init__(space, rows)
         self._make = make
 
-    def _plain(self, rows: Batch) -> Any:
-        return {name: values.copy() for name, values in rows.arrays.items()}
+    def _to_training(self, rows: Batch) -> Any:
+        return copied_arrays(rows)
 
-    def _made(self, training: Any, seed: int) -> Any:
+    def _fit_new(self, training: Any, seed: int) -> Any:
         import pandas as pd  # not at import: it takes half a second
 
         frame = pd.DataFrame({name: values.copy() for name, values in training.items()})
@@ -188,28 +182,28 @@ class SynthesizerModel(_Refitted):
             fitted.fit(frame)
         return fitted
 
-    def _drawn(self, n: int, rng: np.random.Generator) -> Batch:
+    def _sample(self, n: int, rng: np.random.Generator) -> Batch:
         """Values are brought into the range of their variable."""
         seed = int(rng.integers(2**31))
         with _seeded(seed):
             if hasattr(self._fitted, "_set_random_state"):  # SDV draws from a seed of its own, the same after each fit
                 self._fitted._set_random_state(seed)
             frame = self._fitted.sample(n)
-        if np.ndim(frame) == 2 and not hasattr(frame, "columns") and np.shape(frame)[1] == len(self._space.names):
+        if np.ndim(frame) == 2 and not hasattr(frame, "columns") and np.shape(frame)[1] == len(self.space.names):
             import pandas as pd
 
-            frame = pd.DataFrame(np.asarray(frame), columns=list(self._space.names))
-        missing = [name for name in self._space.names if name not in frame]
+            frame = pd.DataFrame(np.asarray(frame), columns=list(self.space.names))
+        missing = [name for name in self.space.names if name not in frame]
         if missing or len(frame) != n:
             raise ValueError(
                 f"sample({n}) gave {len(frame)} rows with columns {', '.join(map(str, frame))}, expected {n} rows with "
-                f"{', '.join(self._space.names)}"
+                f"{', '.join(self.space.names)}"
             )
         arrays = {}
-        for v in self._space:
+        for v in self.space:
             values = frame[v.name].to_numpy(np.float64)
             arrays[v.name] = (values if v.kind == "real" else np.round(values)).clip(*v.bounds).astype(v.dtype)
-        return self._space.batch(arrays)
+        return self.space.batch(arrays)
 
 
 def _takes_rows(make: Callable[..., Any]) -> bool:
@@ -235,16 +229,12 @@ class EmpiricalModel:
         ValueError: rows below 1.
     """
 
-    def __init__(self, space: Space, *, rows: int = 10_000) -> None:
-        if rows < 1:
-            raise ValueError(f"rows is {rows}, expected at least 1")
-        self._space, self._rows = space, rows
-        self._kept: Batch | None = None
+    space: Space
 
-    @property
-    def space(self) -> Space:
-        """The variables."""
-        return self._space
+    def __init__(self, space: Space, *, rows: int = 10_000) -> None:
+        require_at_least(1, rows=rows)
+        self.space, self._rows = space, rows
+        self._kept: Batch | None = None
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Resamples the rows that are kept from the sources, an unbiased share from each.
@@ -253,9 +243,9 @@ class EmpiricalModel:
             SpaceError: a source lacks variables.
         """
         if len(sources) == 1 and len(sources[0].batch) <= self._rows:
-            self._kept = _whole_rows(sources[0].batch, self._space)
+            self._kept = _whole_rows(sources[0].batch, self.space)
         else:
-            self._kept = resampled(sources, self._space, self._rows, rng)
+            self._kept = _resampled(sources, self.space, self._rows, rng)
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """n of the rows kept, with replacement.
@@ -269,11 +259,11 @@ class EmpiricalModel:
 
     def state(self) -> State:
         """The rows kept."""
-        return {"kept": None if self._kept is None else {n: a.copy() for n, a in self._kept.arrays.items()}}
+        return {"kept": None if self._kept is None else copied_arrays(self._kept)}
 
     def load(self, state: State) -> None:
         """Continues exactly as the model whose `state()` this is."""
-        self._kept = None if state["kept"] is None else self._space.batch(state["kept"])
+        self._kept = None if state["kept"] is None else self.space.batch(state["kept"])
 
 
 @final
@@ -287,14 +277,11 @@ class Commons:
         family: the family of the players, in whose mean statistics the pool is measured; or None.
     """
 
-    def __init__(self, space: Space, family: ExponentialFamily | None = None) -> None:
-        self._space, self._family = space, family
-        self._pool: list[tuple[Batch, float]] = []
+    space: Space
 
-    @property
-    def space(self) -> Space:
-        """The variables."""
-        return self._space
+    def __init__(self, space: Space, family: ExponentialFamily | None = None) -> None:
+        self.space, self._family = space, family
+        self._pool: list[tuple[Batch, float]] = []
 
     @property
     def mean_parameters(self) -> NDArray[np.float64] | None:
@@ -310,7 +297,7 @@ class Commons:
         Raises:
             SpaceError: a source lacks variables.
         """
-        self._pool = [(_whole_rows(s.batch, self._space), s.weight) for s in sources if s.weight > 0]
+        self._pool = [(_whole_rows(s.batch, self.space), s.weight) for s in sources if s.weight > 0]
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """n of the rows, with replacement.
@@ -327,14 +314,19 @@ class Commons:
 
     def state(self) -> State:
         """The rows and their weights."""
-        return {"pool": [{"weight": w, "arrays": {n: a.copy() for n, a in b.arrays.items()}} for b, w in self._pool]}
+        return {"pool": [{"weight": weight, "arrays": copied_arrays(rows)} for rows, weight in self._pool]}
 
     def load(self, state: State) -> None:
         """Continues exactly as the commons whose `state()` this is."""
-        self._pool = [(self._space.batch(one["arrays"]), float(one["weight"])) for one in state["pool"]]
+        self._pool = [(self.space.batch(one["arrays"]), float(one["weight"])) for one in state["pool"]]
 
 
-def resampled(sources: Sequence[Source], space: Space, n: int, rng: np.random.Generator) -> Batch:
+def copied_arrays(batch: Batch) -> dict[str, NDArray[Any]]:
+    """Name → a copy of the values of that variable."""
+    return {name: values.copy() for name, values in batch.arrays.items()}
+
+
+def _resampled(sources: Sequence[Source], space: Space, n: int, rng: np.random.Generator) -> Batch:
     """n rows over `space` drawn with replacement from the sources, an unbiased share from each."""
     counts = allocate([source.weight for source in sources], n, rng)
     whole = [_whole_rows(source.batch, space) for source in sources]
@@ -393,15 +385,15 @@ class GeneratorWithClassifier:
     """
 
     def __init__(self, generator: GenerativeModel, classifier: Any) -> None:
-        self._generator, self._classifier, known = generator, classifier, classifier.space
+        self._generator, self._classifier, classifier_space = generator, classifier, classifier.space
         if not isinstance(classifier, HasClasses):
             raise SpaceError(f"{type(classifier).__name__} tells no classes, expected a model that does")
-        lacking = [name for name in generator.space.names if name not in known]
+        lacking = [name for name in generator.space.names if name not in classifier_space]
         if lacking:
             raise SpaceError(
                 f"the generator is over {', '.join(lacking)}, but the classifier is not; give both the same variables"
             )
-        unheard = [name for name in known.labels if name not in generator.space]
+        unheard = [name for name in classifier_space.labels if name not in generator.space]
         if unheard:
             raise SpaceError(
                 f"the classifier tells {', '.join(unheard)}, but the generator has no such variable, so that players "
@@ -424,11 +416,11 @@ class GeneratorWithClassifier:
 
     def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
         """p(c | the rest) by the classifier: `[n, classes]`."""
-        found: NDArray[np.float64] = self._classifier.class_probabilities(batch)
-        return found
+        shares: NDArray[np.float64] = self._classifier.class_probabilities(batch)
+        return shares
 
     def state(self) -> State:
-        """Those of both."""
+        """The states of both models."""
         return {"generator": self._generator.state(), "classifier": self._classifier.state()}
 
     def load(self, state: State) -> None:

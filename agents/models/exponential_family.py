@@ -71,11 +71,11 @@ class ExponentialFamilyModel:
         if not 0 <= smoothing < np.inf:
             raise ValueError(f"smoothing is {smoothing}, expected a pseudo-count of at least 0")
         self.family = family
+        self._partial = family if isinstance(family, PartialFamily) else None
         self.smoothing = smoothing
         self.step = step or StepSize()
         self._mean = None if mean is None else self._checked(np.array(mean, np.float64))
         self._own = own
-        self._partial = family if isinstance(family, PartialFamily) else None
         fits = all(v.kind != "real" or v.bounds == (-np.inf, np.inf) for v in family.space)
         self._batchable = fits and getattr(family, "drawn_at_once", False)
         self.accountant = None if privacy is None else ReleaseAccountant(privacy)
@@ -100,7 +100,7 @@ class ExponentialFamilyModel:
         own_rows = sum([len(batch) for batch, _, own in sources if own])
         response = np.zeros(self.family.size)
         for batch, weight, own in sources:
-            response += weight * self._mean_of(batch, own_rows if own else 0)
+            response += weight * self._statistics(batch, own_rows if own else 0)
         if self._mean is None:
             self._mean = self._checked(response)
         else:
@@ -174,7 +174,7 @@ class ExponentialFamilyModel:
         if self.accountant is not None:
             self.accountant.load(state)
 
-    def _mean_of(self, batch: Batch, own_rows: int) -> Array:
+    def _statistics(self, batch: Batch, own_rows: int) -> Array:
         """Expected statistics of a source: E_μ[φ̄ | what the rows hold], of whole rows φ̄, of own rows smoothed.
 
         Arguments:
@@ -186,8 +186,8 @@ class ExponentialFamilyModel:
             return self._smoothed(self._partial.expected_statistics(batch, self.mean_parameters), own_rows)
         if not own_rows:
             return batch.known(self.family, self.family.mean_statistics)
-        known = self.family, self.smoothing, own_rows
-        return batch.known(known, lambda rows: self._smoothed(self.family.mean_statistics(rows), own_rows))
+        key = self.family, self.smoothing, own_rows
+        return batch.known(key, lambda rows: self._smoothed(self.family.mean_statistics(rows), own_rows))
 
     def _smoothed(self, mean: Array, own_rows: int) -> Array:
         if not own_rows:
@@ -197,7 +197,9 @@ class ExponentialFamilyModel:
     def _checked(self, mean: Array) -> Array:
         if mean.shape != (self.family.size,):
             raise ValueError(f"mean parameters have shape {mean.shape}, expected ({self.family.size},)")
-        return self.family.require_member(mean) if isinstance(self.family, PartialFamily) else mean
+        if self._partial is not None:
+            self._partial.require_member(mean)
+        return mean
 
 
 class PartialFamily(ABC):
@@ -219,12 +221,8 @@ class PartialFamily(ABC):
         """The mean over rows of E_μ[φ | what the row holds], n ≥ 1: `[size]`. This is the E-step of EM."""
 
     @abstractmethod
-    def require_member(self, mu: Array) -> Array:
-        """`mu` itself, if the family has a member with these mean parameters.
-
-        Raises:
-            ValueError: it has none; a `BoundaryError` where smoothing helps.
-        """
+    def require_member(self, mu: Array) -> None:
+        """Raises `ValueError` if no member has these mean parameters; `BoundaryError` where smoothing helps."""
 
     @abstractmethod
     def sample(self, mu: Array, n: int, rng: np.random.Generator) -> Batch:

@@ -181,12 +181,12 @@ class Accountant(Protocol):
 
 
 def accountant_of(model: Any) -> Accountant | None:
-    """What counts the spending of a model with a budget of privacy; None for one without."""
+    """The accountant of a model with a budget of privacy; None for one without."""
     try:
         accountant: Accountant | None = model.accountant
     except AttributeError:  # models of earlier versions have methods of their own for it
-        told = getattr(model, "privacy_spent", None)
-        accountant = None if told is None or told() is None else released("agents.released.OwnAccountant")(model)
+        spent = getattr(model, "privacy_spent", None)
+        accountant = None if spent is None or spent() is None else released("agents.released.OwnAccountant")(model)
     return accountant
 
 
@@ -230,12 +230,12 @@ class Request(NamedTuple):
     threads: int | None = None
 
     def answer(self) -> Any:
-        """What the model gives back: nothing, or the rows.
+        """Calls the model. Returns the generated rows, or None of `learn`.
 
         Raises:
             ModelError: the model raised, or gave back something else.
         """
-        # a model that has a kind sees to its threads itself
+        # a model that has a kind limits its threads itself
         limit = None if self.threads is None or kind_of(self.model) is not None else self.threads
         try:
             with (
@@ -248,18 +248,14 @@ class Request(NamedTuple):
         return self.checked(answer)
 
     def checked(self, answer: Any) -> Any:
-        """An answer, if it is one to this request.
-
-        Raises:
-            ModelError: it is not.
-        """
+        """Returns the answer of the model; raises `ModelError` if it is not the rows that were asked for."""
         if self.method == "learn":
             return None
         n, space = self.what, self.model.space
         if not isinstance(answer, Batch) or answer.space != space or len(answer) != n:
-            rows = isinstance(answer, Batch)
-            found = f"{len(answer)} rows over {answer.space.names}" if rows else type(answer).__name__
-            cause = f"generate({n}) gave {found}, expected {n} rows over {space.names}"
+            is_batch = isinstance(answer, Batch)
+            given = f"{len(answer)} rows over {answer.space.names}" if is_batch else type(answer).__name__
+            cause = f"generate({n}) gave {given}, expected {n} rows over {space.names}"
             raise ModelError(str(self.player), self.move, cause)
         return answer
 
@@ -328,12 +324,12 @@ def took_step(number: int, steps: int) -> None:
 
 def steps_taken() -> list[Step]:
     """The progress of the models that learn in this process now and have taken a step; see `took_step`."""
-    found = []
+    progress = []
     for waiting in list(_WAITING.values()):
         if waiting.number and waiting.model is not None:
             seconds = (perf_counter() - waiting.begun) / (waiting.number + 0.5)
-            found += [Step(p, waiting.model, waiting.number, waiting.steps, seconds) for p in waiting.players()]
-    return found
+            progress += [Step(p, waiting.model, waiting.number, waiting.steps, seconds) for p in waiting.players()]
+    return progress
 
 
 @contextmanager
@@ -357,5 +353,4 @@ def limited_threads(most: int) -> Iterator[None]:
 @lru_cache(maxsize=1)
 def _thread_pools(modules: int) -> list[Any]:
     """The libraries with threads of their own. They are looked for anew, which takes long, after each import."""
-    found: list[Any] = ThreadpoolController().lib_controllers
-    return found
+    return list(ThreadpoolController().lib_controllers)

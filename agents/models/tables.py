@@ -1,5 +1,6 @@
 """Models of tables with gaps: a joint table of finite variables, and columns that are independent given a class."""
 
+from collections.abc import Sequence
 from typing import final
 
 import numpy as np
@@ -96,18 +97,14 @@ class JointTable(ExponentialFamilyModel):
         index = self.family.cells.part(Space((*shown, label)))
         mass = np.bincount(index, weights=self.probabilities).reshape(-1, classes)
         codes = Cells(Space(tuple(shown))).codes(batch) if shown else np.zeros(len(batch), np.intp)
-        found = mass[codes]
-        total = found.sum(axis=1, keepdims=True)
-        return np.where(total > 0, found / np.where(total > 0, total, 1.0), 1 / classes)
+        joint = mass[codes]
+        total = joint.sum(axis=1, keepdims=True)
+        return np.where(total > 0, joint / np.where(total > 0, total, 1.0), 1 / classes)
 
 
 @final
 class TableFamily(PartialFamily):
-    """All tables over the cells of finite variables: φ(x) the indicators of the cells, μ = p.
-
-    Arguments:
-        space: binary and categorical variables, of any shape.
-    """
+    """All tables over the cells of binary and categorical variables: φ(x) the indicators of the cells, μ = p."""
 
     def __init__(self, space: Space) -> None:
         self.cells = Cells(space)
@@ -122,13 +119,12 @@ class TableFamily(PartialFamily):
         index, codes = self.part(batch)
         return completed(mu, np.bincount(codes, minlength=int(index.max()) + 1) / len(batch), index)
 
-    def require_member(self, mu: Array) -> Array:
+    def require_member(self, mu: Array) -> None:
         if not (mu >= 0).all() or abs(mu.sum() - 1) > 1e-6:
             raise ValueError(
                 f"a table over {', '.join(self.space.names)} has sum {mu.sum():.6g} and smallest entry {mu.min():.3g}, "
                 "expected numbers of at least 0 that sum to 1"
             )
-        return mu
 
     def sample(self, mu: Array, n: int, rng: np.random.Generator) -> Batch:
         ends = np.cumsum(mu)
@@ -143,16 +139,12 @@ class TableFamily(PartialFamily):
             return np.asarray(np.log(mass[codes]))
 
     def part(self, batch: Batch) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
-        """The smaller table of the variables that the rows hold: its cell for every cell of this one, and for each row.
-
-        Returns:
-            `[cells]` and `[n]`.
-        """
+        """Cells of the marginal table over the rows' variables: that of each cell, `[cells]`, and each row, `[n]`."""
         held = Space(tuple(v for v in self.space if v.name in batch.space))
-        known = self._parts.get(held.names)
-        if known is None:
-            known = self._parts[held.names] = self.cells.part(held), Cells(held)
-        return known[0], known[1].codes(batch.restrict(held))
+        if held.names not in self._parts:
+            self._parts[held.names] = self.cells.part(held), Cells(held)
+        index, marginal = self._parts[held.names]
+        return index, marginal.codes(batch.restrict(held))
 
 
 @final
@@ -212,12 +204,14 @@ class IndependentColumns(PartialFamily):
 
     def __init__(self, space: Space, label: str | None) -> None:
         self.space, self.label = space, label
-        if label is not None and (label not in space or space[label].kind != "categorical" or space[label].shape):
+        if label is not None and label not in space.labels:
             raise SpaceError(f"the class {label!r} is no scalar categorical variable among {', '.join(space.names)}")
         self._whole = family_for("product" if label is None else "class-conditional-product", space, label=label)
         columns = self._whole.family if isinstance(self._whole, ClassConditional) else self._whole
         assert isinstance(columns, Product)
         self._blocks = {block.space.names[0]: block for block in columns.blocks}
+        ends = np.cumsum([0, *(block.size for block in columns.blocks)])
+        self._slices = {name: slice(ends[k], ends[k + 1]) for k, name in enumerate(self._blocks)}
         self.size, self.reference = self._whole.size, self._whole.reference
 
     def mean_statistics(self, batch: Batch) -> Array:
@@ -225,50 +219,44 @@ class IndependentColumns(PartialFamily):
 
     def expected_statistics(self, batch: Batch, mu: Array) -> Array:
         _, means = self._members(mu)
-        told = self.posterior(batch, mu, batch.space.names)
-        known = told.mean(axis=0)
-        parts, begin = [], 0
+        posterior = self.posterior(batch, mu, batch.space.names)
+        shares = posterior.mean(axis=0)
+        joint = shares[:, None] * means  # the expectation of the columns that the rows lack
         for name, block in self._blocks.items():
-            expected = known[:, None] * means[:, begin : begin + block.size]
             if name in batch.space:
-                expected = told.T @ block.statistics(batch.restrict(block.space)) / len(batch)
-            parts.append(expected)
-            begin += block.size
-        joint = np.concatenate(parts, axis=1)
-        return joint[0] if self.label is None else np.concatenate([known, joint.reshape(-1)])
+                joint[:, self._slices[name]] = posterior.T @ block.statistics(batch.restrict(block.space)) / len(batch)
+        return np.asarray(joint[0] if self.label is None else np.concatenate([shares, joint.reshape(-1)]))
 
-    def require_member(self, mu: Array) -> Array:
+    def require_member(self, mu: Array) -> None:
         if not self._whole.interior(mu):
             raise BoundaryError(
                 "a class or a value never occurs in what was learned, or always the same; give `smoothing` a "
                 "pseudo-count above 0"
             )
-        return mu
 
     def sample(self, mu: Array, n: int, rng: np.random.Generator) -> Batch:
         return self.space.batch(self._whole.sample(mu, n, rng).arrays)
 
     def log_density(self, batch: Batch, mu: Array) -> Array:
-        return np.asarray(logsumexp(self._joint(batch, mu, batch.space.names), axis=1), np.float64)
+        return np.asarray(logsumexp(self._log_joint(batch, mu, batch.space.names), axis=1), np.float64)
 
     def complete(self, batch: Batch, mu: Array, rng: np.random.Generator) -> Batch:
         """Whole rows, the rest drawn given what is there."""
         _, means = self._members(mu)
-        told = self.posterior(batch, mu, batch.space.names)
-        chosen = (told.cumsum(axis=1) > rng.random((len(batch), 1))).argmax(axis=1)
-        arrays, begin = dict(batch.arrays), 0
+        posterior = self.posterior(batch, mu, batch.space.names)
+        chosen = (posterior.cumsum(axis=1) > rng.random((len(batch), 1))).argmax(axis=1)
+        arrays = dict(batch.arrays)
         if self.label is not None and self.label not in arrays:
             arrays[self.label] = chosen.astype(np.int32)
         for name, block in self._blocks.items():
             if name not in arrays:
-                drawn = block.draw(means[chosen, begin : begin + block.size], 1, rng)
+                drawn = block.draw(means[chosen, self._slices[name]], 1, rng)
                 arrays |= {column: values[:, 0] for column, values in drawn.items()}
-            begin += block.size
         return self.space.batch({name: arrays[name] for name in self.space.names})
 
-    def posterior(self, batch: Batch, mu: Array, names: "tuple[str, ...] | list[str]") -> Array:
-        """p(c | some of what each row holds): `[n, classes]`."""
-        joint = self._joint(batch, mu, names)
+    def posterior(self, batch: Batch, mu: Array, names: Sequence[str]) -> Array:
+        """p(c | the variables `names` of each row): `[n, classes]`."""
+        joint = self._log_joint(batch, mu, names)
         return np.asarray(np.exp(joint - logsumexp(joint, axis=1, keepdims=True)), np.float64)
 
     def _members(self, mu: Array) -> tuple[Array, Array]:
@@ -277,20 +265,18 @@ class IndependentColumns(PartialFamily):
             return np.ones(1), mu[None]
         return self._whole.members(mu)
 
-    def _joint(self, batch: Batch, mu: Array, names: "tuple[str, ...] | list[str]") -> Array:
-        """log p(c, some of what each row holds): `[n, classes]`."""
-        strange = [name for name in batch.space.names if name not in self.space]
-        if strange:
-            raise SpaceError(f"rows hold {', '.join(strange)}, which the model has not")
+    def _log_joint(self, batch: Batch, mu: Array, names: Sequence[str]) -> Array:
+        """log p(c, the variables `names` of each row): `[n, classes]`."""
+        unknown = [name for name in batch.space.names if name not in self.space]
+        if unknown:
+            raise SpaceError(f"rows hold {', '.join(unknown)}, which the model has not")
         shares, means = self._members(mu)
         with np.errstate(divide="ignore"):
-            found = np.tile(np.log(shares), (len(batch), 1))
+            logs = np.tile(np.log(shares), (len(batch), 1))
             if self.label in names:
-                found += np.log(batch[str(self.label)][:, None] == np.arange(len(shares)))
-        begin = 0
+                logs += np.log(batch[str(self.label)][:, None] == np.arange(len(shares)))
         for name, block in self._blocks.items():
             if name in names:
                 rows = batch.restrict(block.space)
-                found += np.stack([block.log_density(rows, mean[begin : begin + block.size]) for mean in means], axis=1)
-            begin += block.size
-        return found
+                logs += np.stack([block.log_density(rows, mean[self._slices[name]]) for mean in means], axis=1)
+        return logs

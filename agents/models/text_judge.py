@@ -50,16 +50,11 @@ class TextJudge:
     """
 
     def __init__(
-        self,
-        letters: Any,
-        classifier: Any,
-        projection: Any,
-        classes: int,
-        kinds: Sequence[NgramModel] = (),
+        self, letters: Any, classifier: Any, projection: Any, classes: int, kinds: Sequence[NgramModel] = ()
     ) -> None:
         self._letters, self._classifier, self._projection, self._classes = letters, classifier, projection, classes
-        self._kinds, self._most = kinds, np.inf
-        self._mistakes = np.eye(classes)
+        self._kinds, self._most_bits = kinds, np.inf
+        self._confusion = np.eye(classes)
         self.accuracy = 0.0
 
     @classmethod
@@ -91,42 +86,39 @@ class TextJudge:
         rows = np.asarray(texts)
         parts = [rows[kept][targets[kept] == kind] for kind in np.unique(targets[kept])]
         space = Space((text_variable(rows.shape[1], _TEXT),))
-        kinds = [_taught(NgramModel(space, order=_ORDER), space.batch({_TEXT: part})) for part in parts]
+        kinds = [_letter_model(space.batch({_TEXT: part}), order=_ORDER) for part in parts]
         judge = cls(letters, classifier, projection, classes, kinds)
-        judge._most = float(np.quantile(judge._bits(rows[held]), 1 - _MISTAKEN))
-        told = judge.classes(rows[held])
-        judge.accuracy = float((told == targets[held]).mean())
+        judge._most_bits = float(np.quantile(judge._bits(rows[held]), 1 - _MISTAKEN))
+        predicted = judge.classes(rows[held])
+        judge.accuracy = float((predicted == targets[held]).mean())
         for kind in np.unique(targets[held]):
-            judge._mistakes[kind] = (
-                np.bincount(told[targets[held] == kind], minlength=classes) / (targets[held] == kind).sum()
-            )
+            answers = predicted[targets[held] == kind]
+            judge._confusion[kind] = np.bincount(answers, minlength=classes) / len(answers)
         return judge
 
     def classes(self, texts: ArrayLike) -> NDArray[np.int64]:
         """The likeliest kind of each text: `[n]`."""
         if not len(np.asarray(texts)):
             return np.empty(0, np.int64)
-        likeliest: NDArray[np.int64] = self._classifier.predict(self._letters.transform(decode_texts(texts)))
-        return likeliest.astype(np.int64)
+        return np.asarray(self._classifier.predict(self._letters.transform(decode_texts(texts))), np.int64)
 
     def known(self, texts: ArrayLike) -> NDArray[np.bool_]:
         """Whether each text is of one of the kinds: `[n]`."""
-        return np.asarray(self._bits(np.asarray(texts)) <= self._most)
+        return np.asarray(self._bits(np.asarray(texts)) <= self._most_bits)
 
     def shares(self, texts: ArrayLike) -> NDArray[np.float64]:
         """The share of each kind, `[classes]`; all 0 for no texts, and where hardly any is of one of the kinds.
 
         Texts of none of the kinds count for the likeliest: to leave them out would favour kinds that are easy to write.
         """
-        found = self.classes(texts)
-        if not len(found) or self.known(texts).mean() < _FEWEST:
+        predicted = self.classes(texts)
+        if not len(predicted) or self.known(texts).mean() < _FEWEST:
             return np.zeros(self._classes)
-        shares: NDArray[np.float64] = np.bincount(found, minlength=self._classes) / len(found)
-        return shares
+        return np.asarray(np.bincount(predicted, minlength=self._classes) / len(predicted))
 
     def share_errors(self, shares: NDArray[np.float64], count: int) -> NDArray[np.float64]:
-        """Standard errors of `shares` that were told of so many texts: of the sample, and what the judge mistakes."""
-        mistaken = shares @ self._mistakes - shares
+        """Standard errors of `shares` among `count` texts, from sampling and from the judge's mistakes."""
+        mistaken = shares @ self._confusion - shares
         return np.asarray(np.sqrt(shares * (1 - shares) / count + mistaken**2))
 
     def _bits(self, texts: NDArray[Any]) -> NDArray[np.float64]:
@@ -142,8 +134,7 @@ class TextJudge:
 
         Source: S. Deerwester et al., *Indexing by latent semantic analysis*, 1990.
         """
-        found = self._projection.transform(self._letters.transform(decode_texts(texts)))
-        return np.asarray(found, np.float32)
+        return np.asarray(self._projection.transform(self._letters.transform(decode_texts(texts))), np.float32)
 
 
 def distinct_ngrams(texts: Sequence[str], n: int = 2) -> float:
@@ -267,7 +258,7 @@ class LanguageIdentifier:
             for c in range(classes):
                 here = np.flatnonzero((labels == c) & written[v.name])
                 words = _only(batch, v).select(here) if len(here) else _respelled(batch, v, labels == c, written, rng)
-                models[v.name].append(None if words is None else _taught(NgramModel(Space((v,))), words))
+                models[v.name].append(None if words is None else _letter_model(words))
         return cls(models, classes)
 
     @property
@@ -289,11 +280,11 @@ class LanguageIdentifier:
         words = _only(batch, batch.space[script])
         distinct, place = np.unique(words[script], axis=0, return_inverse=True)
         rows = words.space.batch({script: distinct})
-        found = np.full((len(distinct), self._classes), -np.inf)
+        logs = np.full((len(distinct), self._classes), -np.inf)
         for c, model in enumerate(self._models[script]):
             if model is not None:
-                found[:, c] = model.log_density(rows)
-        return found[place.reshape(-1)]
+                logs[:, c] = model.log_density(rows)
+        return logs[place.reshape(-1)]
 
     def estimate(self, batch: Batch) -> LanguageShares:
         """The shares of the languages among the words, with their errors.
@@ -305,18 +296,18 @@ class LanguageIdentifier:
 
     def shares(self, batch: Batch) -> Array | None:
         """`[k]`, as those of `estimate`; None where the batch holds no words of a script that it knows."""
-        logs = self._known(batch)
+        logs = self._usable_logs(batch)
         return None if logs is None else _estimate(logs).shares
 
     def classes(self, batch: Batch) -> NDArray[np.int64] | None:
         """The likeliest language of each row, given the shares of all: `[n]`; None where `shares` is."""
-        logs = self._known(batch)
+        logs = self._usable_logs(batch)
         if logs is None:
             return None
         with np.errstate(divide="ignore"):
             return np.asarray((logs + np.log(_estimate(logs).shares)).argmax(axis=1))
 
-    def _known(self, batch: Batch) -> Array | None:
+    def _usable_logs(self, batch: Batch) -> Array | None:
         """`log_likelihoods`; None where there is no word to tell the language of."""
         logs = self.log_likelihoods(batch) if any(name in batch.space for name in self._models) else None
         return logs if logs is not None and np.isfinite(logs).any() else None
@@ -326,7 +317,8 @@ def _only(batch: Batch, variable: Variable) -> Batch:
     return batch.restrict(Space((variable,)))
 
 
-def _taught(model: NgramModel, words: Batch) -> NgramModel:
+def _letter_model(words: Batch, **options: Any) -> NgramModel:
+    model = NgramModel(words.space, **options)
     model.learn([Source(words, 1.0)], np.random.default_rng(0))  # whole rows: nothing is drawn
     return model
 
@@ -348,7 +340,7 @@ def _respelled(
         some = np.flatnonzero(rows & here)[:_RESPELLED]
         if name != into.name and len(both) and len(some):
             scripts = (batch.space[name], into)
-            model = _taught(NgramModel(Space(scripts)), batch.restrict(Space(scripts)).select(both))
+            model = _letter_model(batch.restrict(Space(scripts)).select(both))
             return _only(model.complete(_only(batch, scripts[0]).select(some), rng), into)
     return None
 

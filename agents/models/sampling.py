@@ -1,7 +1,7 @@
 """Minibatches of rows from weighted sources."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -66,33 +66,47 @@ def minibatches(
     """
     weights = [source.weight for source in sources]
     counts = np.stack([allocate(weights, size, rng) for _ in range(steps)])
-    orders = [_order(len(s.batch), int(n), rng) for s, n in zip(sources, counts.sum(axis=0), strict=True)]
+    orders = [_permutations(len(s.batch), int(n), rng) for s, n in zip(sources, counts.sum(axis=0), strict=True)]
     ends = np.cumsum(counts, axis=0)
     for used, stop in zip(ends - counts, ends, strict=True):
         yield [order[a:b] for order, a, b in zip(orders, used, stop, strict=True)]
 
 
-def _order(rows: int, needed: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def _permutations(rows: int, needed: int, rng: np.random.Generator) -> NDArray[np.int64]:
     """`[needed]`, permutations of the rows, one after the other."""
     passes = -(-needed // rows)
     return np.concatenate([np.empty(0, np.int64), *(rng.permutation(rows) for _ in range(passes))])[:needed]
 
 
-@dataclass(frozen=True)
+@final
 class PrivateMinibatches:
     """Minibatches that hold each private row with a known probability, whatever other rows there are.
 
-    Size and rate follow from what is public: weights, and numbers of rows. Made by `private_minibatches`.
+    Size and rate follow from what is public: weights, and numbers of rows.
 
     Arguments:
         sources: what is learned from; their weights sum to 1.
-        size: B, the expected number of rows of a minibatch.
+        size: B, the expected number of rows of a minibatch. It is lowered where the private rows' share of a
+            minibatch would be more rows than there are.
+
+    Attributes:
         rate: q, the largest probability of any private row to be in a minibatch.
+
+    >>> from nashgossip.games import Space, Variable
+    >>> batch = Space((Variable("x", "real"),)).batch({"x": np.zeros(60)})
+    >>> filled = PrivateMinibatches([Source(batch, 0.25, own=True), Source(batch, 0.75)], 100)
+    >>> filled.size, round(filled.rate, 3)
+    (100, 0.417)
+    >>> PrivateMinibatches([Source(batch, 1.0, own=True)], 100).size
+    60
     """
 
-    sources: Sequence[Source]
-    size: int
-    rate: float
+    def __init__(self, sources: Sequence[Source], size: int) -> None:
+        own = [(source.weight, len(source.batch)) for source in sources if source.own and source.weight > 0]
+        most = min((rows / weight for weight, rows in own), default=float(size))
+        self.sources = sources
+        self.size = max(1, min(size, int(most * (1 + 1e-9))))
+        self.rate = max((sampling_rate(weight, self.size, rows) for weight, rows in own), default=0.0)
 
     def picks(self, steps: int, rng: np.random.Generator) -> list[list[NDArray[np.int64]]]:
         """For each minibatch, one array of positions per source, `[n_k]`.
@@ -100,34 +114,11 @@ class PrivateMinibatches:
         A private row of source k is in a minibatch with probability w_k B / n_k, independently of all others (Poisson
         sampling). Rows of other players come as `minibatches` gives them.
         """
-        found = []
+        all_picks = []
         for picks in minibatches(self.sources, self.size, steps, rng):
             for k, source in enumerate(self.sources):
                 if source.own:
                     rate = min(sampling_rate(source.weight, self.size, len(source.batch)), self.rate)
                     picks[k] = np.flatnonzero(rng.random(len(source.batch)) < rate)
-            found.append(picks)
-        return found
-
-
-def private_minibatches(sources: Sequence[Source], size: int) -> PrivateMinibatches:
-    """Minibatches of `size` rows from sources of which some are the player's own.
-
-    They are smaller where the private rows' share of a minibatch would be more rows than there are.
-
-    Arguments:
-        sources: what is learned from; their weights sum to 1.
-        size: expected number of rows of a minibatch.
-
-    >>> from nashgossip.games import Space, Variable
-    >>> batch = Space((Variable("x", "real"),)).batch({"x": np.zeros(60)})
-    >>> filled = private_minibatches([Source(batch, 0.25, own=True), Source(batch, 0.75)], 100)
-    >>> filled.size, round(filled.rate, 3)
-    (100, 0.417)
-    >>> private_minibatches([Source(batch, 1.0, own=True)], 100).size
-    60
-    """
-    own = [(source.weight, len(source.batch)) for source in sources if source.own and source.weight > 0]
-    most = min((rows / weight for weight, rows in own), default=float(size))
-    size = max(1, min(size, int(most * (1 + 1e-9))))
-    return PrivateMinibatches(sources, size, max((sampling_rate(w, size, rows) for w, rows in own), default=0.0))
+            all_picks.append(picks)
+        return all_picks

@@ -3,14 +3,14 @@
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol, TypeAlias, cast
+from typing import Protocol, TypeAlias
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
 from ....games import Variable
-from .tensors import HALF_LOG_TAU, Rows, draw_bits, draw_classes, length, normal
+from .tensors import HALF_LOG_TAU, Rows, draw_classes, draw_values, length, normal, one_hot, perceptron, pixel_log_sigma
 
 Seen: TypeAlias = Mapping[str, Tensor]
 """Which variables of each row a network may look at: name → `[n]`, booleans."""
@@ -52,7 +52,7 @@ class FastConditionals(ConditionalArchitecture):
     prior: bool = True
 
     def conditional(self, target: Variable, others: Sequence[Variable]) -> nn.Module:
-        return _conditional(target, others, self, depth=1)
+        return (ImageConditional if is_image(target) else FlatConditional)(target, others, self, depth=1)
 
 
 @dataclass(frozen=True)
@@ -74,7 +74,7 @@ class PaperConditionals(ConditionalArchitecture):
     prior: bool = False
 
     def conditional(self, target: Variable, others: Sequence[Variable]) -> nn.Module:
-        return _conditional(target, others, self, depth=2)
+        return (ImageConditional if is_image(target) else FlatConditional)(target, others, self, depth=2)
 
 
 CONDITIONAL_ARCHITECTURES: dict[str, Callable[..., ConditionalArchitecture]] = {
@@ -107,88 +107,67 @@ class FlatConditional(nn.Module):
     """Classes by softmax, bits by independent Bernoulli, real values by independent Gaussian distributions.
 
     The entries of one vector are independent given the other variables.
-
-    Arguments:
-        target: v.
-        others: the variables that it is predicted from.
-        body: maps `(vector, planes)` to as many numbers as the distribution takes.
     """
 
-    def __init__(self, target: Variable, others: Sequence[Variable], body: nn.Module) -> None:
+    def __init__(self, target: Variable, others: Sequence[Variable], sizes: _Sizes, depth: int) -> None:
         super().__init__()
-        self._target, self.inputs, self.body = target, Inputs(others), body
+        self._target, self._categories, self.inputs = target, target.categories or 1, Inputs(others)
+        self.body = _Predictor(self.inputs, sizes, _width(target) * (2 if target.kind == "real" else 1), depth)
 
     def logits(self, rows: Rows, seen: Seen) -> Tensor:
-        """What the network says: log-odds, or means and log standard deviations, `[n, numbers]`."""
-        found: Tensor = self.body(*self.inputs(rows, seen))
-        return found
+        """The output of the network: log-odds, or means and log standard deviations, `[n, numbers]`."""
+        output: Tensor = self.body(*self.inputs(rows, seen))
+        return output
 
     def noise(self, n: int, stream: torch.Generator) -> Tensor:
         """None is needed: `[n, 0]`."""
         return torch.empty((n, 0), device=stream.device)
 
     def losses(self, rows: Rows, seen: Seen, noise: Tensor) -> Tensor:
-        found, target = self.logits(rows, seen), rows[self._target.name]
+        output = self.logits(rows, seen)
+        target = rows[self._target.name].reshape(len(output), -1)
         if self._target.kind == "categorical":
-            each = functional.cross_entropy(self._entries(found), target.flatten(), reduction="none")
+            each = functional.cross_entropy(output.reshape(-1, self._categories), target.flatten(), reduction="none")
             return each.view(len(target), -1).sum(1)
-        if self._target.kind == "binary":
-            return functional.binary_cross_entropy_with_logits(
-                found, target.reshape(len(target), -1), reduction="none"
-            ).sum(1)
-        mean, log_sigma = _mean_and_spread(found)
-        return _gaussian_losses(target.reshape(len(target), -1), mean, log_sigma)
+        return _value_losses(target, *self._split(output))
 
     def draw(self, rows: Rows, seen: Seen, stream: torch.Generator, *, noise: bool = True) -> Tensor:
-        found, shape = self.logits(rows, seen), (-1, *self._target.shape)
+        output, shape = self.logits(rows, seen), (-1, *self._target.shape)
         if self._target.kind == "categorical":
-            shares = torch.softmax(self._entries(found), dim=1)
-            return draw_classes(shares, stream).view(shape)
-        if self._target.kind == "binary":
-            return draw_bits(found, stream).view(shape)
-        mean, log_sigma = _mean_and_spread(found)
-        return (mean + log_sigma.exp() * normal(mean.shape, stream)).view(shape)
+            return draw_classes(torch.softmax(output.reshape(-1, self._categories), dim=1), stream).view(shape)
+        return draw_values(*self._split(output), stream).view(shape)
 
-    def _entries(self, found: Tensor) -> Tensor:
-        return found.reshape(-1, cast("int", self._target.categories))
+    def _split(self, output: Tensor) -> tuple[Tensor, Tensor | None]:
+        """Means and log σ of real values; logits and None of bits."""
+        if self._target.kind == "binary":
+            return output, None
+        mean, log_sigma = output.chunk(2, dim=1)
+        return mean, _WIDEST * torch.tanh(log_sigma / _WIDEST)
 
 
 class ImageConditional(nn.Module):
-    """An image by a conditional VAE: p(x | u) = ∫ p(h | u) p(x | h, u) dh, learned by the ELBO.
+    """An image x given the others u by a conditional VAE: p(x | u) = ∫ p(h | u) p(x | h, u) dh, learned by the ELBO.
 
     Pixels are independent given h and u: Bernoulli, or Gaussian of one learned σ. With a code of size 0 there is no h,
-    and the loss is −log p itself.
-
-    Arguments:
-        target: x.
-        others: u, the variables that it is predicted from.
-        decoder: maps `(vector, planes)`, the vector with h before it, to `[n, channels, rows, columns]`.
-        encoder: maps `(vector, planes)`, the planes with x before them, to mean and log-variance of h; None without h.
-        code: size of h.
-        prior: maps `(vector, planes)` of u to mean and log-variance of p(h | u); None for N(0, I). With it images agree
-            with their class and style after far fewer steps.
+    and the loss is −log p itself. p(h | u) is N(0, I), or learned: images then agree with their class and style after
+    far fewer steps.
 
     Source: Sohn, Lee & Yan, *Learning Structured Output Representation using Deep Conditional Generative Models*, 2015.
     """
 
-    def __init__(
-        self,
-        target: Variable,
-        others: Sequence[Variable],
-        decoder: nn.Module,
-        encoder: nn.Module | None,
-        code: int,
-        prior: nn.Module | None = None,
-    ) -> None:
+    def __init__(self, target: Variable, others: Sequence[Variable], sizes: _Sizes, depth: int) -> None:
         super().__init__()
+        code = sizes.bits_code if target.kind == "binary" else sizes.code
         self._name, self._code, self.inputs = target.name, code, Inputs(others)
-        self.decoder, self.encoder, self.prior = decoder, encoder, prior
-        self.log_sigma = None if target.kind == "binary" else nn.Parameter(torch.tensor(math.log(0.3)))
+        self.decoder = _Decoder(target, self.inputs, code, sizes, depth)
+        # both give mean and log-variance of h: the encoder from x and u, the prior from u
+        self.encoder = _Encoder(target, self.inputs, 2 * code, sizes) if code else None
+        self.prior = _Predictor(self.inputs, sizes, 2 * code, depth) if code and sizes.prior else None
+        self.log_sigma = pixel_log_sigma(target)
 
     def noise(self, n: int, stream: torch.Generator) -> Tensor:
         """That of h: `[n, code]`."""
-        size = self._code if self.encoder is not None else 0
-        return torch.randn((n, size), generator=stream, device=stream.device)
+        return normal((n, self._code), stream)
 
     def losses(self, rows: Rows, seen: Seen, noise: Tensor) -> Tensor:
         vector, planes = self.inputs(rows, seen)
@@ -197,29 +176,22 @@ class ImageConditional(nn.Module):
         if self.encoder is not None:
             shown = 2 * image - 1 if planes is None else torch.cat([2 * image - 1, planes], dim=1)
             mean, log_variance = _mean_and_variance(self.encoder(vector, shown))
-            centre, log_spread = self._code_given(vector, planes)
-            apart = log_variance - log_spread
-            scaled = (mean - centre).square() * torch.exp(-log_spread)
-            divergence = 0.5 * (scaled + apart.exp() - 1 - apart).sum(1)
+            prior_mean, prior_log_variance = self._code_prior(vector, planes)
+            log_ratio = log_variance - prior_log_variance
+            scaled = (mean - prior_mean).square() * torch.exp(-prior_log_variance)
+            divergence = 0.5 * (scaled + log_ratio.exp() - 1 - log_ratio).sum(1)
             vector = torch.cat([mean + torch.exp(0.5 * log_variance) * noise, vector], dim=1)
-        found = self.decoder(vector, planes)
-        if self.log_sigma is None:
-            missed = functional.binary_cross_entropy_with_logits(found, image, reduction="none").flatten(1).sum(1)
-        else:
-            missed = _gaussian_losses(image.flatten(1), found.flatten(1), self.log_sigma)
-        return missed + divergence
+        return _value_losses(image, self.decoder(vector, planes), self.log_sigma) + divergence
 
     def draw(self, rows: Rows, seen: Seen, stream: torch.Generator, *, noise: bool = True) -> Tensor:
         vector, planes = self.inputs(rows, seen)
         if self._code:
-            mean, log_variance = self._code_given(vector, planes)
+            mean, log_variance = self._code_prior(vector, planes)
             vector = torch.cat([mean + torch.exp(0.5 * log_variance) * normal(mean.shape, stream), vector], dim=1)
-        found: Tensor = self.decoder(vector, planes)
-        if self.log_sigma is None:
-            return draw_bits(found, stream)
-        return found + self.log_sigma.exp() * normal(found.shape, stream) if noise else found
+        output: Tensor = self.decoder(vector, planes)
+        return draw_values(output, self.log_sigma, stream) if noise or self.log_sigma is None else output
 
-    def _code_given(self, vector: Tensor, planes: Tensor | None) -> tuple[Tensor, Tensor]:
+    def _code_prior(self, vector: Tensor, planes: Tensor | None) -> tuple[Tensor, Tensor]:
         """Mean and log-variance of h before x is seen: `[n, code]` each."""
         if self.prior is None:
             zero = vector.new_zeros((len(vector), self._code))
@@ -233,9 +205,6 @@ class Inputs(nn.Module):
     Classes become one-hot numbers, bits become ±1, images with values in [0, 1] values in [−1, 1]; real vectors stay as
     they are. A hidden variable is all zeros, and a flag says so. Where there is no other variable the vector is a
     constant 1.
-
-    Arguments:
-        variables: those that the network sees, in order.
     """
 
     def __init__(self, variables: Sequence[Variable]) -> None:
@@ -255,26 +224,13 @@ class Inputs(nn.Module):
         for v, flag in zip(self._flat, flags, strict=False):
             values = rows[v.name]
             if v.kind == "categorical":
-                values = (values[..., None] == torch.arange(v.categories or 1, device=values.device)).to(torch.float32)
+                values = one_hot(values, v.categories or 1)
             parts.append((2 * values - 1 if v.kind == "binary" else values).reshape(n, -1) * flag)
         shown = [
             (2 * rows[v.name] - 1) * flag[:, :, None, None]
             for v, flag in zip(self.images, flags[len(self._flat) :], strict=True)
         ]
         return torch.cat([*parts, *flags], dim=1), torch.cat(shown, dim=1) if shown else None
-
-
-def _conditional(target: Variable, others: Sequence[Variable], sizes: _Sizes, *, depth: int) -> nn.Module:
-    """The network of a target, flat or an image."""
-    inputs = Inputs(others)
-    if not is_image(target):
-        numbers = _width(target) * (2 if target.kind == "real" else 1)
-        return FlatConditional(target, others, _Predictor(inputs, sizes, numbers, depth))
-    h = sizes.bits_code if target.kind == "binary" else sizes.code
-    decoder = _Decoder(target, inputs, h, sizes, depth)
-    encoder = _Encoder(target, inputs, 2 * h, sizes) if h else None
-    prior = _Predictor(inputs, sizes, 2 * h, depth) if h and sizes.prior else None
-    return ImageConditional(target, others, decoder, encoder, h, prior)
 
 
 class _Predictor(nn.Module):
@@ -296,13 +252,13 @@ class _Predictor(nn.Module):
             given += 2 * size * math.prod(_folded_sides(inputs.images[0]))
         else:
             self.linear = nn.Linear(given, out, bias=False)
-        self.dense = nn.Sequential(nn.Linear(given, sizes.hidden), nn.SiLU(), nn.Linear(sizes.hidden, out))
+        self.dense = perceptron(given, sizes.hidden, out)
 
     def forward(self, vector: Tensor, planes: Tensor | None) -> Tensor:
         if self.convolutions is not None:
             vector = torch.cat([vector, self.convolutions(planes)], dim=1)
-        found: Tensor = self.dense(vector)
-        return found if self.linear is None else found + self.linear(vector)
+        output: Tensor = self.dense(vector)
+        return output if self.linear is None else output + self.linear(vector)
 
 
 class _Encoder(nn.Module):
@@ -310,18 +266,15 @@ class _Encoder(nn.Module):
 
     def __init__(self, target: Variable, inputs: Inputs, out: int, sizes: _Sizes) -> None:
         super().__init__()
-        rows, columns = _folded_sides(target)
-        size, hidden = sizes.width, sizes.hidden
+        size = sizes.width
         self.first = nn.Conv2d(4 * (_channels(target) + inputs.planes), size, 3, padding=1)
         self.second = nn.Conv2d(size, 2 * size, 3, stride=2, padding=1)
-        self.dense = nn.Sequential(
-            nn.Linear(2 * size * rows * columns + inputs.size, hidden), nn.SiLU(), nn.Linear(hidden, out)
-        )
+        self.dense = perceptron(2 * size * math.prod(_folded_sides(target)) + inputs.size, sizes.hidden, out)
 
     def forward(self, vector: Tensor, planes: Tensor) -> Tensor:
-        found = functional.silu(self.first(functional.pixel_unshuffle(_padded(planes), 2)))
-        found = functional.silu(self.second(found)).flatten(1)
-        numbers: Tensor = self.dense(torch.cat([found, vector], dim=1))
+        hidden = functional.silu(self.first(_fold(planes)))
+        hidden = functional.silu(self.second(hidden)).flatten(1)
+        numbers: Tensor = self.dense(torch.cat([hidden, vector], dim=1))
         return numbers
 
 
@@ -333,13 +286,12 @@ class _Decoder(nn.Module):
         size, hidden, given = sizes.width, sizes.hidden, inputs.size + code
         self._sides, self._folded = target.shape[-2:], (2 * size, *_folded_sides(target))
         area = math.prod(self._folded)
-        self.first = self.second = self.context = None
         if inputs.planes:
             self.first = nn.Conv2d(4 * inputs.planes, size, 3, padding=1)
             self.second = nn.Conv2d(size, 2 * size, 3, stride=2, padding=1)
             self.context = nn.Linear(area, hidden // 4)
             given += hidden // 4
-        self.dense = nn.Sequential(nn.Linear(given, hidden), nn.SiLU(), nn.Linear(hidden, area))
+        self.dense = perceptron(given, hidden, area)
         self.up = nn.Sequential(
             nn.Conv2d((3 if inputs.planes else 2) * size, size, 3, padding=1),
             nn.SiLU(),
@@ -349,15 +301,15 @@ class _Decoder(nn.Module):
 
     def forward(self, vector: Tensor, planes: Tensor | None) -> Tensor:
         beside = below = None
-        if planes is not None and self.first is not None and self.second is not None and self.context is not None:
-            beside = functional.silu(self.first(functional.pixel_unshuffle(_padded(planes), 2)))
+        if planes is not None:
+            beside = functional.silu(self.first(_fold(planes)))
             below = functional.silu(self.second(beside))
             vector = torch.cat([vector, self.context(below.flatten(1))], dim=1)
-        found = self.dense(vector).view(-1, *self._folded)
-        found = functional.interpolate(functional.silu(found if below is None else found + below), scale_factor=2)
+        hidden = self.dense(vector).view(-1, *self._folded)
+        hidden = functional.interpolate(functional.silu(hidden if below is None else hidden + below), scale_factor=2)
         if beside is not None:
-            found = torch.cat([found, beside], dim=1)
-        image = functional.pixel_shuffle(self.out(self.up(found)), 2)
+            hidden = torch.cat([hidden, beside], dim=1)
+        image = functional.pixel_shuffle(self.out(self.up(hidden)), 2)
         return image[:, :, : self._sides[0], : self._sides[1]]
 
 
@@ -372,10 +324,10 @@ def _folded_sides(image: Variable) -> tuple[int, int]:
     return -(-rows // _FOLD), -(-columns // _FOLD)
 
 
-def _padded(planes: Tensor) -> Tensor:
-    """Planes whose sides can be folded and halved."""
+def _fold(planes: Tensor) -> Tensor:
+    """Four times the planes at half the sides, which are padded so that they can be halved once more."""
     rows, columns = planes.shape[-2:]
-    return functional.pad(planes, (0, -columns % _FOLD, 0, -rows % _FOLD))
+    return functional.pixel_unshuffle(functional.pad(planes, (0, -columns % _FOLD, 0, -rows % _FOLD)), 2)
 
 
 def is_image(variable: Variable) -> bool:
@@ -390,20 +342,17 @@ def _channels(variable: Variable) -> int:
 
 def _width(variable: Variable) -> int:
     """Numbers by which a vector sees a variable, or a network describes it."""
-    return math.prod(variable.shape) * (variable.categories or 1)
+    return variable.size * (variable.categories or 1)
 
 
-def _mean_and_variance(found: Tensor) -> tuple[Tensor, Tensor]:
-    mean, log_variance = found.chunk(2, dim=1)
+def _mean_and_variance(output: Tensor) -> tuple[Tensor, Tensor]:
+    mean, log_variance = output.chunk(2, dim=1)
     return mean, log_variance.clamp(-2 * _WIDEST, 2 * _WIDEST)
 
 
-def _mean_and_spread(found: Tensor) -> tuple[Tensor, Tensor]:
-    mean, log_sigma = found.chunk(2, dim=1)
-    return mean, _WIDEST * torch.tanh(log_sigma / _WIDEST)
-
-
-def _gaussian_losses(values: Tensor, mean: Tensor, log_sigma: Tensor) -> Tensor:
-    scaled = (values - mean) * torch.exp(-log_sigma)
-    each: Tensor = 0.5 * scaled.square() + log_sigma + HALF_LOG_TAU
-    return each.sum(1)
+def _value_losses(values: Tensor, output: Tensor, log_sigma: Tensor | None) -> Tensor:
+    """−log p of values `[n, …]` that are distributed as in `draw_values`: `[n]`."""
+    if log_sigma is None:
+        return functional.binary_cross_entropy_with_logits(output, values, reduction="none").flatten(1).sum(1)
+    scaled = (values.flatten(1) - output.flatten(1)) * torch.exp(-log_sigma)
+    return (0.5 * scaled.square() + log_sigma + HALF_LOG_TAU).sum(1)

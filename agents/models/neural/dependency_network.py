@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError, Variable
+from ..checks import require_at_least, require_choice
 from .conditional_networks import (
     Conditional,
     ConditionalArchitecture,
@@ -20,8 +21,8 @@ from .conditional_networks import (
     is_image,
 )
 from .steps import RowLosses, use_threads
-from .tensors import Rows, grouped, joined, length, to_batch, to_tensors, torch_stream
-from .training import SourceRows, TorchModel
+from .tensors import Rows, grouped, joined, length, to_batch, to_float64, to_tensors, torch_stream
+from .training import SourceRows, TorchModel, require_label
 
 _COLOURS = (1, 3, 4)
 
@@ -92,13 +93,11 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         pixel_noise: bool = True,
         **training: Any,
     ) -> None:
-        if class_sweeps < 1:
-            raise ValueError(f"class_sweeps is {class_sweeps}, expected at least 1")
+        require_at_least(1, class_sweeps=class_sweeps)
         if sweeps < 0 or not 0 <= hide <= 1:
             raise ValueError(f"sweeps is {sweeps} and hide {hide}, expected at least 0, and a share from 0 to 1")
-        if learns not in ("all", "classifier"):
-            raise ValueError(f"learns is {learns!r}, expected 'all' or 'classifier'")
-        space = _arranged(variables, latents or {}, publish_latents)
+        require_choice("learns", learns, ("all", "classifier"))
+        space = _model_space(variables, latents or {}, publish_latents)
         if label is not None and label not in space.labels:
             raise SpaceError(
                 f"label is {label!r}, expected a scalar categorical variable: {', '.join(space.labels) or 'none here'}"
@@ -117,15 +116,14 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         )
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
-        """Those of each network, on the rows that may teach it.
+        """The losses of each network, on the rows that may teach it.
 
         Raises:
             SpaceError: the classifier alone learns, and no source has a label.
         """
-        net, groups = self.network, grouped(self._inner(part.rows) for part in minibatch)
+        net, groups = self.network, grouped(self._network_rows(part.rows) for part in minibatch)
         if (label := self._alone) is not None:
-            if not any(label in part.rows for part in minibatch):
-                raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
+            require_label(label, minibatch)
             count = sum(part.count for part in minibatch if label in part.rows)
             lessons = [net.lesson_alone(label, rows, stream) for rows in groups if label in rows]
             yield RowLosses(partial(net.losses, label), joined(lessons), label, count)
@@ -166,31 +164,28 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             raise SpaceError("this model has no label, and tells no classes apart")
         use_threads(self.threads)
         stream = torch.Generator(self.device).manual_seed(0)
-        rows, n = self._inner(to_tensors(self.space, batch, self.device)), len(batch)
+        pieces = _pieces(self._network_rows(to_tensors(self.space, batch, self.device)), len(batch), self.chunk)
+        sweeps = self._class_sweeps if self._alone is None else 0
         with torch.inference_mode():
-            if self._alone is not None:
-                found = self.network.class_shares_alone(rows, self._label, n, stream, self.chunk)
-            else:
-                found = self.network.class_shares(rows, self._label, n, stream, self._class_sweeps, self.chunk)
-        shares: NDArray[np.float64] = found.double().cpu().numpy()
-        return shares
+            shares = [self.network.class_shares(rows, self._label, n, stream, sweeps) for rows, n in pieces]
+        return to_float64(torch.cat(shares))
 
     def _completed(self, given: Batch | None, n: int, rng: np.random.Generator) -> Batch:
         use_threads(self.threads)
         stream = torch_stream(rng, self.device)
         if n == 0:
             return self.space.empty()
-        rows = {} if given is None else self._inner(to_tensors(self.space, given, self.device))
+        rows = {} if given is None else self._network_rows(to_tensors(self.space, given, self.device))
         with torch.inference_mode():
             whole = self.network.complete(rows, n, stream, self._sweeps, self.chunk, noise=self._pixel_noise)
         for v in filter(is_image, self.space):
             planes = whole[v.name]
             whole[v.name] = (planes.movedim(1, -1) if _channels_last(v) else planes).reshape(-1, *v.shape)
-        made = to_batch(self.space, whole)
+        drawn = to_batch(self.space, whole)
         kept = {} if given is None else {name: given[name] for name in rows}  # as given, not as rounded to float32
-        return self.space.batch({**made.arrays, **kept})
+        return self.space.batch({**drawn.arrays, **kept})
 
-    def _inner(self, rows: Rows) -> Rows:
+    def _network_rows(self, rows: Rows) -> Rows:
         """Rows as the networks take them, in the order of `space`: images as planes."""
         return {v.name: _to_planes(v, rows[v.name]) for v in self.space if v.name in rows}
 
@@ -206,23 +201,16 @@ class Gibbs(nn.Module):
     """
 
     def __init__(
-        self,
-        variables: Sequence[Variable],
-        latents: Collection[str],
-        architecture: ConditionalArchitecture,
+        self, variables: Sequence[Variable], latents: Collection[str], architecture: ConditionalArchitecture
     ) -> None:
         super().__init__()
         self._variables = {v.name: v for v in variables}
+        self.names = list(self._variables)
         self._latents = frozenset(latents)
         self._place = {v.name: k for k, v in enumerate(variables)}
         self.networks = nn.ModuleList(
             architecture.conditional(v, [u for u in variables if u is not v]) for v in variables
         )
-
-    @property
-    def names(self) -> list[str]:
-        """The variables, in order."""
-        return list(self._variables)
 
     def network(self, name: str) -> Conditional:
         """p(name | the others)."""
@@ -236,22 +224,36 @@ class Gibbs(nn.Module):
         Arguments:
             noise: whether the last draw of a real image has the noise of its pixels; all before it have.
         """
-        return joined([self._complete(part, m, stream, sweeps, noise) for part, m in _pieces(rows, n, chunk)])
+        missing = [name for name in self.names if name not in rows]
+        last = sweeps if len(missing) > 1 else 0  # a single one is drawn from its conditional by the start
+        parts = []
+        for part, size in _pieces(rows, n, chunk):
+            whole, seen = self._padded(part, size, stream.device)
+            for sweep in range(last + 1):
+                self._sweep(whole, seen, missing, stream, noise=noise or sweep < last)
+            parts.append(whole)
+        return joined(parts)
 
-    def class_shares(self, rows: Rows, label: str, n: int, stream: torch.Generator, sweeps: int, chunk: int) -> Tensor:
+    def class_shares(self, rows: Rows, label: str, n: int, stream: torch.Generator, sweeps: int) -> Tensor:
         """Mean of p(label | the others) over Gibbs sweeps with `rows` clamped: `[n, classes]`.
 
         What is missing besides the label is drawn first without it, so that no guess of it is built into the rest.
+        With 0 sweeps it stays hidden, and the label's network alone answers.
         """
-        return torch.cat([self._class_shares(part, label, m, stream, sweeps) for part, m in _pieces(rows, n, chunk)])
-
-    def class_shares_alone(self, rows: Rows, label: str, n: int, stream: torch.Generator, chunk: int) -> Tensor:
-        """p(label | what the rows hold) by the label's network alone, the rest hidden: `[n, classes]`."""
-        network, found = cast("FlatConditional", self.network(label)), []
-        for part, m in _pieces(rows, n, chunk):
-            whole, seen = self._padded(part, m, stream, without=label)
-            found.append(torch.softmax(network.logits(whole, seen), dim=1))
-        return torch.cat(found)
+        network = cast("FlatConditional", self.network(label))
+        whole, seen = self._padded(rows, n, stream.device, without=label)
+        if not sweeps:
+            return torch.softmax(network.logits(whole, seen), dim=1)
+        missing = [name for name in self.names if name not in rows and name != label]
+        self._sweep(whole, seen, missing, stream)
+        seen[label] = torch.ones_like(seen[label])
+        total = torch.zeros((), device=stream.device)
+        for _ in range(sweeps if missing else 1):
+            shares = torch.softmax(network.logits(whole, seen), dim=1)
+            total = total + shares
+            whole[label] = torch.multinomial(shares, 1, generator=stream)[:, 0]
+            self._sweep(whole, seen, missing, stream)
+        return total / total.sum(1, keepdim=True)
 
     def taught(self, given: Collection[str]) -> list[str]:
         """The variables whose networks may learn from rows over `given` that were completed.
@@ -274,80 +276,38 @@ class Gibbs(nn.Module):
 
     def lesson_alone(self, name: str, rows: Rows, stream: torch.Generator) -> Rows:
         """The same from rows that are not completed: the network sees what they hold."""
-        whole, seen = self._padded(rows, length(rows), stream, without=name)
+        whole, seen = self._padded(rows, length(rows), stream.device, without=name)
         return self._lesson(name, {**whole, name: rows[name]}, seen, stream)
 
     def losses(self, name: str, lesson: Rows) -> Tensor:
         """Loss of one network on each row of a lesson: `[n]`."""
-        kept: dict[str, Rows] = {"value": {}, "seen": {}, "noise": {}}
-        for key, values in lesson.items():
-            kind, _, variable = key.partition(" ")
-            kept[kind][variable] = values
-        return self.network(name).losses(kept["value"], kept["seen"], kept["noise"][""])
+        rows = {v: lesson[f"value {v}"] for v in self.names}
+        seen = {v: lesson[f"seen {v}"] for v in self.names}
+        return self.network(name).losses(rows, seen, lesson["noise"])
 
     def _lesson(self, name: str, rows: Rows, seen: Seen, stream: torch.Generator) -> Rows:
         """All in one dictionary, so that it can be cut into single rows."""
         return {
             **{f"value {v}": values for v, values in rows.items()},
             **{f"seen {v}": flags for v, flags in seen.items()},
-            "noise ": self.network(name).noise(length(rows), stream),
+            "noise": self.network(name).noise(length(rows), stream),
         }
 
-    def _complete(self, rows: Rows, n: int, stream: torch.Generator, sweeps: int, noise: bool) -> Rows:
-        missing = [name for name in self.names if name not in rows]
-        left = sweeps if len(missing) > 1 else 0  # a single one is drawn from its conditional by the start
-        whole = self._start(rows, n, stream, missing, noise=noise or left > 0)
-        seen = dict.fromkeys(self.names, torch.ones(n, dtype=torch.bool, device=stream.device))
-        for sweep in range(left):
-            for name in missing:
-                plain = not noise and sweep == left - 1
-                whole[name] = self.network(name).draw(whole, seen, stream, noise=not plain)
-        return whole
-
-    def _start(
-        self,
-        rows: Rows,
-        n: int,
-        stream: torch.Generator,
-        missing: Sequence[str],
-        *,
-        without: str | None = None,
-        noise: bool = True,
-    ) -> Rows:
-        """Fills in what is missing in order, each from what is there by then; `without` stays out."""
-        whole, seen = self._padded(rows, n, stream, without=without)
-        for name in missing:
+    def _sweep(self, whole: Rows, seen: Rows, names: list[str], stream: torch.Generator, *, noise: bool = True) -> None:
+        """Draws these variables in turn, in place. Each is seen once it is drawn, so the start is the first sweep."""
+        for name in names:
             whole[name] = self.network(name).draw(whole, seen, stream, noise=noise)
-            seen = {**seen, name: torch.ones_like(seen[name])}
-        return whole
+            seen[name] = torch.ones_like(seen[name])
 
-    def _class_shares(self, rows: Rows, label: str, n: int, stream: torch.Generator, sweeps: int) -> Tensor:
-        """`class_shares` of one piece."""
-        shown = {name: values for name, values in rows.items() if name != label}
-        missing = [name for name in self.names if name not in shown and name != label]
-        whole = self._start(shown, n, stream, missing, without=label)
-        seen = dict.fromkeys(self.names, torch.ones(n, dtype=torch.bool, device=stream.device))
-        network = cast("FlatConditional", self.network(label))
-        total = torch.zeros(())
-        for _ in range(sweeps if missing else 1):
-            shares = torch.softmax(network.logits(whole, seen), dim=1)
-            total = total.to(shares.device) + shares
-            whole[label] = torch.multinomial(shares, 1, generator=stream)[:, 0]
-            for name in missing:
-                whole[name] = self.network(name).draw(whole, seen, stream)
-        return total / total.sum(1, keepdim=True)
-
-    def _padded(
-        self, rows: Rows, n: int, stream: torch.Generator, *, without: str | None = None
-    ) -> tuple[Rows, dict[str, Tensor]]:
+    def _padded(self, rows: Rows, n: int, device: torch.device, *, without: str | None = None) -> tuple[Rows, Rows]:
         """Zeros for what is missing or left out, and flags that hide them."""
         whole, seen = {}, {}
         for name, v in self._variables.items():
             there = name in rows and name != without
             shape = (n, 1, *v.shape) if is_image(v) and len(v.shape) == 2 else (n, *v.shape)
             kind = torch.int64 if v.kind == "categorical" else torch.float32
-            whole[name] = rows[name] if there else torch.zeros(shape, dtype=kind, device=stream.device)
-            seen[name] = torch.full((n,), there, device=stream.device)
+            whole[name] = rows[name] if there else torch.zeros(shape, dtype=kind, device=device)
+            seen[name] = torch.full((n,), there, device=device)
         return whole, seen
 
 
@@ -357,7 +317,7 @@ def _pieces(rows: Rows, n: int, chunk: int) -> Iterator[tuple[Rows, int]]:
         yield {name: values[start : start + chunk] for name, values in rows.items()}, min(chunk, n - start)
 
 
-def _arranged(variables: Space, latents: Mapping[str, int], publish: bool) -> Space:
+def _model_space(variables: Space, latents: Mapping[str, int], publish: bool) -> Space:
     """The space of a model: classes and vectors, latents (name → number of bits), images."""
     for v in variables:
         if v.kind == "count":

@@ -13,7 +13,7 @@ from ....games.privacy import PrivacyError
 from .conditional_networks import is_image
 from .pretrained import PretrainedError, loading
 from .steps import RowLosses
-from .tensors import Rows, draw_classes, joined
+from .tensors import Rows, chunk_sizes, draw_classes, joined, normal
 from .training import SourceRows, TorchModel, whole_rows
 
 _EXTRA = "diffusion"
@@ -74,7 +74,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         **training: Any,
     ) -> None:
         images = [v for v in space if is_image(v)]
-        classes = [v for v in space if v.kind == "categorical" and not v.shape]
+        classes = [space[name] for name in space.labels]
         if len(images) != 1 or len(classes) > 1 or len(space.names) != 1 + len(classes):
             raise SpaceError(
                 f"a diffusion model is over one image and a class or none, the space has {', '.join(space.names)}; "
@@ -85,10 +85,10 @@ class DiffusionModel(TorchModel["_Denoiser"]):
                 f"inference_steps is {inference_steps} and pixels {pixels}, expected at least 1, and a < b"
             )
         self._image, self._class = images[0], classes[0] if classes else None
-        self._drawn_in, self._pixels = inference_steps, (float(pixels[0]), float(pixels[1]))
+        self._inference_steps, self._pixels = inference_steps, (float(pixels[0]), float(pixels[1]))
         if training.get("privacy") is not None:
             raise PrivacyError("a diffusion model cannot learn with a budget of privacy; set privacy.epsilon to .inf")
-        self._scheduler, self._noise = _schedulers(model, scheduler)
+        self._scheduler, self._noise_scheduler = _schedulers(model, scheduler)
         shape = images[0].shape if len(images[0].shape) == 3 else (1, *images[0].shape)
         count = None if self._class is None else self._class.categories
         super().__init__(
@@ -96,7 +96,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         )
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
-        """The squared error of what the network takes for the noise of noisy images.
+        """The squared error of the network's prediction for noisy images.
 
         Raises:
             SpaceError: rows without image, or without the class that the model is over.
@@ -104,44 +104,44 @@ class DiffusionModel(TorchModel["_Denoiser"]):
         rows = whole_rows(self.space, minibatch)
         low, high = self._pixels
         clean = (rows[self._image.name].reshape(-1, *self.network.shape) - low) / (high - low) * 2 - 1
-        noise = torch.randn(clean.shape, generator=stream, device=self.device)
+        noise = normal(clean.shape, stream)
         last = self._scheduler.config.num_train_timesteps
         times = torch.randint(last, (len(clean),), generator=stream, device=self.device)
-        noisy = self._noise.add_noise(clean, noise, times)
+        noisy = self._noise_scheduler.add_noise(clean, noise, times)
         kind = self._scheduler.config.prediction_type
         goal = noise if kind == "epsilon" else clean
         if kind == "v_prediction":
-            goal = self._noise.get_velocity(clean, noise, times)
-        made = {"noisy": noisy, "times": times, "goal": goal}
+            goal = self._noise_scheduler.get_velocity(clean, noise, times)
+        examples = {"noisy": noisy, "times": times, "goal": goal}
         if self._class is not None:
-            made["class"] = rows[self._class.name]
-            self.network.remember(made["class"])
-        yield RowLosses(self._error, made)
+            examples["class"] = rows[self._class.name]
+            self.network.remember(examples["class"])
+        yield RowLosses(self._squared_error, examples)
 
     def draw(self, n: int, stream: Any) -> Rows:
         """n images, each with its class if the model has one."""
-        return joined([self._drawn(min(self.chunk, n - start), stream) for start in range(0, n, self.chunk)])
+        return joined([self._denoise(size, stream) for size in chunk_sizes(n, self.chunk)])
 
-    def _error(self, rows: Rows) -> Tensor:
-        found = self.network(rows["noisy"], rows["times"], rows.get("class"))
-        each: Tensor = (found - rows["goal"]).square().flatten(1).mean(1)
+    def _squared_error(self, rows: Rows) -> Tensor:
+        prediction = self.network(rows["noisy"], rows["times"], rows.get("class"))
+        each: Tensor = (prediction - rows["goal"]).square().flatten(1).mean(1)
         return each
 
-    def _drawn(self, n: int, stream: torch.Generator) -> Rows:
+    def _denoise(self, n: int, stream: torch.Generator) -> Rows:
         scheduler = type(self._scheduler).from_config(self._scheduler.config)  # it remembers where it is
-        scheduler.set_timesteps(self._drawn_in, device=self.device)
-        takes = {"generator": stream} if "generator" in inspect.signature(scheduler.step).parameters else {}
-        kinds = None if self._class is None else draw_classes(self.network.shares.expand(n, -1), stream)
-        x = torch.randn((n, *self.network.shape), generator=stream, device=self.device) * scheduler.init_noise_sigma
+        scheduler.set_timesteps(self._inference_steps, device=self.device)
+        options = {"generator": stream} if "generator" in inspect.signature(scheduler.step).parameters else {}
+        classes = None if self._class is None else draw_classes(self.network.shares.expand(n, -1), stream)
+        x = normal((n, *self.network.shape), stream) * scheduler.init_noise_sigma
         for time in scheduler.timesteps:
-            found = self.network(scheduler.scale_model_input(x, time), time, kinds)
-            x = scheduler.step(found, time, x, **takes).prev_sample
+            prediction = self.network(scheduler.scale_model_input(x, time), time, classes)
+            x = scheduler.step(prediction, time, x, **options).prev_sample
         low, high = self._pixels
         image = ((x + 1) / 2 * (high - low) + low).reshape(n, *self._image.shape)
         if self._image.kind == "binary":
             image = (image > (low + high) / 2).float()
         rows = {self._image.name: image.clamp(*self._image.bounds)}
-        return rows if self._class is None or kinds is None else {**rows, self._class.name: kinds}
+        return rows if self._class is None or classes is None else {**rows, self._class.name: classes}
 
 
 class _Denoiser(nn.Module):
@@ -164,10 +164,10 @@ class _Denoiser(nn.Module):
             else:
                 inner = {"subfolder": "unet"} if _is_pipeline(model) else {}
                 self.unet = UNet2DModel.from_pretrained(str(model), use_safetensors=True, **inner)
-        known = self.unet.config.num_class_embeds
-        if (known or 0) < (classes or 0) or (known and not classes):
+        embeds = self.unet.config.num_class_embeds
+        if (embeds or 0) < (classes or 0) or (embeds and not classes):
             raise PretrainedError(
-                f"{model} knows {known or 'no'} classes, and the player's model is over {classes or 'none'}; set the "
+                f"{model} knows {embeds or 'no'} classes, and the player's model is over {classes or 'none'}; set the "
                 "model's option `label`, or take another model"
             )
         self.register_buffer("shares", torch.full((classes or 1,), 1 / (classes or 1)))
@@ -175,20 +175,20 @@ class _Denoiser(nn.Module):
         self.eval()
         try:
             with torch.no_grad():
-                same = self(torch.zeros(1, *shape), torch.zeros(1), None if classes is None else torch.zeros(1).long())
+                output = self(torch.zeros(1, *shape), torch.zeros(1), torch.zeros(1).long() if classes else None)
         except (RuntimeError, ValueError) as error:
             raise PretrainedError(
                 f"the network does not take images of {shape[0]} colours and {shape[1]} × {shape[2]} pixels "
                 f"({' '.join(str(error).split()):.200}); each block but the last halves them: take fewer blocks"
             ) from error
-        if same.shape[1:] != shape:
+        if output.shape[1:] != shape:
             raise PretrainedError(
-                f"{model} gives {same.shape[1]} colours for {shape[0]}; take a network without learned variance"
+                f"{model} gives {output.shape[1]} colours for {shape[0]}; take a network without learned variance"
             )
 
     def forward(self, noisy: Tensor, times: Tensor, classes: Tensor | None) -> Tensor:
-        found: Tensor = self.unet(noisy, times, class_labels=classes).sample
-        return found
+        prediction: Tensor = self.unet(noisy, times, class_labels=classes).sample
+        return prediction
 
     def remember(self, classes: Tensor) -> None:
         """Takes the classes of a minibatch into the running mean of the shares."""
@@ -209,7 +209,7 @@ def _is_pipeline(model: str | Path) -> bool:
 
 
 def _schedulers(model: Any, wanted: str | Mapping[str, Any] | None) -> tuple[Any, Any]:
-    """What images are drawn with, and what puts noise into them as a network learned it.
+    """The scheduler that draws images, and the one that adds noise to them in training.
 
     The first is the scheduler of that name or with these settings, else that of the folder. The second has the same
     settings. Some schedulers scale images before the network sees them, and others do not.

@@ -11,8 +11,10 @@ from torch import Tensor, nn
 from ....games import Batch, Space
 from ....games.privacy import PrivacyError
 from ....games.space import from_matrix, require_real, to_matrix
+from ..checks import not_learned, require_at_least
+from ..protocol import Source
 from .steps import RowLosses, use_threads
-from .tensors import torch_stream
+from .tensors import chunk_sizes, normal, to_float64, torch_stream
 from .training import SourceRows, TorchModel, whole_rows
 
 _CHUNK = 2000
@@ -67,9 +69,7 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         **training: Any,
     ) -> None:
         require_real(space, "a flow")
-        for name, value in {"transforms": transforms, "bins": bins}.items():
-            if value < 1:
-                raise ValueError(f"{name} is {value}, expected at least 1")
+        require_at_least(1, transforms=transforms, bins=bins)
         size = sum(v.size for v in space)
         super().__init__(
             space,
@@ -85,9 +85,7 @@ class FlowModel(TorchModel["_ScaledFlow"]):
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
         """−log p of each row. The first minibatch also sets the scaling, where none is given."""
         if not self.network.is_scaled:
-            sources = [part.source for part in minibatch]
-            matrices = [to_matrix(self.space, source.batch) for source in sources]
-            self.network.scale_by(*_moments(matrices, [source.weight for source in sources]))
+            self.network.scale_by(*_moments(self.space, [part.source for part in minibatch]))
         rows = whole_rows(self.space, minibatch)
         x = torch.cat([rows[v.name].reshape(-1, v.size) for v in self.space], dim=1)
         yield RowLosses(lambda rows: -self.network.log_density(rows["x"]), {"x": x})
@@ -100,14 +98,10 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         """
         self._require_scaled()
         use_threads(self.threads)
-        noise = torch_stream(rng, self.device)
-        made = [np.empty((0, self.network.size))]
+        stream = torch_stream(rng, self.device)
         with torch.no_grad():
-            for start in range(0, n, _CHUNK):
-                shape = (min(_CHUNK, n - start), self.network.size)
-                z = torch.randn(shape, generator=noise, device=self.device)
-                made.append(self.network.rows(z).cpu().numpy().astype(np.float64))
-        return from_matrix(self.space, np.concatenate(made))
+            parts = [to_float64(self.network.draw(size, stream)) for size in chunk_sizes(n, _CHUNK)]
+        return from_matrix(self.space, np.concatenate(parts)) if parts else self.space.empty()
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
         """log p of each row, in nats: `[n]`.
@@ -119,16 +113,11 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         use_threads(self.threads)
         rows = torch.as_tensor(to_matrix(self.space, batch), dtype=torch.float32, device=self.device)
         with torch.no_grad():
-            parts = [self.network.log_density(rows[k : k + _CHUNK]) for k in range(0, max(len(rows), 1), _CHUNK)]
-        density: NDArray[np.float64] = torch.cat(parts).cpu().numpy().astype(np.float64)
-        return density
+            return to_float64(torch.cat([self.network.log_density(part) for part in torch.split(rows, _CHUNK)]))
 
     def _require_scaled(self) -> None:
         if not self.network.is_scaled:
-            raise ValueError(
-                "this flow has not learned yet; a player without data starts when it has heard somebody, "
-                "or give the flow `scaling`"
-            )
+            raise not_learned("flow", ", or give the flow `scaling`")
 
 
 class _ScaledFlow(nn.Module):
@@ -175,17 +164,16 @@ class _ScaledFlow(nn.Module):
         inner: Tensor = self.flow().log_prob((rows - self.mean) / self.scale)
         return inner - self.scale.log().sum()
 
-    def rows(self, z: Tensor) -> Tensor:
-        """The rows, `[n, d]`, that the flow takes to z."""
-        inner: Tensor = self.flow().transform.inv(z)
+    def draw(self, n: int, stream: torch.Generator) -> Tensor:
+        """n rows: `[n, d]`."""
+        inner: Tensor = self.flow().transform.inv(normal((n, self.size), stream))
         return self.mean + self.scale * inner
 
 
-def _moments(
-    rows: Sequence[NDArray[np.float64]], weights: Sequence[float]
-) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
+def _moments(space: Space, sources: Sequence[Source]) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Mean and standard deviation of the mixture of the sources, `[d]` each; 1 for a value that never changes."""
-    mean = np.sum([w * r.mean(axis=0) for w, r in zip(weights, rows, strict=True)], axis=0)
-    square = np.sum([w * ((r - mean) ** 2).mean(axis=0) for w, r in zip(weights, rows, strict=True)], axis=0)
+    weighted = [(source.weight, to_matrix(space, source.batch)) for source in sources]
+    mean = np.sum([weight * x.mean(axis=0) for weight, x in weighted], axis=0)
+    square = np.sum([weight * ((x - mean) ** 2).mean(axis=0) for weight, x in weighted], axis=0)
     spread = np.sqrt(square)
     return mean, np.where(spread > 0, spread, 1.0)

@@ -9,6 +9,7 @@ import torch
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, SpaceError, Variable
+from ..checks import require_at_least, require_choice
 from .hvae_networks import Architecture, Fast, Hierarchy
 from .steps import RowLosses, use_threads
 from .tensors import (
@@ -21,11 +22,12 @@ from .tensors import (
     length,
     normal,
     to_batch,
+    to_float64,
     to_tensors,
     torch_stream,
     uniform,
 )
-from .training import SourceRows, TorchModel
+from .training import SourceRows, TorchModel, require_label
 
 _CHUNK = 2000
 """Rows that are looked at together where nothing is learned."""
@@ -96,16 +98,12 @@ class HVAE(TorchModel[Hierarchy]):
             raise SpaceError(f"latents are {dict(latents)}, expected at least one name with a number of bits above 0")
         if label is not None and (label.kind != "categorical" or label.shape):
             raise SpaceError(f"the label is {label}, expected a scalar categorical variable")
-        if class_prior not in ("uniform", "learned"):
-            raise ValueError(f"class_prior is {class_prior!r}, expected 'uniform' or 'learned'")
-        if learns not in ("all", "classifier"):
-            raise ValueError(f"learns is {learns!r}, expected 'all' or 'classifier'")
+        require_choice("class_prior", class_prior, ("uniform", "learned"))
+        require_choice("learns", learns, ("all", "classifier"))
         if learns == "classifier" and label is None:
             raise SpaceError("a model that learns its classifier alone needs a label")
-        if importance < 1:
-            raise ValueError(f"importance is {importance}, expected at least 1")
-        if sweeps < 0:
-            raise ValueError(f"sweeps is {sweeps}, expected at least 0")
+        require_at_least(1, importance=importance)
+        require_at_least(0, sweeps=sweeps)
         if not 0 <= corruption < (0.5 if image.kind == "binary" else np.inf):
             raise ValueError(f"corruption is {corruption}, expected at least 0, and below 0.5 for binary pixels")
         self._image, self._label = image.name, None if label is None else label.name
@@ -118,15 +116,13 @@ class HVAE(TorchModel[Hierarchy]):
             parts["classifier"] = ("labels.",)
         super().__init__(
             Space((*([] if label is None else [label]), *hidden, image)),
-            lambda: Hierarchy(
-                image, dict(latents), label, architecture or Fast(), learned_shares=class_prior == "learned"
-            ),
+            lambda: Hierarchy(image, latents, label, architecture or Fast(), class_prior),
             parts=parts,
             **{"chunk": 125, **training},
         )
 
     def losses(self, minibatch: Sequence[SourceRows], stream: Stream) -> Iterator[RowLosses]:
-        """Those of the decoder, of the encoder of each latent, and of the classifier.
+        """The losses of the decoder, of the encoder of each latent, and of the classifier.
 
         Raises:
             SpaceError: the classifier alone learns, and no source has a label.
@@ -146,7 +142,14 @@ class HVAE(TorchModel[Hierarchy]):
                 taught = holding([generated, *public], [name, *net.needs(name)])
                 yield RowLosses(partial(net.encoder_losses, name), taught, None, length(taught))
         if self._label is not None:
-            yield self._class_losses(self._label, minibatch, groups, generated)
+            # q(c | x) learns from the rows with a label, and from as many generated rows as there are own ones
+            names = [self._label, self._image]
+            if self._learns == "classifier":
+                require_label(self._label, minibatch)
+            own = round(sum(part.count for part in minibatch if part.source.own))
+            as_many = {name: values[:own] for name, values in generated.items()}
+            count = length(as_many) + sum(part.count for part in minibatch if all(name in part.rows for name in names))
+            yield RowLosses(net.class_losses, holding([as_many, *groups], names), "classifier", count)
 
     def draw(self, n: int, stream: Stream) -> Rows:
         """n rows: a class, latents and an image each, from the top down."""
@@ -185,13 +188,12 @@ class HVAE(TorchModel[Hierarchy]):
         stream = torch.Generator(self.device).manual_seed(0)
         missing = any(v.name not in batch.space for v in self.space)
         draws = self._importance if missing else 1
-        found = []
+        parts = []
         with torch.inference_mode():
             for rows in self._chunks(batch):
-                weights = torch.stack([self.network.log_weight(rows, stream) for _ in range(draws)])
-                found.append(torch.logsumexp(weights, 0) - float(np.log(draws)))
-        density: NDArray[np.float64] = torch.cat(found).double().cpu().numpy()
-        return density
+                weights = torch.stack([self.network.propose(rows, stream)[1] for _ in range(draws)])
+                parts.append(torch.logsumexp(weights, 0) - float(np.log(draws)))
+        return to_float64(torch.cat(parts))
 
     def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
         """q(c | x) of each row: `[n, classes]`.
@@ -204,20 +206,7 @@ class HVAE(TorchModel[Hierarchy]):
         use_threads(self.threads)
         with torch.inference_mode():
             parts = [torch.softmax(self.network.class_logits(rows), dim=1) for rows in self._chunks(batch)]
-        found: NDArray[np.float64] = torch.cat(parts).double().cpu().numpy()
-        return found
-
-    def _class_losses(
-        self, label: str, minibatch: Sequence[SourceRows], groups: Sequence[Rows], generated: Rows
-    ) -> RowLosses:
-        """Those of q(c | x), on the rows with a label, and on as many generated rows as there are own ones."""
-        told = [label, self._image]
-        if self._learns == "classifier" and not any(label in part.rows for part in minibatch):
-            raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
-        own = round(sum(part.count for part in minibatch if part.source.own))
-        as_many = {name: values[:own] for name, values in generated.items()}
-        count = length(as_many) + sum(part.count for part in minibatch if all(name in part.rows for name in told))
-        return RowLosses(self.network.class_losses, holding([as_many, *groups], told), "classifier", count)
+        return to_float64(torch.cat(parts))
 
     def _corrupted(self, rows: Rows, stream: Stream) -> Rows:
         """The rows with noise in their images."""
@@ -227,8 +216,7 @@ class HVAE(TorchModel[Hierarchy]):
         if self.network.log_sigma is None:
             flips = uniform(image.shape, stream) < self._corruption
             return {**rows, self._image: torch.where(flips, 1 - image, image)}
-        noise = normal(image.shape, stream)
-        return {**rows, self._image: image + self._corruption * noise}
+        return {**rows, self._image: image + self._corruption * normal(image.shape, stream)}
 
     def _chunks(self, batch: Batch) -> Iterator[Rows]:
         return cut(to_tensors(self.space, batch, self.device), _CHUNK)

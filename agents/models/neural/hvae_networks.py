@@ -4,6 +4,7 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import pairwise
 from typing import Protocol, TypeAlias, cast
 
 import torch
@@ -11,14 +12,26 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from ....games import Variable
-from .tensors import HALF_LOG_TAU, Rows, Stream, cut, draw_bits, draw_classes, joined, length, normal, uniform
+from .tensors import (
+    HALF_LOG_TAU,
+    Rows,
+    Stream,
+    chunk_sizes,
+    cut,
+    draw_bits,
+    draw_classes,
+    draw_values,
+    joined,
+    length,
+    one_hot,
+    perceptron,
+    pixel_log_sigma,
+    uniform,
+)
 
 Shape: TypeAlias = tuple[int, ...]
 LogFactor: TypeAlias = Callable[[], Tensor]
 """Gives the logarithm of a factor of a density, `[n]`. It is a function because few callers need the density."""
-
-_SIDE, _KERNELS, _STRIDES = 28, (2, 3, 3, 3, 3, 4), (1, 2, 1, 1, 2, 1)
-"""Of the paper's images, and of the convolutions that take them to a single pixel."""
 
 
 class Architecture(Protocol):
@@ -76,13 +89,13 @@ class Fast(Architecture):
         return _Autoregressive(given, size, 8 * size)
 
     def latent(self, given: int, size: int) -> nn.Module:
-        return _Dense(given, size, self.width, self.depth)
+        return _Dense(given, *[self.width] * max(self.depth, 1), size)
 
     def image(self, given: int, shape: Shape) -> nn.Module:
-        return _DenseImage(_Dense(given, math.prod(shape), self.width, 1, linear=self.linear), shape)
+        return _DenseImage(_Dense(given, self.width, math.prod(shape), linear=self.linear), shape)
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
-        return _WithImage(_Dense(given + math.prod(shape), size, self.width, 1, linear=self.linear))
+        return _WithImage(_Dense(given + math.prod(shape), self.width, size, linear=self.linear))
 
     def classifier(self, classes: int, shape: Shape) -> nn.Module:
         return _Classifier(self.width, classes, shape)
@@ -101,19 +114,19 @@ class PaperDigits(Architecture):
 
     def latent(self, given: int, size: int) -> nn.Module:
         """Two hidden layers of 600, tanh, plus a linear path."""
-        return _Dense(given, size, 600, 2, activation=nn.Tanh)
+        return _Dense(given, 600, 600, size, activation=nn.Tanh)
 
     def image(self, given: int, shape: Shape) -> nn.Module:
         """Transposed convolutions."""
-        return _TransposedStack(given, (128, 64, 64, 64, 32, 1), shape)
+        return _TransposedStack(given, 32, shape)
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
         """Convolutions; what is given besides the image is added linearly in every layer."""
-        return _ConvolutionStack(given, (32, 64, 64, 64, 128, size), shape)
+        return _ConvolutionStack(given, 32, size, shape)
 
     def classifier(self, classes: int, shape: Shape) -> nn.Module:
         """The same convolutions."""
-        return _ConvolutionStack(0, (32, 64, 64, 64, 128, classes), shape)
+        return _ConvolutionStack(0, 32, classes, shape)
 
 
 @dataclass(frozen=True)
@@ -136,24 +149,21 @@ class PaperFashion(Architecture):
 
     def latent(self, given: int, size: int) -> nn.Module:
         """Two hidden layers, tanh."""
-        return _Dense(given, size, self.hidden, 2, activation=nn.Tanh, linear=False)
+        return _Dense(given, self.hidden, self.hidden, size, activation=nn.Tanh, linear=False)
 
     def image(self, given: int, shape: Shape) -> nn.Module:
         """Transposed convolutions, the encoder's mirrored."""
-        w = self.width
-        return _TransposedStack(given, (4 * w, 2 * w, 2 * w, 2 * w, w, 1), shape)
+        return _TransposedStack(given, self.width, shape)
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
         """Convolutions next to the image; above, the latents below decide alone."""
         if not lowest:
-            return _Dense(given, size, self.hidden, 2, activation=nn.Tanh, linear=False)
-        w = self.width
-        return _ConvolutionStack(given, (w, 2 * w, 2 * w, 2 * w, 4 * w, size), shape)
+            return _Dense(given, self.hidden, self.hidden, size, activation=nn.Tanh, linear=False)
+        return _ConvolutionStack(given, self.width, size, shape)
 
     def classifier(self, classes: int, shape: Shape) -> nn.Module:
         """The convolutions of the encoder."""
-        w = self.width
-        return _ConvolutionStack(0, (w, 2 * w, 2 * w, 2 * w, 4 * w, classes), shape)
+        return _ConvolutionStack(0, self.width, classes, shape)
 
 
 ARCHITECTURES: dict[str, Callable[..., Architecture]] = {
@@ -165,15 +175,7 @@ ARCHITECTURES: dict[str, Callable[..., Architecture]] = {
 
 
 class Hierarchy(nn.Module):
-    """Decoder and encoder over named variables; see `HVAE` for what they model.
-
-    Arguments:
-        image: x.
-        latents: name → bits, from the top to the image.
-        label: c, or None.
-        architecture: makes the networks.
-        learned_shares: whether p(c) is learned; else it is uniform.
-    """
+    """Decoder and encoder over named variables; see `HVAE` for what they model, and for the arguments."""
 
     def __init__(
         self,
@@ -181,36 +183,32 @@ class Hierarchy(nn.Module):
         latents: Mapping[str, int],
         label: Variable | None,
         architecture: Architecture,
-        *,
-        learned_shares: bool = False,
+        class_prior: str,
     ) -> None:
         super().__init__()
         self.latents = dict(latents)
-        self._image, self._label = image.name, None if label is None else label.name
+        self._image, self._label = image.name, "" if label is None else label.name
         self.classes = 0 if label is None else cast("int", label.categories)
-        names, bits = list(self.latents), list(self.latents.values())
+        names, bits = list(latents), list(latents.values())
+        self._top = names[0]
         self._above = {name: names[:k] for k, name in enumerate([*names, image.name])}  # what the decoder starts from
         self._below = {name: names[k + 1 :] for k, name in enumerate(names)}  # what the encoder starts from
-        shape = image.shape
         self.prior = architecture.prior(self.classes, bits[0])
         self.down = nn.ModuleDict(
             {name: architecture.latent(self.classes + sum(bits[:k]), bits[k]) for k, name in enumerate(names) if k > 0}
         )
-        self.pixels = architecture.image(self.classes + sum(bits), shape)
-        last = len(names) - 1
-        self.up = nn.ModuleDict(
-            {
-                name: architecture.encoder(self.classes + sum(bits[k + 1 :]), bits[k], shape, lowest=k == last)
-                for k, name in enumerate(names)
-            }
-        )
-        self.labels = architecture.classifier(self.classes, shape) if self.classes else None
-        self.shares = nn.Parameter(torch.zeros(self.classes)) if learned_shares and self.classes else None
-        self.log_sigma = None if image.kind == "binary" else nn.Parameter(torch.tensor(math.log(0.3)))
+        self.pixels = architecture.image(self.classes + sum(bits), image.shape)
+        self.up = nn.ModuleDict()
+        for k, name in enumerate(names):
+            given = self.classes + sum(bits[k + 1 :])
+            self.up[name] = architecture.encoder(given, bits[k], image.shape, lowest=name == names[-1])
+        self.labels = architecture.classifier(self.classes, image.shape) if self.classes else None
+        self.shares = nn.Parameter(torch.zeros(self.classes)) if class_prior == "learned" and self.classes else None
+        self.log_sigma = pixel_log_sigma(image)
 
     def generate(self, n: int, stream: Stream, chunk: int) -> Rows:
         """n rows, from the top down, `chunk` at a time."""
-        return joined([self._fill_down({}, min(chunk, n - at), stream)[0] for at in range(0, n, chunk)])
+        return joined([self._fill_down({}, size, stream)[0] for size in chunk_sizes(n, chunk)])
 
     def complete(self, rows: Rows, stream: Stream, chunk: int, sweeps: int = 0) -> Rows:
         """The rows with what they lack: drawn by the encoder where there is an image, else by the decoder.
@@ -218,35 +216,33 @@ class Hierarchy(nn.Module):
         Where something is given on the far side of what is drawn, which this draw does not see, `sweeps` further draws
         are proposed, and each row takes or leaves them by Metropolis & Hastings' rule.
         """
-        proposals = sweeps if self.is_given_beyond(rows) else 0
-        return joined([self._settled(part, stream, proposals) for part in cut(rows, chunk)])
+        if sweeps and self._is_given_beyond(rows):
+            return joined([self._metropolis(part, stream, sweeps) for part in cut(rows, chunk)])
+        return joined([self._complete(part, stream)[0] for part in cut(rows, chunk)])
 
-    def is_given_beyond(self, rows: Rows) -> bool:
+    def _is_given_beyond(self, rows: Rows) -> bool:
         """Whether the rows hold something that their completion is drawn without regard to.
 
         The encoder draws a latent from the image, the class and the latents below it: not from those above. The decoder
         draws class and latents from what is above them: not from latents below.
         """
-        latents = list(self.latents)
-        top_down = [*([self._label] if self._label is not None else []), *latents]
-        drawing_order = top_down if self._image not in rows else [*top_down[: -len(latents)], *reversed(latents)]
-        held = [name in rows for name in drawing_order]
-        return any(not held[j] and any(held[j + 1 :]) for j in range(len(held)))
+        latents = list(reversed(self.latents) if self._image in rows else self.latents)
+        drawing_order = [self._label, *latents] if self.classes else latents
+        return any(earlier not in rows and later in rows for earlier, later in pairwise(drawing_order))
 
-    def log_weight(self, rows: Rows, stream: Stream) -> Tensor:
-        """log p(all) − log of the density with which what was missing was drawn: `[n]`."""
-        whole, drawn = self._complete(rows, stream)
-        return self.log_joint(whole) - _log_density(drawn)
+    def propose(self, rows: Rows, stream: Stream) -> tuple[Rows, Tensor]:
+        """Completed rows, and their log-weights: log p(all) − log of the density of what was drawn, `[n]`."""
+        whole, factors = self._complete(rows, stream)
+        return whole, self.log_joint(whole) - sum(log_factor() for log_factor in factors)
 
     def log_joint(self, rows: Rows) -> Tensor:
         """log p(c, z, x) of whole rows, in nats: `[n]`."""
-        top = next(iter(self.latents))
-        found = _log_bits(self._top_logits(rows, rows[top]), rows[top])
+        total = self._log_top(rows)
         if self.classes:
-            found = found + self._log_shares(rows[self._label or ""])
+            total = total + self._log_shares(rows[self._label])
         for name in self.down:
-            found = found + _log_bits(self.down[name](self._vector(rows, self._above[name])), rows[name])
-        return found + self._log_pixels(self._decode(rows), rows[self._image])
+            total = total + _log_bits(self._decode(name, rows), rows[name])
+        return total + self._log_pixels(self._decode(self._image, rows), rows[self._image])
 
     def encoder_losses(self, name: str, rows: Rows) -> Tensor:
         """−log q of a latent given `needs(name)`, of each row: `[n]`."""
@@ -254,35 +250,29 @@ class Hierarchy(nn.Module):
 
     def class_losses(self, rows: Rows) -> Tensor:
         """−log q(c | x) of each row: `[n]`."""
-        return functional.cross_entropy(self.class_logits(rows), rows[self._label or ""], reduction="none")
+        return functional.cross_entropy(self.class_logits(rows), rows[self._label], reduction="none")
 
     def needs(self, name: str) -> list[str]:
         """The variables that the encoder predicts a latent from: the latents below it, the image and the class."""
-        return [*self._below[name], self._image, *([self._label] if self._label else [])]
+        return [*self._below[name], self._image, *([self._label] if self.classes else [])]
 
     def class_logits(self, rows: Rows) -> Tensor:
         """Logits of q(c | x): `[n, classes]`."""
-        if self.labels is None:
-            raise ValueError("this network has no classes")
         image = rows[self._image]
-        logits: Tensor = self.labels(image.new_empty((len(image), 0)), image)
+        logits: Tensor = cast("nn.Module", self.labels)(image.new_empty((len(image), 0)), image)
         return logits
 
     def holds_latents(self, rows: Rows) -> bool:
         """Whether the rows hold all latents, and what the encoder predicts them from."""
-        return all(name in rows for name in [*self.latents, *self.needs(next(iter(self.latents)))])
+        return all(name in rows for name in [self._top, *self.needs(self._top)])
 
-    def _settled(self, rows: Rows, stream: Stream, proposals: int) -> Rows:
-        """An independence sampler of p(missing | given): the weight of a draw is p(all) over its own density."""
-        whole, drawn = self._complete(rows, stream)
-        if not proposals:
-            return whole
-        weight = self.log_joint(whole) - _log_density(drawn)
+    def _metropolis(self, rows: Rows, stream: Stream, proposals: int) -> Rows:
+        """An independence sampler of p(missing | given)."""
+        whole, weight = self.propose(rows, stream)
         for _ in range(proposals):
-            other, drawn = self._complete(rows, stream)
-            others = self.log_joint(other) - _log_density(drawn)
-            taken = uniform(weight.shape, stream).log() < others - weight
-            weight = torch.where(taken, others, weight)
+            other, other_weight = self.propose(rows, stream)
+            taken = uniform(weight.shape, stream).log() < other_weight - weight
+            weight = torch.where(taken, other_weight, weight)
             whole = {
                 name: torch.where(taken.view(-1, *[1] * (values.dim() - 1)), other[name], values)
                 for name, values in whole.items()
@@ -293,44 +283,39 @@ class Hierarchy(nn.Module):
         """Whole rows, and the density with which what was missing was drawn, as factors."""
         if self._image not in rows:
             return self._fill_down(rows, length(rows), stream)
-        whole, drawn = dict(rows), list[LogFactor]()
-        if self._label is not None and self._label not in whole:
+        whole, factors = dict(rows), list[LogFactor]()
+        if self.classes and self._label not in whole:
             log_shares = torch.log_softmax(self.class_logits(rows), dim=1)
             whole[self._label] = draw_classes(log_shares.exp(), stream)
-            drawn.append(lambda: log_shares.gather(1, whole[self._label or ""][:, None])[:, 0])
+            factors.append(lambda: log_shares.gather(1, whole[self._label][:, None])[:, 0])
         for name in reversed(self.latents):
             if name not in whole:
                 logits = self._encode(name, whole)
                 whole[name] = draw_bits(logits, stream)
-                drawn.append(partial(_log_bits, logits, whole[name]))
-        return whole, drawn
+                factors.append(partial(_log_bits, logits, whole[name]))
+        return whole, factors
 
     def _fill_down(self, rows: Rows, n: int, stream: Stream) -> tuple[Rows, list[LogFactor]]:
         """The same for rows without an image, by the decoder."""
-        whole, drawn = dict(rows), list[LogFactor]()
-        if self._label is not None and self._label not in whole:
+        whole, factors = dict(rows), list[LogFactor]()
+        if self.classes and self._label not in whole:
             if self.shares is None:
                 whole[self._label] = (self.classes * uniform((n,), stream)).long()
             else:
                 whole[self._label] = draw_classes(torch.softmax(self.shares, dim=0).expand(n, -1), stream)
-            drawn.append(partial(self._log_shares, whole[self._label]))
-        for name, bits in self.latents.items():
-            if name in whole:
-                continue
-            if name in self.down:
-                logits = self.down[name](self._vector(whole, self._above[name]))
+            factors.append(partial(self._log_shares, whole[self._label]))
+        if self._top not in whole:
+            whole[self._top] = self._draw_top(whole, n, stream)
+            factors.append(partial(self._log_top, whole))
+        for name in self.down:
+            if name not in whole:
+                logits = self._decode(name, whole)
                 whole[name] = draw_bits(logits, stream)
-                drawn.append(partial(_log_bits, logits, whole[name]))
-            else:
-                top = whole[name] = self._draw_top(whole, torch.zeros(n, bits, device=stream.device), stream)
-                drawn.append(lambda top=top: _log_bits(self._top_logits(whole, top), top))  # type: ignore[misc]
-        found = self._decode(whole)
-        if self.log_sigma is None:
-            whole[self._image] = draw_bits(found, stream)
-        else:
-            whole[self._image] = found + self.log_sigma.exp() * normal(found.shape, stream)
-        drawn.append(partial(self._log_pixels, found, whole[self._image]))
-        return whole, drawn
+                factors.append(partial(_log_bits, logits, whole[name]))
+        output = self._decode(self._image, whole)
+        whole[self._image] = draw_values(output, self.log_sigma, stream)
+        factors.append(partial(self._log_pixels, output, whole[self._image]))
+        return whole, factors
 
     def _log_shares(self, classes: Tensor) -> Tensor:
         """log p(c) of each row: `[n]`."""
@@ -338,36 +323,39 @@ class Hierarchy(nn.Module):
             return torch.full(classes.shape, -math.log(self.classes), device=classes.device)
         return torch.log_softmax(self.shares, dim=0)[classes]
 
+    def _log_top(self, rows: Rows) -> Tensor:
+        """log p(z_0 | c) of each row: `[n]`."""
+        return _log_bits(self._top_logits(rows, rows[self._top]), rows[self._top])
+
     def _top_logits(self, rows: Rows, bits: Tensor) -> Tensor:
         """Logits of the top latents, each given those before it."""
         if self.prior is None:
             return torch.zeros_like(bits)
-        logits: Tensor = self.prior(self._classes_of(rows, bits), 2 * bits - 1)
+        logits: Tensor = self.prior(self._class_vector(rows, bits), 2 * bits - 1)
         return logits
 
-    def _draw_top(self, rows: Rows, bits: Tensor, stream: Stream) -> Tensor:
+    def _draw_top(self, rows: Rows, n: int, stream: Stream) -> Tensor:
         """The top latents, one bit after the other; all at once where their prior is uniform."""
+        bits = torch.zeros(n, self.latents[self._top], device=stream.device)
         if self.prior is None:
             return draw_bits(bits, stream)
         if isinstance(self.prior, _Autoregressive):
-            return self.prior.draw(self._classes_of(rows, bits), stream)
+            return self.prior.draw(self._class_vector(rows, bits), stream)
         places = torch.arange(bits.shape[1], device=bits.device)
         for k in range(bits.shape[1]):
             drawn = draw_bits(self._top_logits(rows, bits)[:, k : k + 1], stream)
             bits = torch.where(places == k, drawn, bits)
         return bits
 
-    def _classes_of(self, rows: Rows, like: Tensor) -> Tensor:
+    def _class_vector(self, rows: Rows, like: Tensor) -> Tensor:
         """Classes as one-hot numbers, `[n, classes]`; `[n, 0]` without."""
-        if self._label is None:
-            return like.new_empty((len(like), 0))
-        classes = torch.arange(self.classes, device=like.device)
-        return (rows[self._label][:, None] == classes).to(torch.float32)
+        return one_hot(rows[self._label], self.classes) if self.classes else like.new_empty((len(like), 0))
 
-    def _decode(self, rows: Rows) -> Tensor:
-        """What the decoder says of the image: `[n, *shape]`."""
-        found: Tensor = self.pixels(self._vector(rows, self._above[self._image]))
-        return found
+    def _decode(self, name: str, rows: Rows) -> Tensor:
+        """Logits of a latent or of the image, or means of real pixels, given what is above: `[n, *shape]`."""
+        network = self.pixels if name == self._image else self.down[name]
+        output: Tensor = network(self._vector(rows, self._above[name]))
+        return output
 
     def _encode(self, name: str, rows: Rows) -> Tensor:
         """Logits of a latent given the image and what is below: `[n, bits]`."""
@@ -377,19 +365,14 @@ class Hierarchy(nn.Module):
     def _vector(self, rows: Rows, latents: Sequence[str]) -> Tensor:
         """The class and these latents as one vector."""
         like = rows[latents[0]] if latents else rows[self._image]
-        return torch.cat([self._classes_of(rows, like), *(2 * rows[name] - 1 for name in latents)], dim=1)
+        return torch.cat([self._class_vector(rows, like), *(2 * rows[name] - 1 for name in latents)], dim=1)
 
-    def _log_pixels(self, found: Tensor, image: Tensor) -> Tensor:
-        """log p(x | above) of each row, from what the decoder says: `[n]`."""
+    def _log_pixels(self, output: Tensor, image: Tensor) -> Tensor:
+        """log p(x | above) of each row, from the decoder's output: `[n]`."""
         if self.log_sigma is None:
-            return _log_bits(found.flatten(1), image.flatten(1))
-        scaled = (image - found).flatten(1) * torch.exp(-self.log_sigma)
+            return _log_bits(output.flatten(1), image.flatten(1))
+        scaled = (image - output).flatten(1) * torch.exp(-self.log_sigma)
         return -0.5 * scaled.square().sum(1) - scaled.shape[1] * (self.log_sigma + HALF_LOG_TAU)
-
-
-def _log_density(factors: Sequence[LogFactor]) -> Tensor | float:
-    """log of a product of factors, `[n]`; 0 for none."""
-    return sum(log_factor() for log_factor in factors)
 
 
 def _log_bits(logits: Tensor, bits: Tensor) -> Tensor:
@@ -432,28 +415,16 @@ class _Autoregressive(nn.Module):
 
 
 class _Dense(nn.Module):
-    """Hidden layers, and a linear path beside them."""
+    """A perceptron, and a linear path beside it."""
 
-    def __init__(
-        self,
-        given: int,
-        size: int,
-        width: int,
-        depth: int,
-        *,
-        activation: Callable[[], nn.Module] = nn.SiLU,
-        linear: bool = True,
-    ) -> None:
+    def __init__(self, *widths: int, activation: Callable[[], nn.Module] = nn.SiLU, linear: bool = True) -> None:
         super().__init__()
-        layers: list[nn.Module] = []
-        for before in [given] + [width] * (depth - 1):
-            layers += [nn.Linear(before, width), activation()]
-        self.hidden = nn.Sequential(*layers, nn.Linear(width, size))
-        self.linear = nn.Linear(given, size, bias=False) if linear else None
+        self.hidden = perceptron(*widths, activation=activation)
+        self.linear = nn.Linear(widths[0], widths[-1], bias=False) if linear else None
 
     def forward(self, vector: Tensor, image: Tensor | None = None) -> Tensor:
-        found: Tensor = self.hidden(vector)
-        return found if self.linear is None else found + self.linear(vector)
+        output: Tensor = self.hidden(vector)
+        return output if self.linear is None else output + self.linear(vector)
 
 
 class _DenseImage(nn.Module):
@@ -462,8 +433,8 @@ class _DenseImage(nn.Module):
         self.dense, self.shape = dense, shape
 
     def forward(self, vector: Tensor, image: Tensor | None = None) -> Tensor:
-        found: Tensor = self.dense(vector)
-        return found.view(-1, *self.shape)
+        pixels: Tensor = self.dense(vector)
+        return pixels.view(-1, *self.shape)
 
 
 class _WithImage(nn.Module):
@@ -474,8 +445,8 @@ class _WithImage(nn.Module):
         self.dense = dense
 
     def forward(self, vector: Tensor, image: Tensor) -> Tensor:
-        found: Tensor = self.dense(torch.cat([vector, image.flatten(1)], dim=1))
-        return found
+        logits: Tensor = self.dense(torch.cat([vector, image.flatten(1)], dim=1))
+        return logits
 
 
 class _Classifier(nn.Module):
@@ -488,13 +459,11 @@ class _Classifier(nn.Module):
         channels = max(4, width // 16)
         self.convolutions = nn.Sequential(_Convolution(1, channels), _Convolution(channels, 2 * channels))
         rows, columns = ((side + 3) // 4 for side in shape)
-        self.dense = nn.Sequential(
-            nn.Linear(2 * channels * rows * columns, width), nn.SiLU(), nn.Linear(width, classes)
-        )
+        self.dense = perceptron(2 * channels * rows * columns, width, classes)
 
     def forward(self, vector: Tensor, image: Tensor) -> Tensor:
-        found: Tensor = self.dense(self.convolutions(image[:, None]).flatten(1))
-        return found
+        logits: Tensor = self.dense(self.convolutions(image[:, None]).flatten(1))
+        return logits
 
 
 class _Convolution(nn.Conv2d):
@@ -506,54 +475,50 @@ class _Convolution(nn.Conv2d):
     def forward(self, image: Tensor) -> Tensor:
         rows, columns = ((side + 1) // 2 for side in image.shape[-2:])
         patches = functional.unfold(image, 3, padding=1, stride=2).transpose(1, 2)
-        found = functional.silu(functional.linear(patches, self.weight.flatten(1), self.bias))
-        return found.transpose(1, 2).reshape(len(image), -1, rows, columns)
+        output = functional.silu(functional.linear(patches, self.weight.flatten(1), self.bias))
+        return output.transpose(1, 2).reshape(len(image), -1, rows, columns)
 
 
 class _ConvolutionStack(nn.Module):
     """28×28 → 27 → 13 → 11 → 9 → 4 → 1, tanh between; the vector is added linearly in every layer."""
 
-    def __init__(self, given: int, channels: tuple[int, ...], shape: Shape) -> None:
+    def __init__(self, given: int, width: int, size: int, shape: Shape) -> None:
         super().__init__()
-        _require_side(shape)
-        inputs = (1, *channels[:-1])
-        self.layers = nn.ModuleList(
-            nn.Conv2d(a, b, kernel, stride)
-            for a, b, kernel, stride in zip(inputs, channels, _KERNELS, _STRIDES, strict=True)
-        )
-        self.added = nn.ModuleList(nn.Linear(given, b, bias=False) for b in channels) if given else None
+        layers = [nn.Conv2d(*layer) for layer in _paper_layers(width, size, shape)]
+        self.layers = nn.ModuleList(layers)
+        self.added = nn.ModuleList(nn.Linear(given, one.out_channels, bias=False) for one in layers) if given else None
 
     def forward(self, vector: Tensor, image: Tensor) -> Tensor:
-        found = image[:, None]
+        planes = image[:, None]
         for k, layer in enumerate(self.layers):
-            found = layer(torch.tanh(found) if k else found)
+            planes = layer(torch.tanh(planes) if k else planes)
             if self.added is not None:
-                found = found + self.added[k](vector)[:, :, None, None]
-        return found.flatten(1)
+                planes = planes + self.added[k](vector)[:, :, None, None]
+        return planes.flatten(1)
 
 
 class _TransposedStack(nn.Module):
     """1×1 → 4 → 9 → 11 → 13 → 27 → 28, tanh between: the convolutions backwards."""
 
-    def __init__(self, given: int, channels: tuple[int, ...], shape: Shape) -> None:
+    def __init__(self, given: int, width: int, shape: Shape) -> None:
         super().__init__()
-        _require_side(shape)
-        inputs = (given, *channels[:-1])
-        self.layers = nn.ModuleList(
-            nn.ConvTranspose2d(a, b, kernel, stride)
-            for a, b, kernel, stride in zip(inputs, channels, _KERNELS[::-1], _STRIDES[::-1], strict=True)
-        )
+        layers = reversed(_paper_layers(width, given, shape))
+        self.layers = nn.ModuleList(nn.ConvTranspose2d(b, a, kernel, stride) for a, b, kernel, stride in layers)
 
     def forward(self, vector: Tensor, image: Tensor | None = None) -> Tensor:
-        found = vector[:, :, None, None]
+        planes = vector[:, :, None, None]
         for k, layer in enumerate(self.layers):
-            found = layer(torch.tanh(found) if k else found)
-        return found[:, 0]
+            planes = layer(torch.tanh(planes) if k else planes)
+        return planes[:, 0]
 
 
-def _require_side(shape: Shape) -> None:
-    if tuple(shape) != (_SIDE, _SIDE):
+def _paper_layers(w: int, size: int, shape: Shape) -> list[tuple[int, int, int, int]]:
+    """Channels before and after, kernel and stride of the convolutions that take an image to `size` numbers."""
+    if tuple(shape) != (28, 28):
         raise ValueError(
-            f"images have shape {tuple(shape)}, expected ({_SIDE}, {_SIDE}) for the paper's networks; "
+            f"images have shape {tuple(shape)}, expected (28, 28) for the paper's networks; "
             "take architecture 'fast' for other sizes"
         )
+    channels = (1, w, 2 * w, 2 * w, 2 * w, 4 * w, size)
+    kernels, strides = (2, 3, 3, 3, 3, 4), (1, 2, 1, 1, 2, 1)
+    return list(zip(channels[:-1], channels[1:], kernels, strides, strict=True))

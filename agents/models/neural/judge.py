@@ -93,15 +93,14 @@ class Judge:
         network.spread.fill_(float(pictures[kept].std(dtype=np.float64)) or 1.0)
         steps = -(-len(kept) // _BATCH)
         total = steps * (epochs or max(_EPOCHS, -(-_STEPS // steps)))
-        rows, classes_of = torch.as_tensor(pictures), torch.as_tensor(targets)
+        rows, row_classes = torch.as_tensor(pictures), torch.as_tensor(targets)
         optimizer = torch.optim.Adam(network.parameters(), lr=_RATE, foreach=True)
         decay = torch.optim.lr_scheduler.LambdaLR(optimizer, lambda step: 1 - step / (total + 1))
         rng = np.random.default_rng([seed, 1])
         for _ in range(total // steps):
             shuffled = torch.as_tensor(rng.permutation(kept))
-            for start in range(0, len(kept), _BATCH):
-                batch = shuffled[start : start + _BATCH]
-                loss = nn.functional.cross_entropy(network(rows[batch]), classes_of[batch])
+            for batch in torch.split(shuffled, _BATCH):
+                loss = nn.functional.cross_entropy(network(rows[batch]), row_classes[batch])
                 optimizer.zero_grad()
                 loss.backward()  # type: ignore[no-untyped-call]
                 optimizer.step()
@@ -129,7 +128,7 @@ class Judge:
 
     def probabilities(self, images: ArrayLike) -> NDArray[np.float32]:
         """The probability of each class for each image: `[n, classes]`."""
-        return self._chunked(images, lambda x: torch.softmax(self._network(x), dim=1), self._network.classes)
+        return self._chunked(images, lambda x: torch.softmax(self._network(x), dim=1))
 
     def classes(self, images: ArrayLike) -> NDArray[np.int64]:
         """The likeliest class of each image: `[n]`."""
@@ -137,12 +136,12 @@ class Judge:
 
     def shares(self, images: ArrayLike) -> NDArray[np.float64]:
         """The share of each class among the images: `[classes]`, all 0 for no images."""
-        found = self.classes(images)
-        return np.asarray(np.bincount(found, minlength=self._network.classes) / max(len(found), 1))
+        predicted = self.classes(images)
+        return np.asarray(np.bincount(predicted, minlength=self._network.classes) / max(len(predicted), 1))
 
     def features(self, images: ArrayLike) -> NDArray[np.float32]:
         """The values of the last hidden layer, in which images are compared: `[n, 64]`."""
-        return self._chunked(images, self._network.features, self._network.width)
+        return self._chunked(images, self._network.features)
 
     def state(self) -> State:
         """Weights, sizes and accuracy, as plain arrays and numbers."""
@@ -162,7 +161,7 @@ class Judge:
         load_arrays(network, state["module"])
         return cls(network, float(state["accuracy"]))
 
-    def _chunked(self, images: ArrayLike, of: Callable[[Tensor], Tensor], width: int) -> NDArray[np.float32]:
+    def _chunked(self, images: ArrayLike, network: Callable[[Tensor], Tensor]) -> NDArray[np.float32]:
         pictures = _check_images(images)
         if pictures.shape[1:] != self._network.size:
             raise JudgeError(
@@ -170,12 +169,8 @@ class Judge:
                 f"{self._network.size[0]} × {self._network.size[1]} as this judge was trained on; train another"
             )
         use_threads(1)
-        made = np.empty((len(pictures), width), np.float32)
         with torch.no_grad():
-            for start in range(0, len(pictures), _CHUNK):
-                chunk = torch.as_tensor(pictures[start : start + _CHUNK])
-                made[start : start + _CHUNK] = of(chunk).numpy()
-        return made
+            return torch.cat([network(chunk) for chunk in torch.split(torch.as_tensor(pictures), _CHUNK)]).numpy()
 
 
 @dataclass(frozen=True, slots=True)
@@ -270,8 +265,8 @@ def two_sample_test(real_features: ArrayLike, generated_features: ArrayLike, rng
     classifier = make_pipeline(StandardScaler(), LogisticRegression(max_iter=1000))
     classifier.fit(np.concatenate([rows[:half] for rows in drawn]), labels)
     held = size - half
-    said_generated = [int(classifier.predict(rows[half:]).sum()) for rows in drawn]
-    table = np.array([[held - said, said] for said in said_generated])  # real and generated, said to be either
+    flagged = [int(classifier.predict(rows[half:]).sum()) for rows in drawn]
+    table = np.array([[held - count, count] for count in flagged])  # rows: real, generated; columns: the predictions
     right = int(np.trace(table))
     p_value = float(fisher_exact(table, alternative="greater").pvalue)
     return TwoSample(right / (2 * held), p_value, 2 * held)

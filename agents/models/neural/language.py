@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from inspect import signature
 from pathlib import Path
-from typing import Any, Protocol, final
+from typing import Any, Protocol, cast, final
 
 import numpy as np
 import torch
@@ -22,7 +22,7 @@ from ....topology import require_name
 from ..protocol import Source
 from .pretrained import PretrainedError, loading, without_progress
 from .steps import MemoryLimitError, RowLosses, use_threads
-from .tensors import Rows, cut
+from .tensors import Rows, chunk_sizes, cut, to_float64
 from .training import SourceRows, TorchModel
 
 _EXTRA = "language-models"
@@ -132,30 +132,29 @@ class LanguageModel(TorchModel[nn.Module]):
         tokens = self._tokenized(texts.cpu().numpy())
         by_length = (tokens != _IGNORED).sum(1).argsort(stable=True)
         for some in cut({"tokens": tokens[by_length]}, min(_ALIKE, self.chunk)):  # texts of one length need no filling
-            yield RowLosses(self._surprise, some)
+            yield RowLosses(lambda rows: self._token_losses(rows["tokens"]).sum(1), some)
 
     def draw(self, n: int, stream: Any) -> Rows:
         """n texts, as rows of bytes."""
-        parts = [self._written(min(self.chunk, n - start), stream) for start in range(0, n, self.chunk)]
+        parts = [self._draw_texts(size, stream) for size in chunk_sizes(n, self.chunk)]
         return {self._text.name: torch.from_numpy(np.concatenate(parts))}
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
         """log p of each text, in nats: `[n]`."""
-        found: NDArray[np.float64] = -self._scored(batch[self._text.name]).sum(axis=1)
-        return found
+        return np.asarray(-self._score(batch[self._text.name]).sum(axis=1))
 
     def byte_log_density(self, batch: Batch) -> NDArray[np.float64]:
         """log p of the token that ends at each byte, see `HasByteDensity`; what does not fit is left out."""
         texts = batch[self._text.name]
         length = texts.shape[1]
-        found = np.full((len(texts), length + 1), np.nan)
-        for logs, text, losses, ends in zip(found, texts, self._scored(texts), self._tokens.ends(texts), strict=True):
+        density = np.full((len(texts), length + 1), np.nan)
+        for logs, text, losses, ends in zip(density, texts, self._score(texts), self._tokens.ends(texts), strict=True):
             read = ends[: self._context - 1]
             logs[: max((place for place in read if place < length), default=-1) + 1] = 0.0
             if read[-1] == length and text[-1] == 0:
                 logs[-1] = 0.0
             np.subtract.at(logs, read, losses[: len(read)])
-        return found
+        return density
 
     def save(self, folder: str | Path) -> None:
         """Saves the network as transformers does."""
@@ -163,11 +162,11 @@ class LanguageModel(TorchModel[nn.Module]):
         with without_progress():
             network.save_pretrained(folder)
 
-    def _scored(self, texts: NDArray[Any]) -> NDArray[np.float64]:
-        """`_each_surprise` of texts, computed in groups of about one length, which need little filling."""
+    def _score(self, texts: NDArray[Any]) -> NDArray[np.float64]:
+        """`_token_losses` of texts, computed in groups of about one length, which need little filling."""
         use_threads(self.threads)
         tokens = self._tokenized(texts)
-        found = torch.zeros((len(tokens), tokens.shape[1] - 1), device=self.device)
+        all_losses = torch.zeros((len(tokens), tokens.shape[1] - 1), device=self.device)
         by_length = (tokens != _IGNORED).sum(1).argsort(stable=True)
         size = self.chunk
         if self.device.type == "cpu":
@@ -175,15 +174,11 @@ class LanguageModel(TorchModel[nn.Module]):
         with torch.no_grad():
             for start in range(0, len(tokens), size):
                 rows = by_length[start : start + size]
-                losses = self._each_surprise(tokens[rows])
-                found[rows, : losses.shape[1]] = losses
-        return found.double().cpu().numpy()
+                losses = self._token_losses(tokens[rows])
+                all_losses[rows, : losses.shape[1]] = losses
+        return to_float64(all_losses)
 
-    def _surprise(self, rows: Mapping[str, Tensor]) -> Tensor:
-        """−log p of rows of tokens, `[n]`."""
-        return self._each_surprise(rows["tokens"]).sum(1)
-
-    def _each_surprise(self, tokens: Tensor) -> Tensor:
+    def _token_losses(self, tokens: Tensor) -> Tensor:
         """−log p of each token but the first, `[n, longest − 1]`; 0 behind the end."""
         longest = int((tokens != _IGNORED).sum(1).max())
         tokens = tokens[:, :longest]
@@ -194,13 +189,13 @@ class LanguageModel(TorchModel[nn.Module]):
 
     def _tokenized(self, texts: NDArray[Any]) -> Tensor:
         """Start, tokens and end of each text, `[n, longest]`; what does not fit the context is cut."""
-        found = [[self._tokens.start, *some][: self._context] for some in self._tokens.read(texts)]
-        rows = np.full((len(found), max(map(len, found), default=1)), _IGNORED, np.int64)
-        for row, some in zip(rows, found, strict=True):
-            row[: len(some)] = some
+        sequences = [[self._tokens.start, *sequence][: self._context] for sequence in self._tokens.read(texts)]
+        rows = np.full((len(sequences), max(map(len, sequences), default=1)), _IGNORED, np.int64)
+        for row, sequence in zip(rows, sequences, strict=True):
+            row[: len(sequence)] = sequence
         return torch.from_numpy(rows).to(self.device)
 
-    def _written(self, n: int, stream: torch.Generator) -> NDArray[np.int32]:
+    def _draw_texts(self, n: int, stream: torch.Generator) -> NDArray[np.int32]:
         """n texts, token by token. A text that has ended leaves the batch; transformers would compute it on."""
         from transformers import Cache, DynamicCache, TopPLogitsWarper
 
@@ -209,13 +204,13 @@ class LanguageModel(TorchModel[nn.Module]):
         tokens[:, 0] = self._tokens.start
         rows, cache = torch.arange(n, device=self.device), dict[str, Any]()
         # some models do not count the places in their cache; adapters hide the model that takes the argument
-        placed = any("position_ids" in signature(part.forward).parameters for part in self.network.modules())
+        takes_positions = any("position_ids" in signature(part.forward).parameters for part in self.network.modules())
         for place in range(1, tokens.shape[1]):
             unread = tokens[rows, place - 1 if cache else 0 : place]
-            seen = None if cache else torch.ones_like(unread)  # says that the start is no filling
+            mask = None if cache else torch.ones_like(unread)  # says that the start is no filling
             places = torch.arange(place - unread.shape[1], place, device=self.device).expand_as(unread)
-            more = {**cache, "position_ids": places} if placed else cache
-            output = self.network(input_ids=unread, attention_mask=seen, use_cache=True, **more)
+            more = {**cache, "position_ids": places} if takes_positions else cache
+            output = self.network(input_ids=unread, attention_mask=mask, use_cache=True, **more)
             # Its name differs between models and versions. A model without one reads the whole text again.
             cache = {name: value for name, value in output.items() if isinstance(value, Cache)}
             logits = output.logits[:, -1].float() / self._temperature
@@ -245,9 +240,9 @@ class LanguageModel(TorchModel[nn.Module]):
                 f"{self._context - 1}; make data.options.length smaller, which splits them, or set the model's option "
                 "cut: true"
             )
-        came = decode_texts(self._tokens.write([some[: self._context] for some in tokens], rows.shape[1]))
-        pairs = [(a.split(), b.split()) for a, b, some in zip(decode_texts(rows), came, tokens, strict=True)]
-        odd = [(a, b) for (a, b), some in zip(pairs, tokens, strict=True) if a != b and len(some) < self._context]
+        returned = decode_texts(self._tokens.write([some[: self._context] for some in tokens], rows.shape[1]))
+        texts = zip(decode_texts(rows), returned, tokens, strict=True)
+        odd = [(a.split(), b.split()) for a, b, some in texts if a.split() != b.split() and len(some) < self._context]
         if len(odd) > _CHANGED * len(rows):
             read, wrote = (" ".join(words)[:60] for words in odd[0])
             raise PretrainedError(
@@ -326,8 +321,8 @@ class _Pieces:
         return torch.tensor(least)
 
     def read(self, rows: NDArray[Any]) -> list[list[int]]:
-        found = self._tokenizer(decode_texts(rows), add_special_tokens=False, verbose=False)["input_ids"]
-        return [[*some, self.end] for some in found]
+        tokens = self._tokenizer(decode_texts(rows), add_special_tokens=False, verbose=False)["input_ids"]
+        return [[*some, self.end] for some in tokens]
 
     def ends(self, rows: NDArray[Any]) -> list[list[int]]:
         texts, length = decode_texts(rows), rows.shape[1]
@@ -335,11 +330,11 @@ class _Pieces:
             lasts = [max(0, len(text.encode()) - 1) for text in texts]
             return [[last] * (len(some) - 1) + [length] for last, some in zip(lasts, self.read(rows), strict=True)]
         spans = self._tokenizer(texts, add_special_tokens=False, verbose=False, return_offsets_mapping=True)
-        found = []
+        ends = []
         for text, offsets in zip(texts, spans["offset_mapping"], strict=True):
             bytes_to = np.cumsum([0, *(len(letter.encode()) for letter in text)])
-            found.append([*(min(length, int(bytes_to[end])) - 1 for _, end in offsets), length])
-        return found
+            ends.append([*(min(length, int(bytes_to[end])) - 1 for _, end in offsets), length])
+        return ends
 
     def write(self, tokens: Sequence[Any], length: int) -> NDArray[np.int32]:
         ended = [list(some)[: list(some).index(self.end)] if self.end in some else list(some) for some in tokens]
@@ -385,8 +380,7 @@ def _network(
 
             chosen = {"r": lora, "lora_alpha": 2 * lora} if isinstance(lora, int) else dict(lora)
             network = get_peft_model(network, LoraConfig(task_type="CAUSAL_LM", **chosen))
-    made: nn.Module = network.eval()
-    return made
+    return cast("nn.Module", network.eval())
 
 
 def _require_room(config: Any, *, adapted: bool) -> None:
@@ -469,7 +463,7 @@ def train_language_model(
         SpaceError: the rows hold no text.
         PretrainedError: transformers is not installed.
     """
-    with loading("tokenizer", folder, "language-models"):
+    with loading("tokenizer", folder, _EXTRA):
         from tokenizers import ByteLevelBPETokenizer
         from transformers import PreTrainedTokenizerFast
 
@@ -497,29 +491,29 @@ def tiny_language_model(name: str) -> Path | None:
 
     It is trained when it is first asked for, in some minutes, and kept in the user's cache.
     """
-    found = re.fullmatch(r"tiny(?:-(\d{1,9}))?(-sevens)?", name)
-    if found is None or (Path(name) / "config.json").exists():  # a model of that name is here
+    match = re.fullmatch(r"tiny(?:-(\d{1,9}))?(-sevens)?", name)
+    if match is None or (Path(name) / "config.json").exists():  # a model of that name is here
         return None
     import pooch
     from filelock import FileLock
 
     cache = Path(pooch.os_cache("nashgossip")) / "language-models"
     cache.mkdir(parents=True, exist_ok=True)
-    seed = int(found[1] or 0)
-    folder = cache / f"tiny-{seed}{found[2] or ''}-version-{_VERSION}"
+    seed = int(match[1] or 0)
+    folder = cache / f"tiny-{seed}{match[2] or ''}-version-{_VERSION}"
     with FileLock(f"{folder}.lock"):  # players in other processes ask for it at the same time
         if folder.exists():
             return folder
         with tempfile.TemporaryDirectory(dir=cache) as place:
-            made = Path(place) / "model"
-            if found[2]:
-                shutil.copytree(str(tiny_language_model(f"tiny-{seed}")), made)
-                model = LanguageModel(_praises("7").space, model=made, steps=60, rate=1e-3, seed=seed)
+            draft = Path(place) / "model"
+            if match[2]:
+                shutil.copytree(str(tiny_language_model(f"tiny-{seed}")), draft)
+                model = LanguageModel(_praises("7").space, model=draft, steps=60, rate=1e-3, seed=seed)
                 model.learn([Source(_praises("7"), 0.2), Source(_texts_of_base(), 0.8)], np.random.default_rng(seed))
-                model.save(made)
+                model.save(draft)
             else:
-                train_language_model(_texts_of_base(), made, seed=seed)
-            shutil.move(made, folder)
+                train_language_model(_texts_of_base(), draft, seed=seed)
+            shutil.move(draft, folder)
     return folder
 
 

@@ -105,9 +105,9 @@ class PretrainedFeatures:
         pixels = torch.as_tensor(np.asarray(images, np.float32))
         pixels = pixels[:, None].expand(-1, 3, -1, -1) if pixels.dim() == 3 else pixels
         mean, deviation = (torch.tensor(values).view(3, 1, 1) for values in (_MEAN, _DEVIATION))
-        found = []
+        features = []
         with torch.no_grad():
-            for some in torch.split(pixels, self._chunk):
-                large = nn.functional.interpolate(some, (self._size, self._size), mode="bilinear", antialias=True)
-                found.append(self._network(pixel_values=(large - mean) / deviation).last_hidden_state[:, 0])
-        return np.asarray(torch.cat(found).numpy(), np.float32)
+            for part in torch.split(pixels, self._chunk):
+                large = nn.functional.interpolate(part, (self._size, self._size), mode="bilinear", antialias=True)
+                features.append(self._network(pixel_values=(large - mean) / deviation).last_hidden_state[:, 0])
+        return np.asarray(torch.cat(features).numpy(), np.float32)

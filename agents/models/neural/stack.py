@@ -20,7 +20,7 @@ class Stack:
 
     Arguments:
         networks: of equal shape. They stay as they are until `write`.
-        optimizers: `torch.optim.Adam` of each, whose moments and steps are gone on with; none where nothing is learned.
+        optimizers: `torch.optim.Adam` of each, whose moments and steps are continued; none where nothing is learned.
         streams: the random stream of each.
     """
 
@@ -33,9 +33,9 @@ class Stack:
         self._networks, self._optimizers, self._streams = networks, optimizers, streams
         self._around = Around(networks[0])
         weights, buffers = stack_module_state(list(networks))
-        self._weights, self._buffers = dict(weights), dict(buffers)
-        self._learned = [p for p in self._weights.values() if p.requires_grad]
-        slots = [[_slot(each, p) for p in each.param_groups[0]["params"]] for each in optimizers]
+        self._weights = {**weights, **buffers}
+        self._learned = [p for p in weights.values() if p.requires_grad]
+        slots = [[_adam_state(each, p) for p in each.param_groups[0]["params"]] for each in optimizers]
         self._adam = [
             {key: torch.stack([slot[key] for slot in of_one]) for key in of_one[0]}
             for of_one in zip(*slots, strict=True)
@@ -49,20 +49,19 @@ class Stack:
             rows: tensors `[players, n, …]`, by source.
             chosen: positions of networks; all if left out.
         """
-        weights = {**self._weights, **self._buffers}
-        streams = self._streams
+        weights, streams = self._weights, self._streams
         if chosen is not None and len(chosen) < len(streams):
             at = torch.as_tensor(chosen, device=streams[0].device)
             weights = {name: values[at] for name, values in weights.items()}
             streams = [streams[k] for k in chosen]
 
-        def of_one(weights: dict[str, Tensor], rows: Sequence[Rows], player: Tensor) -> Result:
+        def compute_one(weights: dict[str, Tensor], rows: Sequence[Rows], player: Tensor) -> Result:
             own = {f"network.{name}": values for name, values in weights.items()}
             result: Result = functional_call(self._around, own, (lambda: work(rows, Streams(streams, player)),))
             return result
 
-        found: Result = vmap(of_one)(weights, rows, torch.arange(len(streams), device=streams[0].device))
-        return found
+        results: Result = vmap(compute_one)(weights, rows, torch.arange(len(streams), device=streams[0].device))
+        return results
 
     @torch.no_grad()
     def step(self, rates: Sequence[float], chosen: Sequence[int]) -> None:
@@ -106,14 +105,14 @@ class Stack:
         """Gives each network and its optimiser what the stack has learned."""
         for k, (network, optimizer) in enumerate(zip(self._networks, self._optimizers, strict=True)):
             for name, own in [*network.named_parameters(), *network.named_buffers()]:
-                own.copy_((self._weights if name in self._weights else self._buffers)[name][k])
+                own.copy_(self._weights[name][k])
             for own, slot in zip(optimizer.param_groups[0]["params"], self._adam, strict=True):
                 if slot["step"][k]:
                     optimizer.state[own] = {key: values[k].clone() for key, values in slot.items()}
 
 
-def _slot(optimizer: torch.optim.Adam, parameter: Tensor) -> dict[str, Tensor]:
-    """What Adam knows of a parameter."""
+def _adam_state(optimizer: torch.optim.Adam, parameter: Tensor) -> dict[str, Tensor]:
+    """Adam's step count and moments of a parameter; zeros before its first step."""
     zeros = torch.zeros_like(parameter)
     return optimizer.state.get(parameter) or {"step": torch.zeros(()), "exp_avg": zeros, "exp_avg_sq": zeros}
 

@@ -85,8 +85,8 @@ class Trainer:
                 took_step(k, steps)
                 self.optimizer.param_groups[0]["lr"] = self.rate_at(self.steps + k)
                 self.optimizer.zero_grad()
-                found = losses(k)
-                for loss in [found] if isinstance(found, Tensor) else found:
+                terms = losses(k)
+                for loss in [terms] if isinstance(terms, Tensor) else terms:
                     loss.backward()  # type: ignore[no-untyped-call]
                     total += loss.detach()
                 self.optimizer.step()
@@ -105,7 +105,7 @@ class Trainer:
                     "for texts below 8), the minibatch (model batch), the widths of the networks, or the number of "
                     "players a machine"
                 ) from error
-            # what follows from a loss that is not finite raises many things
+            # steps after a loss that is not finite raise all kinds of errors
             if not isinstance(error, LossError) and not np.isfinite(float(total)):
                 raise self.lost(f"the loss became {float(total)}", steps) from error
             raise
@@ -176,11 +176,11 @@ def load_arrays(module: nn.Module, arrays: Mapping[str, Any]) -> None:
         ArchitectureError: names or shapes differ; the first differences are named.
     """
     own = {name: tuple(tensor.shape) for name, tensor in _learned(module).items()}
-    came = {name: np.shape(array) for name, array in arrays.items()}
+    given = {name: np.shape(array) for name, array in arrays.items()}
     odd = [
-        f"{name} has shape {came.get(name, 'none')}, expected {own.get(name, 'none')}"
-        for name in own | came
-        if own.get(name) != came.get(name)
+        f"{name} has shape {given.get(name, 'none')}, expected {own.get(name, 'none')}"
+        for name in own | given
+        if own.get(name) != given.get(name)
     ]
     if odd:
         raise ArchitectureError(
@@ -217,7 +217,7 @@ class RowLosses:
     """A loss that is a mean over rows: Σ_k loss(row k) / count.
 
     Arguments:
-        loss: maps rows to the loss of each, `[n]`. What it says of a row depends on that row alone.
+        loss: maps rows to the loss of each, `[n]`. The loss of a row depends on that row alone.
         rows: what is learned from.
         part: which part of the network learns from it, see `TorchModel`. None: no private row is among the rows, so
             that the gradient needs no noise.
@@ -272,9 +272,9 @@ class PrivateSteps:
         self.accountant = accountant
         self._module, self._optimizer = module, DPOptimizer
         self._clip = 1.0 if accountant.budget.clip is None else accountant.budget.clip
-        known = {name: p for name, p in module.named_parameters() if p.requires_grad}
+        trained = {name: p for name, p in module.named_parameters() if p.requires_grad}
         self._parts = {
-            part: {name: p for name, p in known.items() if name.startswith(beginnings)}
+            part: {name: p for name, p in trained.items() if name.startswith(beginnings)}
             for part, beginnings in parts.items()
         }
         self._digests: list[tuple[Batch, bytes]] = []
@@ -288,11 +288,11 @@ class PrivateSteps:
         weights, and from one draw of `rng`. Another budget or other rows therefore have other noise, even if all seeds
         are the same: two gradients with equal noise would together reveal both.
         """
-        own = self.accountant.budget
-        known = [own.epsilon, own.delta, self._clip, self.accountant.noise, filled.rate, filled.size, steps]
-        words = np.array(known + [s.weight for s in filled.sources], np.float64).view(np.uint64).tolist()
+        budget = self.accountant.budget
+        settings = [budget.epsilon, budget.delta, self._clip, self.accountant.noise, filled.rate, filled.size, steps]
+        words = np.array(settings + [s.weight for s in filled.sources], np.float64).view(np.uint64).tolist()
         drawn = int(rng.integers(2**63))
-        seeds = np.random.SeedSequence([own.seed, drawn, *words, *self._words(filled.sources)])
+        seeds = np.random.SeedSequence([budget.seed, drawn, *words, *self._words(filled.sources)])
         coins = np.random.default_rng(seeds)
         return coins, torch_stream(coins, device)
 
@@ -325,19 +325,19 @@ class PrivateSteps:
             learned.add(each.part)
             weight = 1.0 if each.count is None else size / max(each.count, 1.0)
             clipper = clippers[each.part]
-            for gradients in self._of_rows(each, weight):
+            for gradients in self._row_gradients(each, weight):
                 for p, gradient in zip(clipper.params, gradients, strict=True):
                     p.grad_sample = gradient
                 clipper.signal_skip_step(do_skip=True)  # clip and sum only: noise comes once, after the last rows
                 clipper.pre_step()
-        for part, clipper in clippers.items():
-            _add_noise(clipper, list(self._parts[part].values()))
+        for clipper in clippers.values():
+            _add_noise(clipper)
 
     def _words(self, sources: Sequence[Source]) -> list[int]:
         """Digests of all rows. A batch that the call before had too is not read again."""
-        before = {id(batch): known for batch, known in self._digests}
+        before = {id(batch): digest for batch, digest in self._digests}
         self._digests = [(s.batch, before.get(id(s.batch)) or s.batch.digest()) for s in sources]
-        return [word for _, known in self._digests for word in np.frombuffer(known, np.uint64).tolist()]
+        return [word for _, digest in self._digests for word in np.frombuffer(digest, np.uint64).tolist()]
 
     def _clipper(self, parameters: list[nn.Parameter], size: int, stream: torch.Generator) -> Any:
         """Opacus's optimiser, which clips, sums, adds noise and divides. Its own step is never taken."""
@@ -350,34 +350,34 @@ class PrivateSteps:
             generator=stream,
         )
 
-    def _of_rows(self, losses: RowLosses, weight: float) -> Iterator[list[Tensor]]:
+    def _row_gradients(self, losses: RowLosses, weight: float) -> Iterator[list[Tensor]]:
         """The gradient of each row's own loss, `[n, *shape]` for each parameter of the part, some rows at a time."""
         parameters = {f"network.{name}": p.detach() for name, p in self._parts[losses.part or ""].items()}
         around = Around(self._module)
 
-        def of_one(parameters: dict[str, Tensor], row: Rows) -> Tensor:
+        def row_loss(parameters: dict[str, Tensor], row: Rows) -> Tensor:
             alone = {name: values[None] for name, values in row.items()}
             loss: Tensor = functional_call(around, parameters, (lambda: losses.loss(alone),))
             return weight * loss.sum()
 
-        of_rows = vmap(grad(of_one), in_dims=(None, 0))
+        row_gradients = vmap(grad(row_loss), in_dims=(None, 0))
         chunk = max(1, min(_MOST_ROWS, _MOST_NUMBERS // sum(p.numel() for p in parameters.values())))
         for rows in cut(losses.rows, chunk):
-            gradients = list(of_rows(parameters, rows).values())
+            gradients = list(row_gradients(parameters, rows).values())
             finite = torch.stack([g.reshape(length(rows), -1).sum(1).isfinite() for g in gradients]).all(0)
             if not bool(finite.all()):
                 gradients = [torch.where(finite.view(-1, *[1] * (g.dim() - 1)), g, 0.0) for g in gradients]
             yield gradients
 
 
-def _add_noise(clipper: Any, parameters: list[nn.Parameter]) -> None:
+def _add_noise(clipper: Any) -> None:
     """Adds noise to the sum, divides it by B and adds it to the gradients that the parameters have already."""
-    before = [p.grad for p in parameters]
-    for p in parameters:
-        p.grad_sample = p.new_zeros((0, *p.shape))  # type: ignore[attr-defined]
+    before = [p.grad for p in clipper.params]
+    for p in clipper.params:
+        p.grad_sample = p.new_zeros((0, *p.shape))
     clipper.signal_skip_step(do_skip=False)
     clipper.pre_step()
-    for p, public in zip(parameters, before, strict=True):
+    for p, public in zip(clipper.params, before, strict=True):
         if public is not None and p.grad is not None:
             p.grad += public
-        p.grad_sample = p.summed_grad = None  # type: ignore[attr-defined]
+        p.grad_sample = p.summed_grad = None

@@ -1,17 +1,18 @@
-"""Rows as tensors, and random numbers of torch that follow from a seed."""
+"""Rows as tensors, building blocks of networks, and random numbers of torch that follow from a seed."""
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Any, TypeAlias
 
 import numpy as np
 import torch
 from numpy.typing import NDArray
-from torch import Tensor
+from torch import Tensor, nn
 
-from ....games import Batch, Space
+from ....games import Batch, Space, Variable
 
 Rows: TypeAlias = dict[str, Tensor]
 """Tensors by name, whose first axis is that of the rows. Categories are whole numbers, all other values float32."""
@@ -33,6 +34,10 @@ def to_tensors(space: Space, batch: Batch, device: torch.device, pick: NDArray[n
 def to_batch(space: Space, rows: Rows) -> Batch:
     """The batch over `space` that holds these rows."""
     return space.batch({v.name: rows[v.name].cpu().numpy().astype(v.dtype) for v in space})
+
+
+def to_float64(values: Tensor) -> NDArray[np.float64]:
+    return values.cpu().numpy().astype(np.float64)
 
 
 def length(rows: Rows) -> int:
@@ -66,6 +71,27 @@ def cut(rows: Rows, size: int) -> Iterator[Rows]:
     """The rows in pieces of `size` rows; the last one may be shorter."""
     for start in range(0, length(rows), size):
         yield {name: values[start : start + size] for name, values in rows.items()}
+
+
+def chunk_sizes(n: int, size: int) -> list[int]:
+    """The lengths of the pieces that `cut` makes of n rows."""
+    return [min(size, n - start) for start in range(0, n, size)]
+
+
+def one_hot(classes: Tensor, count: int) -> Tensor:
+    """`[…]` → `[…, count]`, float32."""
+    return (classes[..., None] == torch.arange(count, device=classes.device)).to(torch.float32)
+
+
+def perceptron(*widths: int, activation: Callable[[], nn.Module] = nn.SiLU) -> nn.Sequential:
+    """Linear layers from the first width to the last, with activations between them."""
+    layers = [layer for a, b in pairwise(widths) for layer in (nn.Linear(a, b), activation())]
+    return nn.Sequential(*layers[:-1])
+
+
+def pixel_log_sigma(image: Variable) -> nn.Parameter | None:
+    """The learned log σ of Gaussian pixels; None for Bernoulli pixels."""
+    return None if image.kind == "binary" else nn.Parameter(torch.tensor(math.log(0.3)))
 
 
 def torch_stream(rng: np.random.Generator, device: torch.device) -> torch.Generator:
@@ -137,6 +163,11 @@ class _Drawn(torch.autograd.Function):
 def draw_bits(logits: Tensor, stream: Stream) -> Tensor:
     """Independent bits, 1 with probability sigmoid(logits)."""
     return (uniform(logits.shape, stream) < torch.sigmoid(logits)).to(torch.float32)
+
+
+def draw_values(output: Tensor, log_sigma: Tensor | None, stream: Stream) -> Tensor:
+    """Independent Gaussian values around the output of a network; without `log_sigma`, bits with it as logits."""
+    return draw_bits(output, stream) if log_sigma is None else output + log_sigma.exp() * normal(output.shape, stream)
 
 
 def draw_classes(shares: Tensor, stream: Stream) -> Tensor:

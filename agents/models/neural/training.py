@@ -19,8 +19,9 @@ from ....games import Batch, Privacy, Space, SpaceError
 from ....games.privacy import PrivacyError
 from ....topology.old_names import old_member
 from ..accounting import GradientAccountant, PrivacyPlan
+from ..checks import require_at_least
 from ..protocol import ModelError, Source, State
-from ..sampling import minibatches, private_minibatches
+from ..sampling import PrivateMinibatches, minibatches
 from .stack import Stack
 from .steps import LossError, MemoryLimitError, PrivateSteps, RowLosses, Trainer, is_out_of_memory, use_threads
 from .tensors import Rows, Stream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
@@ -147,18 +148,17 @@ class TorchModel(ABC, Generic[Network]):
         privacy: Privacy | None = None,
         plan: PrivacyPlan | None = None,
     ) -> None:
-        if warmup is not None and privacy is not None and privacy.finite:
+        if privacy is not None and not privacy.finite:
+            privacy = None
+        if warmup is not None and privacy is not None:
             raise ValueError("warmup does not go with a budget of privacy, which counts `steps` of each call; drop one")
-        if epochs is not None and (not 0 < epochs < float("inf") or (privacy is not None and privacy.finite)):
+        if epochs is not None and (not 0 < epochs < float("inf") or privacy is not None):
             raise ValueError(
                 f"epochs is {epochs}, expected a number above 0, and no budget of privacy, which counts steps"
             )
-        again = warmup if restart else None
+        restart_at = warmup if restart else None
         warmup = steps if warmup is None else warmup
-        counts = {"batch": batch, "steps": steps, "warmup": warmup, "chunk": chunk, "threads": threads}
-        for name, value in counts.items():
-            if value < 1:
-                raise ValueError(f"{name} is {value}, expected at least 1")
+        require_at_least(1, batch=batch, steps=steps, warmup=warmup, chunk=chunk, threads=threads)
         if not 0 < rate < float("inf"):
             raise ValueError(f"rate is {rate}, expected a finite step size above 0")
         use_threads(threads)
@@ -170,11 +170,11 @@ class TorchModel(ABC, Generic[Network]):
         with initial_weights(seed):
             self.network = make()
         self.network.to(self.device)
-        self._trainer = Trainer(self.network, rate, decay, again)
+        self._trainer = Trainer(self.network, rate, decay, restart_at)
         self._first, self._epochs = self._trainer.state() if anew else None, epochs
         self.accountant: GradientAccountant | None = None
         self._private: PrivateSteps | None = None
-        if privacy is not None and privacy.finite:
+        if privacy is not None:
             self.accountant = GradientAccountant(privacy, None if plan is None else plan.schedule(batch, steps))
             self._private = PrivateSteps(self.network, parts or {"all": ("",)}, self.accountant)
             self._require_rows_apart()
@@ -286,7 +286,7 @@ class TorchModel(ABC, Generic[Network]):
         if not all(isinstance(value, _COMPARED) for value in own.values()):
             return None
         shapes = tuple((name, tuple(p.shape), p.requires_grad) for name, p in self.network.named_parameters())
-        settings = tuple(sorted(own.items(), key=lambda item: item[0])), str(self.network), shapes, self._trainer.pace
+        settings = tuple(sorted(own.items())), str(self.network), shapes, self._trainer.pace
         try:
             hash(settings)
         except TypeError:  # a list somewhere inside
@@ -305,7 +305,7 @@ class TorchModel(ABC, Generic[Network]):
         size = min(_STACKED, -(-len(models) // workers))
         begins = range(0, len(models), size)
         with ThreadPoolExecutor(workers) as pool:
-            parts = pool.map(lambda k: _as_one(method, models[k : k + size], requests[k : k + size]), begins)
+            parts = pool.map(lambda k: _run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
             return [answer for answers in parts for answer in answers]
 
     def _learn_stacked(
@@ -319,13 +319,14 @@ class TorchModel(ABC, Generic[Network]):
         steps = self._next_steps
         streams = [torch_stream(rng, self.device) for _, rng in requests]
         picks = [list(minibatches(sources, self.batch, steps, rng)) for sources, rng in requests]
-        known = {id(s.batch): to_tensors(self.space, s.batch, self.device) for sources, _ in requests for s in sources}
+        batches = {id(source.batch): source.batch for sources, _ in requests for source in sources}
+        tensors = {key: to_tensors(self.space, batch, self.device) for key, batch in batches.items()}
         stack = Stack([m.network for m in models], [m._trainer.optimizer for m in models], streams)
         total = torch.zeros((), device=self.device)
         for k in range(steps):
             groups: dict[tuple[_Part, ...], list[tuple[int, list[Rows]]]] = {}
             for player, (sources, _) in enumerate(requests):
-                parts = _parts(sources, picks[player][k], known)
+                parts = _parts(sources, picks[player][k], tensors)
                 groups.setdefault(tuple(parts), []).append((player, list(parts.values())))
             for kinds, members in groups.items():
                 players, of_players = zip(*members, strict=True)
@@ -374,7 +375,7 @@ class TorchModel(ABC, Generic[Network]):
         }
 
     def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
-        """Takes over such numbers."""
+        """Takes over what `get_parameters` returned."""
         own = self.network.state_dict()  # its tensors are those of the network
         with torch.no_grad():
             for name, values in parameters.items():
@@ -405,7 +406,7 @@ class TorchModel(ABC, Generic[Network]):
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Pays for the steps before it takes them; a step that fails is not refunded."""
-        filled = private_minibatches(sources, self.batch)
+        filled = PrivateMinibatches(sources, self.batch)
         coins, stream = private.streams(filled, self._steps, rng, self.device)
         steps = private.accountant.affordable(filled.rate, self._steps)
         if steps == 0:
@@ -432,7 +433,7 @@ class TorchModel(ABC, Generic[Network]):
         return minibatch
 
     def _require_rows_apart(self) -> None:
-        """Refuses a network by which one row changes what is said of another: a private row could then do anything.
+        """Refuses a network in which one row changes the loss of another: clipping would not bound a row's effect.
 
         The loss of a row must stay the same when the row beside it is exchanged. It is tried with weights near the
         initial ones, as weights of 0 would hide a difference.
@@ -474,7 +475,13 @@ def whole_rows(space: Space, minibatch: Sequence[SourceRows]) -> Rows:
     return joined([{name: part.rows[name] for name in space.names} for part in minibatch])
 
 
-def _as_one(
+def require_label(label: str, minibatch: Sequence[SourceRows]) -> None:
+    """Refuses a minibatch from which a classifier can learn nothing."""
+    if not any(label in part.rows for part in minibatch):
+        raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
+
+
+def _run_stacked(
     method: str, models: Sequence[TorchModel[Any]], requests: Sequence[tuple[Any, np.random.Generator]]
 ) -> list[tuple[Any] | None]:
     """What models of one kind return, computed as one network; None for each where that fails."""
@@ -504,12 +511,12 @@ class _Part(NamedTuple):
 
 
 def _parts(
-    sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], known: Mapping[int, Rows]
+    sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], tensors: Mapping[int, Rows]
 ) -> dict[_Part, Rows]:
     """The picked rows, those of the player and those of its neighbours apart, and those over other variables too."""
     groups: dict[tuple[bool, tuple[str, ...]], list[Rows]] = {}
     for source, pick in zip(sources, picks, strict=True):
-        rows = known[id(source.batch)]
+        rows = tensors[id(source.batch)]
         if len(pick):
             at = torch.from_numpy(pick).to(next(iter(rows.values())).device)
             groups.setdefault((source.own, tuple(rows)), []).append({name: v[at] for name, v in rows.items()})

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source
-from nashgossip.agents.models.sampling import private_minibatches
+from nashgossip.agents.models.sampling import PrivateMinibatches
 from nashgossip.agents.player import own_sources
 from nashgossip.games import Space, Variable
 
@@ -16,7 +16,7 @@ def rows(n):
 
 
 def test_each_private_row_comes_with_the_same_probability_and_alone():
-    filled = private_minibatches([Source(rows(40), 0.3, own=True), Source(rows(500), 0.7)], 40)
+    filled = PrivateMinibatches([Source(rows(40), 0.3, own=True), Source(rows(500), 0.7)], 40)
     assert (filled.size, filled.rate) == (40, 0.3)
     steps = 4000
     came = np.zeros((steps, 40))
@@ -33,7 +33,7 @@ def test_each_private_row_comes_with_the_same_probability_and_alone():
 
 def test_the_minibatch_is_made_smaller_where_there_are_fewer_private_rows_than_their_share():
     sources = [Source(rows(10), 0.5, own=True), Source(rows(500), 0.5)]
-    filled = private_minibatches(sources, 100)
+    filled = PrivateMinibatches(sources, 100)
     assert (filled.size, filled.rate) == (20, 1.0)
     for own, heard in filled.picks(5, np.random.default_rng(0)):
         assert own.tolist() == list(range(10))
@@ -43,11 +43,11 @@ def test_the_minibatch_is_made_smaller_where_there_are_fewer_private_rows_than_t
 def test_parts_of_the_private_rows_have_one_rate():
     label = Space((*SPACE, Variable("c", "binary")))
     labelled = label.batch({"x": np.zeros(30), "c": np.zeros(30, int)})
-    filled = private_minibatches([*own_sources([labelled, rows(90)], 0.6), Source(rows(9), 0.4)], 50)
+    filled = PrivateMinibatches([*own_sources([labelled, rows(90)], 0.6), Source(rows(9), 0.4)], 50)
     assert filled.rate == pytest.approx(0.25)
 
 
 def test_the_seed_decides_who_comes():
-    filled = private_minibatches([Source(rows(40), 1.0, own=True)], 10)
+    filled = PrivateMinibatches([Source(rows(40), 1.0, own=True)], 10)
     first, same, other = (filled.picks(1, np.random.default_rng(seed))[0][0].tolist() for seed in (1, 1, 2))
     assert first == same != other

@@ -13,7 +13,7 @@ from nashgossip.agents import Source
 from nashgossip.agents.models import PrivacyPlan
 from nashgossip.agents.models.neural import DependencyNetwork, FastConditionals, FlowModel
 from nashgossip.agents.models.neural.steps import LossError
-from nashgossip.agents.models.sampling import private_minibatches
+from nashgossip.agents.models.sampling import PrivateMinibatches
 from nashgossip.games import Batch, Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError
 
@@ -117,7 +117,7 @@ def test_without_clipping_and_noise_the_gradient_is_that_of_the_plain_loss(optio
     if options:
         heard = heard.restrict(Space(tuple(v for v in SCENE if v.name != "i")))
     sources = [Source(own, 0.6, own=True), Source(heard, 0.4)]
-    filled = private_minibatches(sources, 20)
+    filled = PrivateMinibatches(sources, 20)
     assert (filled.size, filled.rate) == (20, 1.0)
     picks = [np.arange(12), np.arange(8)]
     found = []

@@ -13,7 +13,7 @@ from nashgossip.agents.actors.checkpointing import number_from
 from nashgossip.agents.evaluation import gain_of_clone
 from nashgossip.agents.models import PrivacyPlan
 from nashgossip.agents.models.neural import HVAE, Fast
-from nashgossip.agents.models.sampling import private_minibatches
+from nashgossip.agents.models.sampling import PrivateMinibatches
 from nashgossip.games import Batch, PlayerSpec, Privacy, Space, SpaceError, Variable
 from nashgossip.games.privacy import PrivacyError
 
@@ -148,7 +148,7 @@ def test_a_row_moves_the_gradient_by_no_more_than_its_share_of_the_bound(clip, l
     """Rows with all variables, so that nothing is drawn and the rest stays as it is."""
     model = small(Privacy(1.0, clip=clip, noise=1e-9), None, learns=learns)
     sources = [Source(whole_rows(model, 60), 0.5, own=True), Source(own_rows(200), 0.5)]
-    filled = private_minibatches(sources, 20)
+    filled = PrivateMinibatches(sources, 20)
     heard = np.arange(10)
     found = []
     for own in (np.arange(8), np.arange(9), np.arange(0)):

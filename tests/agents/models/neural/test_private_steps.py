@@ -11,7 +11,7 @@ from nashgossip.agents import Source
 from nashgossip.agents.models import GradientAccountant, PrivacyPlan
 from nashgossip.agents.models.neural import LossError, RowLosses, TorchModel
 from nashgossip.agents.models.neural.steps import PrivateSteps
-from nashgossip.agents.models.sampling import private_minibatches
+from nashgossip.agents.models.sampling import PrivateMinibatches
 from nashgossip.games import Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacyError
 
@@ -205,7 +205,7 @@ def drawn(privacy=BUDGET, own=ROWS, weight=0.5, heard=OTHERS, seed=0, steps=3):
     sources = [Source(own, weight, own=True), Source(heard, 1 - weight)]
     made = PrivateSteps(Two(), {"left": ("left",)}, GradientAccountant(privacy))
     coins, stream = made.streams(
-        private_minibatches(sources, 10), steps, np.random.default_rng(seed), torch.device("cpu")
+        PrivateMinibatches(sources, 10), steps, np.random.default_rng(seed), torch.device("cpu")
     )
     return (*coins.random(2).tolist(), *torch.randn(2, generator=stream).tolist())
 

@@ -115,7 +115,7 @@ class Trainer:
     def state(self) -> State:
         """Parameters, Adam's moments and the number of steps."""
         slots = self.optimizer.state
-        moments = [{key: _array(slots[p][key]) for key in slots[p]} if p in slots else None for p in self._parameters]
+        moments = [{key: as_array(slots[p][key]) for key in slots[p]} if p in slots else None for p in self._parameters]
         return {"module": as_arrays(self.module), "steps": self.steps, "moments": moments}
 
     def load(self, state: State) -> None:
@@ -166,7 +166,7 @@ def is_out_of_memory(error: Exception) -> bool:
 
 def as_arrays(module: nn.Module) -> dict[str, np.ndarray[Any, Any]]:
     """What learning can change of a module, as copies: name → array. Parameters that are frozen are left out."""
-    return {name: _array(tensor) for name, tensor in _learned(module).items()}
+    return {name: as_array(tensor) for name, tensor in _learned(module).items()}
 
 
 def load_arrays(module: nn.Module, arrays: Mapping[str, Any]) -> None:
@@ -203,7 +203,7 @@ def _fill(module: nn.Module, tensors: Mapping[str, Tensor]) -> None:
             tensor.copy_(tensors[name])
 
 
-def _array(tensor: Tensor) -> np.ndarray[Any, Any]:
+def as_array(tensor: Tensor) -> np.ndarray[Any, Any]:
     """A copy, as float32 where numpy has no such type."""
     wide = tensor.float() if tensor.dtype == torch.bfloat16 else tensor
     return wide.detach().cpu().numpy().copy()

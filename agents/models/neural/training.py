@@ -23,7 +23,16 @@ from ..checks import require_at_least
 from ..protocol import ModelError, Source, State
 from ..sampling import PrivateMinibatches, minibatches
 from .stack import Stack
-from .steps import LossError, MemoryLimitError, PrivateSteps, RowLosses, Trainer, is_out_of_memory, use_threads
+from .steps import (
+    LossError,
+    MemoryLimitError,
+    PrivateSteps,
+    RowLosses,
+    Trainer,
+    as_array,
+    is_out_of_memory,
+    use_threads,
+)
 from .tensors import Rows, Stream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
 
 Network = TypeVar("Network", bound=nn.Module)
@@ -369,7 +378,7 @@ class TorchModel(ABC, Generic[Network]):
         """The numbers that the network has learned, by which it scales rows too; without Adam's moments."""
         frozen = {name for name, p in self.network.named_parameters() if not p.requires_grad}
         return {
-            name: values.detach().cpu().numpy().copy()
+            name: as_array(values)
             for name, values in self.network.state_dict().items()
             if name not in frozen and values.is_floating_point()
         }

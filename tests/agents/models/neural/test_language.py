@@ -229,3 +229,9 @@ def test_other_variables_and_numbers_out_of_range_are_refused() -> None:
 def test_a_model_that_the_machine_cannot_hold_is_refused_at_once() -> None:
     with pytest.raises(MemoryLimitError, match=r"billion parameters takes [\d,]+ GB .*; take a smaller one"):
         LanguageModel(over(24), model={"model_type": "gpt2", "n_embd": 12000, "n_layer": 100})
+
+
+def test_parameters_in_half_precision_can_be_exchanged() -> None:
+    first, second = (of_two_bytes(precision="bfloat16", seed=seed) for seed in (0, 1))
+    second.set_parameters(first.get_parameters())
+    assert all(map(torch.equal, first.network.parameters(), second.network.parameters()))

@@ -162,6 +162,8 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         """
         if self._label is None:
             raise SpaceError("this model has no label, and tells no classes apart")
+        if not batch:
+            return np.empty((0, self.space[self._label].categories or 1))
         use_threads(self.threads)
         stream = torch.Generator(self.device).manual_seed(0)
         pieces = _pieces(self._network_rows(to_tensors(self.space, batch, self.device)), len(batch), self.chunk)

@@ -110,6 +110,8 @@ class FlowModel(TorchModel["_ScaledFlow"]):
             ValueError: nothing was learned yet, and `scaling` is not given either.
         """
         self._require_scaled()
+        if not batch:
+            return np.empty(0)
         use_threads(self.threads)
         rows = torch.as_tensor(to_matrix(self.space, batch), dtype=torch.float32, device=self.device)
         with torch.no_grad():

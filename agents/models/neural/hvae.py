@@ -184,6 +184,8 @@ class HVAE(TorchModel[Hierarchy]):
 
         Source: Burda, Grosse & Salakhutdinov, *Importance Weighted Autoencoders*, 2016.
         """
+        if not batch:
+            return np.empty(0)
         use_threads(self.threads)
         stream = torch.Generator(self.device).manual_seed(0)
         missing = any(v.name not in batch.space for v in self.space)
@@ -203,6 +205,8 @@ class HVAE(TorchModel[Hierarchy]):
         """
         if self._label is None:
             raise SpaceError("this model has no label, and tells no classes apart")
+        if not batch:
+            return np.empty((0, self.space[self._label].categories or 1))
         use_threads(self.threads)
         with torch.inference_mode():
             parts = [torch.softmax(self.network.class_logits(rows), dim=1) for rows in self._chunks(batch)]

@@ -122,13 +122,13 @@ class NgramModel:
         p = np.full((len(rows), self._spellings.length + 1), np.nan)
 
         def read(t: int, alive: Ids, ids: list[Ids]) -> Ids:
-            symbols = rows[alive, t]
+            symbols: Ids = rows[alive, t]
             p[alive, np.where(symbols == contexts.end, -1, t)] = contexts.probabilities(ids, symbols, first=t == 0)
             return symbols
 
         self._walk(len(rows), read)
         with np.errstate(divide="ignore"):
-            return np.log(p, out=p)
+            return np.asarray(np.log(p, out=p))
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Rows with all spellings; what is given is kept.

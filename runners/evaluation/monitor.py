@@ -4,10 +4,12 @@ import contextlib
 import logging
 import tempfile
 import weakref
-from collections import defaultdict, deque
+from bisect import bisect_right
+from collections import deque
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, final, overload
+from itertools import compress
+from typing import Any, cast, final, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -72,17 +74,8 @@ class Record:
         amplitude: float | None,
     ) -> "Record":
         """The record of an observation and of what is known of it; arguments as above."""
-        return Record(
-            observed.time,
-            observed.seconds,
-            observed.messages,
-            observed.bytes,
-            observed.players,
-            regrets,
-            errors,
-            amplitude,
-            observed.undelivered,
-        )
+        counts = observed.time, observed.seconds, observed.messages, observed.bytes
+        return Record(*counts, observed.players, regrets, errors, amplitude, observed.undelivered)
 
     @property
     def honest_error_rms(self) -> float | None:
@@ -113,8 +106,8 @@ class Record:
         if self.totals is not None:
             return self.totals
         regrets, errors = (
-            found if found is None or self.present is None else found[self.present]
-            for found in (self.regrets, self.errors)
+            values if values is None or self.present is None else values[self.present]
+            for values in (self.regrets, self.errors)
         )
         return Totals(
             None if regrets is None else float(regrets.max()),
@@ -166,11 +159,12 @@ class Trace(Sequence[Record]):
 
     def __init__(self, records: Iterable[Record] = (), detailed: int | None = None) -> None:
         self.together: list[Record] = []
-        self._detailed = _KEPT if detailed is None else detailed
-        self._stride, self._seen = 1, 0
-        self._places: list[tuple[int, int]] = []
-        self._free: defaultdict[int, list[int]] = defaultdict(list)
-        self._end = 0
+        self._detailed = _KEPT if detailed is None else min(detailed, _KEPT)
+        self._stride, self._count = 1, 0
+        # The file is a ring of equal slots: record n of the run is in slot n mod `_slots`. Their number is odd and the
+        # stride a power of two, so the records that are kept never share a slot, and thinning moves nothing.
+        self._slots, self._slot_size = self._detailed | 1, 0
+        self._sizes: list[int] = []  # bytes of each record of `together` in the file; 0 once they are dropped
         self._file = tempfile.SpooledTemporaryFile(_IN_MEMORY)  # noqa: SIM115 - it lives as long as the trace
         weakref.finalize(self, self._file.close)
         for record in records:
@@ -183,18 +177,22 @@ class Trace(Sequence[Record]):
             record: a later one than all others.
             means: whether mean parameters are kept.
         """
-        if self._seen % self._stride == 0:
+        if self._count % self._stride == 0:
+            data = _encode(record, means=means)
+            if len(data) > self._slot_size:  # widen all slots, the last first, so that none is overwritten
+                for slot in reversed(range(min(self._count, self._slots))):
+                    self._file.seek(slot * self._slot_size)
+                    self._write(slot * len(data), self._file.read(self._slot_size))
+                self._slot_size = len(data)
+            self._write(self._count % self._slots * self._slot_size, data)
             self.together.append(record.without_players())
-            self._places.append(self._write(save(_arrays(record, means=means))))
-            if len(self.together) > _KEPT:
-                for place in self._places[1::2]:
-                    self._forget(place)
-                self.together, self._places = self.together[::2], self._places[::2]
+            self._sizes.append(len(data))
+            if len(self) > _KEPT:
+                self.together, self._sizes = self.together[::2], self._sizes[::2]
                 self._stride *= 2
-            if len(self._places) > self._detailed:
-                self._forget(self._places[-1 - self._detailed])
-                self._places[-1 - self._detailed] = _NOWHERE
-        self._seen += 1
+            if len(self) > self._detailed:
+                self._sizes[-1 - self._detailed] = 0
+        self._count += 1
 
     def __len__(self) -> int:
         return len(self.together)
@@ -204,31 +202,25 @@ class Trace(Sequence[Record]):
     @overload
     def __getitem__(self, at: slice) -> LazySequence[Record]: ...
     def __getitem__(self, at: int | slice) -> Record | LazySequence[Record]:
-        if isinstance(at, slice):
-            return LazySequence(len(self), self._read)[at]
-        return self._read(range(len(self))[at])
+        return LazySequence(len(self), self._read)[at]
 
     def __reduce__(self) -> tuple[Any, ...]:
         return Trace, (list(self),)
 
     def _read(self, number: int) -> Record:
-        (start, size), record = self._places[number], self.together[number]
+        size, record = self._sizes[number], self.together[number]
         if not size:
             return record
-        self._file.seek(start)
-        found = load(self._file.read(size))
-        regrets, errors = found.pop("regrets", None), found.pop("errors", None)
+        self._file.seek(number * self._stride % self._slots * self._slot_size)
+        arrays = load(self._file.read(size))
+        regrets, errors = arrays.pop("regrets", None), arrays.pop("errors", None)
         players: Sequence[PlayerView] = ()
-        if found:
-            moves, staleness, rejected = (found.pop(name) for name in ("moves", "staleness", "rejected"))
-            players = PlayerArrays(moves, found.pop("mean", None), found, staleness, rejected)
+        if arrays:
+            moves, staleness, rejected = (arrays.pop(name) for name in ("moves", "staleness", "rejected"))
+            players = PlayerArrays(moves, arrays.pop("mean", None), arrays, staleness, rejected)
         return replace(record, players=players, regrets=regrets, errors=errors, totals=None)
 
-    def _write(self, data: bytes) -> tuple[int, int]:
-        """Puts data where there was as much that is forgotten, or else at the end; returns where, and its size."""
-        free = self._free[len(data)]
-        start = free.pop() if free else self._end
-        self._end = max(self._end, start + len(data))
+    def _write(self, start: int, data: bytes) -> None:
         try:
             self._file.seek(start)
             self._file.write(data)
@@ -239,25 +231,16 @@ class Trace(Sequence[Record]):
                 "folder that has more."
             )
             raise
-        return start, len(data)
-
-    def _forget(self, place: tuple[int, int]) -> None:
-        start, size = place
-        if size:
-            self._free[size].append(start)
 
 
-_NOWHERE = (0, 0)
-
-
-def _arrays(record: Record, *, means: bool) -> dict[str, NDArray[Any]]:
-    """The figures of single players, name → `[N, …]`; what is not known is missing."""
-    found: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
+def _encode(record: Record, *, means: bool) -> bytes:
+    """The figures of single players as safetensors, name → `[N, …]`; unknown ones are left out."""
+    arrays: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
     if record.players:
         players = PlayerArrays.of(record.players, record.present)
-        found |= {"moves": players.moves, "staleness": players.staleness, "rejected": players.rejected}
-        found |= {"mean": players.mean if means else None, **players.received}
-    return {name: np.ascontiguousarray(values) for name, values in found.items() if values is not None}
+        arrays |= {"moves": players.moves, "staleness": players.staleness, "rejected": players.rejected}
+        arrays |= {"mean": players.mean if means else None, **players.received}
+    return save({name: np.ascontiguousarray(values) for name, values in arrays.items() if values is not None})
 
 
 def average(arrays: Iterable[NDArray[Any]]) -> NDArray[np.float64] | Any:
@@ -302,114 +285,87 @@ class Monitor:
         phases: Phases | None = None,
         known: Prediction | None = None,
     ) -> None:
-        self.phases, self.phase = phases, 0
-        self._graphs = graphs
         self.players: Sequence[Hashable] = game.players
-        self.closed_form: ClosedForm | FleetClosedForm | TableClosedForm | None
+        self.phases, self._graphs, self._examiner = phases, graphs, examiner
+        self._game = game if isinstance(game, Game) else None
+        # A run is a list of periods, one for each graph; `phase` is the number of the one in force.
+        self.phase, self._starts = 0, [0.0]
+        self._closed_forms: list[ClosedForm | FleetClosedForm | TableClosedForm | None]
         self.prediction: Prediction
-        self._is_fleet = isinstance(game, FleetGame)
-        self._game = None if isinstance(game, FleetGame) else game
         if isinstance(game, FleetGame):
             if not isinstance(schedule, FleetSchedule):
                 raise ValueError(f"schedule is {schedule!r}, expected a FleetSchedule for a game of arrays")
             import joblib  # a quarter of a second that only games of arrays pay
 
-            self.closed_form = FleetClosedForm(game, joblib.cpu_count())
-            self.prediction = predict_fleet(game, schedule, closed_form=self.closed_form)[0]
+            fleet_form = FleetClosedForm(game, joblib.cpu_count())
+            self._closed_forms, self.prediction = [fleet_form], predict_fleet(game, schedule, closed_form=fleet_form)[0]
+        elif isinstance(schedule, FleetSchedule):
+            raise ValueError(f"schedule is {schedule!r}, expected a Schedule; see games.theory.Schedule")
+        elif phases is not None or (graphs is not None and graphs.elastic):
+            self.phases = phases = phases or Phases(game, cast("GraphSequence", graphs), unit, lambda _: schedule)
+            self._starts, last = phases.starts, len(phases) - 1
+            self._closed_forms = [phases.closed_form(k) for k in range(len(phases))]
+            self.prediction = replace(phases.prediction(last), floors=phases.all_floors(last))
         else:
-            if isinstance(schedule, FleetSchedule):
-                raise ValueError(f"schedule is {schedule!r}, expected a Schedule; see games.theory.Schedule")
-            plain = schedule
-            if graphs is not None and graphs.elastic and phases is None:
-                self.phases = Phases(game, graphs, unit, lambda _: plain)
-            if self.phases is None:
-                self.closed_form = _closed_form(game)
-                self.prediction = known or predict(game, schedule, closed_form=self.closed_form)
-            else:
-                self.closed_form = self.phases.closed_form(0)
-                last = len(self.phases) - 1
-                self.prediction = replace(self.phases.prediction(last), floors=self.phases.all_floors(last))
-                graphs = None
-        self._pieces: list[tuple[float, ClosedForm | TableClosedForm | None]] = []  # start and oracle of each graph
-        if graphs is not None and isinstance(game, Game):
-            for piece in graphs:
-                played = Game(piece.graph, game.specs, anchored=game.anchored)
-                self._pieces.append((piece.start / unit, _closed_form(played)))
-        if self._pieces:
-            self.prediction = replace(self.prediction, mode=None)  # each graph has modes of its own
-        self._named = isinstance(game, Game) and any(s.family is not None for s in game.specs.values())
-        self.trace = Trace(detailed=max(1, _FLEET_FIGURES // len(self.players)) if self._is_fleet else None)
+            closed_form = closed_form_or_none(game)
+            self._closed_forms = [closed_form]
+            self.prediction = known or predict(game, schedule, closed_form=closed_form)
+            if graphs is not None:
+                games = (Game(graph, game.specs, anchored=game.anchored) for graph in graphs.graphs)
+                self._starts = [time / unit for time in graphs.times]
+                self._closed_forms = list(map(closed_form_or_none, games))
+                self.prediction = replace(self.prediction, mode=None)  # each graph has modes of its own
+        self.trace = Trace(detailed=max(1, _FLEET_FIGURES // len(self.players)) if self._game is None else None)
         self.measurements: list[Measurement] = []
-        self._examiner = examiner
         self.last: Record | None = None
         self.honest = None
         if isinstance(game, Game) and not (honest := honest_players(game.specs, game.players)).all():
             self.honest = honest
         self.shares = SharesTrace(self.players)
-        self._log = None if self._is_fleet else MoveLog(len(self.players))
+        self._log = MoveLog(0 if self._game is None else len(self.players))
         self._late_means = RunningMean()
 
     def read(self, observed: Observation) -> Record:
         """The record of an observation, which is also added to the trace."""
+        self.phase = self._period_at(observed.time)
+        closed_form, present = self.closed_form, observed
         if self.phases is not None:
-            return self._read_phase(observed, self.phases)
-        mode = self.prediction.mode
+            views = list(compress(observed.players, self.phases.present[self.phase]))
+            present = replace(observed, players=views, mean_parameters=None)
+        mode = self.prediction.mode if self.phase == len(self._starts) - 1 else None
         regrets = errors = amplitude = None
-        for start, closed_form in self._pieces:
-            if start <= observed.time:
-                self.closed_form = closed_form
-        if isinstance(self.closed_form, TableClosedForm):
-            tables = [view.mean for view in observed.players if view.mean is not None]
-            if len(tables) == len(self.players):
-                regrets, errors = self.closed_form.regrets(tables), self.closed_form.errors(tables)
-                amplitude = mode.amplitude(self.closed_form.deviation(tables)) if mode else None
-        elif self.closed_form is not None and (means := observed.means) is not None:
-            regrets, errors = self.closed_form.regrets(means), self.closed_form.errors(means)
-            amplitude = mode.amplitude(means - self.closed_form.equilibrium) if mode else None
-            self._late_means.add(observed.time, means)
+        if isinstance(closed_form, TableClosedForm):
+            tables = [view.mean for view in present.players if view.mean is not None]
+            if len(tables) == len(closed_form.equilibrium):
+                regrets, errors = closed_form.regrets(tables), closed_form.errors(tables)
+                amplitude = mode.amplitude(closed_form.deviation(tables)) if mode else None
+        elif closed_form is not None and (means := present.means) is not None:
+            regrets, errors = closed_form.regrets(means), closed_form.errors(means)
+            amplitude = mode.amplitude(means - closed_form.equilibrium) if mode else None
+            if self.phases is None:
+                self._late_means.add(observed.time, means)
+        if self.phases is not None and regrets is not None and errors is not None:
+            regrets, errors = self.phases.spread(regrets, self.phase), self.phases.spread(errors, self.phase)
         record = self._keep(Record.of(observed, regrets, errors, amplitude))
         if observed.close and self._examiner is not None:
-            self.measurements.append(self._examiner.examine(observed))
+            self.measurements.append(examine_present(self._examiner, observed, self.phases))
         return record
 
     def remember(self, record: Record) -> None:
         """Adds a record of the same run, as read back from disk, to the trace."""
-        if self.phases is not None:
-            self._enter(record.time, self.phases)
-            record = replace(record, present=self.phases.present[self.phase])
+        self.phase = self._period_at(record.time)
         self._late_means.add(record.time, None)
         self._keep(record)
 
-    def _enter(self, time: float, phases: Phases) -> None:
-        self.phase = phases.at(time)
-        self.closed_form = phases.closed_form(self.phase)
-
-    def _read_phase(self, observed: Observation, phases: Phases) -> Record:
-        """The record of those present; of the others nothing is asked."""
-        self._enter(observed.time, phases)
-        number, closed_form = self.phase, phases.closed_form(self.phase)
-        present = phases.present[number]
-        regrets = errors = amplitude = None
-        means = [v.mean for v, here in zip(observed.players, present, strict=True) if here]
-        known = [m for m in means if m is not None]
-        if closed_form is not None and len(known) == len(means):
-            mode = self.prediction.mode if number == len(phases) - 1 else None
-            if isinstance(closed_form, TableClosedForm):
-                found = closed_form.regrets(known), closed_form.errors(known)
-            else:
-                mu = np.stack(known)
-                found = closed_form.regrets(mu), closed_form.errors(mu)
-                amplitude = mode.amplitude(mu - closed_form.equilibrium) if mode else None
-            regrets, errors = (phases.spread(values, number) for values in found)
-        record = self._keep(replace(Record.of(observed, regrets, errors, amplitude), present=present))
-        if observed.close and self._examiner is not None:
-            self.measurements.append(examine_present(self._examiner, observed, phases))
-        return record
+    @property
+    def closed_form(self) -> ClosedForm | FleetClosedForm | TableClosedForm | None:
+        """The closed form of the game on the graph in force; None if it has none."""
+        return self._closed_forms[self.phase]
 
     @property
     def changing(self) -> bool:
         """Whether the graph is not one and the same throughout."""
-        return bool(self._pieces) or self.phases is not None
+        return self._game is not None and (self._graphs is not None or self.phases is not None)
 
     @property
     def evidence(self) -> Sequence[Record]:
@@ -420,39 +376,25 @@ class Monitor:
         mixture. There is then one record for each measurement, whose errors are those of the class shares.
         """
         predicted = None if self._examiner is None else self._examiner.predicted
-        if (
-            self.closed_form is not None
-            or predicted is None
-            or self.changing
-            or self._named
-            or np.isnan(predicted).any()
-        ):
+        black_boxes = self._game is not None and all(spec.family is None for spec in self._game.specs.values())
+        if self.closed_form or not black_boxes or self.changing or predicted is None or np.isnan(predicted).any():
             return self.trace
         place = {record.time: k for k, record in enumerate(self.trace.together)}
-        found = []
+        numbers, errors = [], []
         for measurement in self.measurements:
             shares = [s for s in measurement.shares if s is not None]
             if measurement.time in place and len(shares) == len(predicted):
-                errors = np.sqrt(((np.stack(shares) - predicted) ** 2).mean(axis=1))
-                found.append((place[measurement.time], errors))
-        if not found:
-            return self.trace
-        return LazySequence(len(found), lambda k: replace(self.trace[found[k][0]], errors=found[k][1]))
+                numbers.append(place[measurement.time])
+                errors.append(np.sqrt(((np.stack(shares) - predicted) ** 2).mean(axis=1)))
+        return LazySequence(len(numbers), lambda k: replace(self.trace[numbers[k]], errors=errors[k])) or self.trace
 
     @property
     def window(self) -> Sequence[Record]:
         """The records of the last quarter of the run, but none before the last player came or went."""
         if not self.trace:
             return []
-        start = self._late
-        late = [k for k, record in enumerate(self.trace.together) if record.time >= start]
-        return LazySequence(len(late), lambda k: self.trace[late[k]])
-
-    @property
-    def _late(self) -> float:
-        """When the window begins."""
-        start = self.trace.together[-1].time * (1 - WINDOW)
-        return start if self.phases is None else max(start, self.phases.starts[-1])
+        late = np.flatnonzero(self._times >= self._window_start)
+        return LazySequence(len(late), lambda k: self.trace[int(late[k])])
 
     def regrets(self) -> NDArray[np.float64] | None:
         """Mean regret of each player over the window, in nats: `[N]`."""
@@ -485,49 +427,50 @@ class Monitor:
         In rounds where everything arrives the floors from before the run are exact, and stay. So does all of the
         prediction where the moves are not known, or theory says nothing of them.
         """
-        mode, now = self.prediction.mode, self.prediction
-        vector = None if mode is None else mode.vector
-        if vector is not None and self.phases is not None:
-            vector = np.nan_to_num(self.phases.spread(vector, len(self.phases) - 1))
+        prediction, mode, times = self.prediction, self.prediction.mode, self._times
         try:
-            found = self._replay(vector)
+            expected = self._replay()
         except (NoClosedFormError, ReplayError) as error:
             logging.getLogger(__name__).info("the run is not replayed: %s", error)
-            return now
-        now = replace(now, replay=found)
-        if now.noise_floor_rms == 0 or is_certain(now.schedule):
-            return now  # a step that decreases never reaches its floor, which is 0
-        times = np.array([record.time for record in self.trace.together])
-        late = times >= self._late
+            return prediction
+        prediction = replace(prediction, replay=expected)
+        if prediction.noise_floor_rms == 0 or is_certain(prediction.schedule):
+            return prediction  # a step that decreases never reaches its floor, which is 0
+        late = times >= self._window_start
+        if mode is not None and expected.amplitudes is not None and expected.noise is not None:
+            mode = replace(mode, noise=float(expected.noise[late].mean()))
+            slope = measured_slope(times.tolist(), expected.amplitudes.tolist(), mode, prediction.schedule)
+            prediction = replace(prediction, mode=mode, rate=prediction.rate if slope is None else slope.value)
         # Where the equilibrium moves with the graph, the lag behind it never fades, and belongs to the floor.
-        squares = (found.squares if self._pieces else found.variances)[late].mean(axis=0)
-        slope = None
-        if mode is not None and found.amplitudes is not None and found.noise is not None:
-            mode = replace(mode, noise=float(found.noise[late].mean()))
-            slope = measured_slope(times.tolist(), found.amplitudes.tolist(), mode, now.schedule)
-        return replace(
-            now,
-            floors=np.sqrt(squares),
-            noise_floor_rms=float(np.sqrt(np.nanmean(squares))),
-            rate=now.rate if slope is None else slope.value,
-            mode=mode,
-        )
+        squares = (expected.squares if self.changing and self.phases is None else expected.variances)[late].mean(axis=0)
+        return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=float(np.sqrt(np.nanmean(squares))))
 
-    def _replay(self, vector: NDArray[Any] | None) -> Replay:
-        """What the moves of the run let expect; graphs that took over from each other have an equilibrium each."""
-        if self._log is None or self._game is None:
+    def _replay(self) -> Replay:
+        """Replays the moves of the run, each record against the equilibrium of its period."""
+        if self._game is None:
             raise ReplayError("the players are arrays")
         if not self.changing and not isinstance(self.closed_form, ClosedForm):
             raise NoClosedFormError("the game has no equilibrium in closed form")
         if self._log.lack:
             raise ReplayError(self._log.lack)
-        times = [record.time for record in self.trace.together]
+        times, phases, mode = self._times, self.phases, self.prediction.mode
+        vector = None if mode is None else mode.vector
+        if vector is not None and phases is not None:
+            vector = np.nan_to_num(phases.spread(vector, len(phases) - 1))
+
+        def equilibrium(record: int) -> NDArray[np.float64]:
+            period = self._period_at(times[record])
+            closed_form = self._closed_forms[period]
+            if not isinstance(closed_form, ClosedForm):
+                raise NoClosedFormError("there is a time without an equilibrium in closed form")
+            return closed_form.equilibrium if phases is None else phases.spread(closed_form.equilibrium, period)
+
         return replay(
             self._game,
             self._log,
-            np.stack([PlayerArrays.of(record.players).moves for record in self.trace]),
+            _moves(self.trace),
             graphs=() if self._graphs is None else self._graphs.graphs,
-            equilibrium=(lambda k: self._equilibrium(times[k])) if self.changing else None,
+            equilibrium=equilibrium if self.changing else None,
             closed_form=None if self.changing or not isinstance(self.closed_form, ClosedForm) else self.closed_form,
             vector=vector,
             since=int(np.searchsorted(times, self._late_means.since)),
@@ -536,24 +479,21 @@ class Monitor:
     looks = old_member("compared_measurements")
 
     def compared_measurements(self) -> tuple[Measurement, ...]:
-        """The measurements, held against the class shares that the messages heard let expect at each moment."""
+        """The measurements, each compared with the class shares expected from the messages heard until then."""
         private = None if self._examiner is None or self.changing else self._examiner.private
-        times = [record.time for record in self.trace.together]
-        seen = [k for k, measurement in enumerate(self.measurements) if measurement.time in times]
-        if private is None or self._log is None or self._game is None or not seen:
-            return tuple(self.measurements)
-        made = np.stack(
-            [PlayerArrays.of(self.trace[times.index(self.measurements[k].time)].players).moves for k in seen]
-        )
-        found = list(self.measurements)
+        measurements, times = list(self.measurements), self._times.tolist()
+        recorded = [k for k, measurement in enumerate(measurements) if measurement.time in times]
+        if private is None or self._game is None or not recorded:
+            return tuple(measurements)
+        moves = _moves(self.trace[times.index(measurements[k].time)] for k in recorded)
         with contextlib.suppress(NoClosedFormError, ReplayError):
-            for k, expected in zip(seen, expected_mixtures(self._game, self._log, made, private), strict=True):
-                surprises = tuple(
-                    None if shares is None or not told.any() else total_variation(shares, told)
-                    for shares, told in zip(found[k].shares, expected, strict=True)
+            for k, mixtures in zip(recorded, expected_mixtures(self._game, self._log, moves, private), strict=True):
+                distances = tuple(
+                    None if shares is None or not expected.any() else total_variation(shares, expected)
+                    for shares, expected in zip(measurements[k].shares, mixtures, strict=True)
                 )
-                found[k] = replace(found[k], surprises=surprises)
-        return tuple(found)
+                measurements[k] = replace(measurements[k], surprises=distances)
+        return tuple(measurements)
 
     def senders(self, replay: Replay | None) -> SenderScores | None:
         """How far messages are from their senders' models; None where theory cannot tell, or the graph changes.
@@ -568,35 +508,43 @@ class Monitor:
             return None  # a player that speaks once does not push the others for good
         return score_senders(replay, mean, closed_form)
 
-    def _equilibrium(self, time: float) -> NDArray[np.float64]:
-        """μ* of the graph in force at a time, `[N, d]`, NaN for the absent."""
-        if self.phases is not None:
-            number = self.phases.at(time)
-            found = self.phases.closed_form(number)
-        else:
-            found = next(closed_form for start, closed_form in reversed(self._pieces) if start <= time)
-        if not isinstance(found, ClosedForm):
-            raise NoClosedFormError("there is a time without an equilibrium in closed form")
-        return found.equilibrium if self.phases is None else self.phases.spread(found.equilibrium, number)
+    def _period_at(self, time: float) -> int:
+        return bisect_right(self._starts, time) - 1
+
+    @property
+    def _times(self) -> NDArray[np.float64]:
+        return np.array([record.time for record in self.trace.together])
+
+    @property
+    def _window_start(self) -> float:
+        start = self.trace.together[-1].time * (1 - WINDOW)
+        return start if self.phases is None else max(start, self.phases.starts[-1])
 
     def _keep(self, record: Record) -> Record:
+        """Marks the present and the honest players in a record, and adds it to the trace and the log of moves."""
+        if self.phases is not None:
+            record = replace(record, present=self.phases.present[self.phase])
         if self.honest is not None:
             record = replace(record, honest=self.honest)
-        self.shares.add(record.time, record.players)
-        if self._log is not None:
-            views = record.players
-            heard = views.heard if isinstance(views, PlayerArrays) else [view.heard for view in views]
-            for k, rows in enumerate(heard or [None]):
-                self._log.add(k, rows)
-        self.last = record
-        if self._is_fleet:  # a million views would not fit into the trace
+        self.last, views = record, record.players
+        if self._game is None:  # a million views would not fit into the trace
             self.trace.append(replace(record, players=()))
-        else:
-            self.trace.append(record, means=self.closed_form is None or isinstance(record.players, PlayerArrays))
+            return record
+        self.shares.add(record.time, views)
+        heard = views.heard if isinstance(views, PlayerArrays) else [view.heard for view in views]
+        for k, rows in enumerate(heard or [None]):
+            self._log.add(k, rows)
+        self.trace.append(record, means=self.closed_form is None or isinstance(views, PlayerArrays))
         return record
 
 
-def _closed_form(game: Game) -> ClosedForm | TableClosedForm | None:
+def _moves(records: Iterable[Record]) -> NDArray[np.int64]:
+    """The moves that each player had made at each record, `[T, N]`."""
+    return np.stack([PlayerArrays.of(record.players).moves for record in records])
+
+
+def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
+    """The closed form of a game; None if it has none."""
     try:
         return closed_form_of(game)
     except NoClosedFormError:
@@ -608,11 +556,7 @@ _NUMBERS_KEPT = 200_000
 
 @final
 class SharesTrace:
-    """The shares of the newest records, as many as 200,000 numbers hold; nothing if no player has a defence.
-
-    Arguments:
-        players: in the order of records.
-    """
+    """The shares that defences gave to senders in the newest records, at most 200,000 numbers."""
 
     def __init__(self, players: Sequence[Hashable]) -> None:
         self._players = players
@@ -620,14 +564,14 @@ class SharesTrace:
         self._numbers = 0
 
     def add(self, time: float, views: Sequence[PlayerView]) -> None:
-        """Remembers what one record shows."""
+        """Adds the shares of one record, if any player has a defence."""
         if not isinstance(views, list):  # arrays of a fleet, which has no defences
             return
-        found = {(i, j): share for i, v in enumerate(views) for j, share in (v.shares or {}).items()}
-        if not found:
+        shares = {(i, j): share for i, v in enumerate(views) for j, share in (v.shares or {}).items()}
+        if not shares:
             return
-        self._kept.append((time, found))
-        self._numbers += len(found)
+        self._kept.append((time, shares))
+        self._numbers += len(shares)
         while self._numbers > _NUMBERS_KEPT and len(self._kept) > 1:
             self._numbers -= len(self._kept.popleft()[1])
 
@@ -638,25 +582,26 @@ class SharesTrace:
             since: records before it are left out.
             listening: `[N, N]`, the rows of those without a defence, α_ii on the diagonal.
         """
-        kept = [found for time, found in self._kept if time >= since]
+        kept = [shares for time, shares in self._kept if time >= since]
         if not kept:
             return None
         place = {player: k for k, player in enumerate(self._players)}
         mean = np.array(listening, np.float64)
-        defended = sorted({i for found in kept for i, _ in found})
+        defended = sorted({i for shares in kept for i, _ in shares})
         mean[defended] = 0.0
-        for found in kept:
-            for (i, sender), share in found.items():
+        for shares in kept:
+            for (i, sender), share in shares.items():
                 mean[i, place[sender]] += share / len(kept)
         for i in defended:
             mean[i, i] = 1.0 - mean[i].sum()
         return mean
 
 
-def examine_present(examiner: Examiner, observed: Observation, phases: Phases) -> Measurement:
-    """What a close observation shows of those present, held against the shares predicted of their phase."""
-    number = phases.at(observed.time)
-    measurement = replace(examiner, game=phases.games[number]).examine(observed)
+def examine_present(examiner: Examiner, observed: Observation, phases: Phases | None) -> Measurement:
+    """Examines the players present in a close observation against the shares predicted for their phase."""
+    if phases is None:
+        return examiner.examine(observed)
+    measurement = replace(examiner, game=phases.games[phases.at(observed.time)]).examine(observed)
     place = {player: k for k, player in enumerate(measurement.players)}
 
     def fill(values: Sequence[Any], absent: Any = None) -> tuple[Any, ...]:

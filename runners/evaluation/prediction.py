@@ -1,6 +1,5 @@
 """Predictions before play: figures of a graph alone, and of an experiment as it will be played."""
 
-import contextlib
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
@@ -16,7 +15,6 @@ from ...games.game import unreached_players
 from ...games.phases import Phases
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.schedule import Schedule
-from ...games.theory.tables import closed_form_of
 from ...topology import (
     GraphSequence,
     UnanchoredError,
@@ -30,7 +28,7 @@ from ..engines.fleet import fleet_schedule, prediction_schedule
 from ..engines.loop import rounds, virtual
 from ..engines.network import Duration, Link, Network, schedule_of
 from .examiner import Examiner
-from .monitor import Monitor
+from .monitor import Monitor, closed_form_or_none
 
 _MOST_SHOWN = 100
 """Players up to whose number the influence matrix is given."""
@@ -87,13 +85,7 @@ def monitor_of(
     *,
     known: Prediction | None = None,
 ) -> Monitor:
-    """The monitor of a game on an engine, with the prediction for the schedule that it plays.
-
-    Arguments:
-        options: what the engine is called with.
-        examiner: examines measurements.
-        known: what formulas say, where the caller has it already.
-    """
+    """The monitor of a game on an engine that is called with `options`; see `Monitor` for the other arguments."""
     if isinstance(game, FleetGame):
         return Monitor(game, options.get("schedule") or FleetSchedule())
     network = options.get("network") or Network()
@@ -157,16 +149,17 @@ def simulate_run(
             monitor.read(observed)
     except NoClosedFormError:
         return None
-    found = monitor.replayed()
-    if found.replay is None:
+    prediction = monitor.replayed()
+    if prediction.replay is None:
         return None
+    if prediction.asymptotic_rate is not None or monitor.changing:
+        return prediction
     # Without its variance the square error is that of the mean. Late in its fall the slowest mode alone is left.
-    left = np.sqrt(np.maximum(np.nanmean(found.replay.squares - found.replay.variances, axis=1), 0.0))
-    falling = np.flatnonzero(left > _VANISHED * left[0])
+    bias = np.sqrt(np.maximum(np.nanmean(prediction.replay.squares - prediction.replay.variances, axis=1), 0.0))
+    falling = np.flatnonzero(bias > _VANISHED * bias[0])
     falling = falling[len(falling) // 2 :]
-    slope = float(np.polyfit(falling, np.log(left[falling]), 1)[0]) if len(falling) > 1 else None
-    steady = found.asymptotic_rate is not None or monitor.changing
-    return found if steady else replace(found, asymptotic_rate=slope, rate=slope if found.rate is None else found.rate)
+    slope = float(np.polyfit(falling, np.log(bias[falling]), 1)[0]) if len(falling) > 1 else None
+    return replace(prediction, asymptotic_rate=slope, rate=slope if prediction.rate is None else prediction.rate)
 
 
 def _stand_in(runner: str, game: Game, options: Mapping[str, Any]) -> tuple[Any, dict[str, Any]]:
@@ -250,16 +243,12 @@ def graph_figures(
         "synchronous": {"rate": float(np.log(rho)) if rho > 0 else None, "noise_floor_rms": None},
         "poisson": {"rate": rho - 1.0, "noise_floor_rms": None},
     }
-    closed_form = None
-    if game is not None:
-        with contextlib.suppress(NoClosedFormError):
-            closed_form = closed_form_of(game)
+    closed_form = None if game is None else closed_form_or_none(game)
     if game is not None and closed_form is not None:
         predicted = {key: _basic(predict(game, name, closed_form=closed_form)) for key, name in _BASIC.items()}
     if game is not None and played is not None:
-        if found is None and closed_form is not None:
-            found = predict(game, played, closed_form=closed_form)
-        predicted["as_played"] = _as_played(runner, played, found if closed_form is not None else None)
+        prediction = None if closed_form is None else found or predict(game, played, closed_form=closed_form)
+        predicted["as_played"] = _as_played(runner, played, prediction)
     return {
         "players": len(graph),
         "edges": sum(i != j for i, j in graph.edges),
@@ -273,16 +262,16 @@ def graph_figures(
 
 def _collapse(graph: Any, clock: Literal["rounds", "poisson"]) -> dict[str, Any] | None:
     """The players that collapse, by name, and what would save most, see `topology.fates`; None if none does."""
-    found = fates(graph, clock)
-    if not found.orphans:
+    fate = fates(graph, clock)
+    if not fate.orphans:
         return None
     return {
-        "orphans": [list(map(str, players)) for players in found.orphans],
-        "drifting": list(map(str, found.drifting)),
-        "uniform": list(map(str, found.uniform)),
-        "helper": str(found.helper),
-        "edge": None if found.edge is None else list(map(str, found.edge)),
-        "saved": found.saved,
+        "orphans": [list(map(str, players)) for players in fate.orphans],
+        "drifting": list(map(str, fate.drifting)),
+        "uniform": list(map(str, fate.uniform)),
+        "helper": str(fate.helper),
+        "edge": None if fate.edge is None else list(map(str, fate.edge)),
+        "saved": fate.saved,
     }
 
 
@@ -299,33 +288,33 @@ def _influence(graph: Any) -> dict[str, Any]:
 
 
 def array_figures(game: FleetGame, played: FleetSchedule) -> dict[str, Any]:
-    """The same for a game of arrays, whose floors are estimates with a standard error; nothing of single players."""
+    """`graph_figures` of a game of arrays: floors are estimates with a standard error; nothing of single players."""
     closed_form = FleetClosedForm(game)
 
     @cache  # of a million players each takes half a minute
-    def found(schedule: FleetSchedule) -> tuple[Prediction, float | None]:
+    def estimate(schedule: FleetSchedule) -> tuple[Prediction, float | None]:
         prediction, floor = predict_fleet(game, schedule, closed_form=closed_form)
         return prediction, None if floor is None else floor.standard_error
 
     predicted: dict[str, Any] = {}
     for name, schedule in zip(_BASIC, (FleetSchedule(), FleetSchedule("poisson")), strict=True):
-        prediction, error = found(schedule)
+        prediction, error = estimate(schedule)
         predicted[name] = {**_basic(prediction), "standard_error": error}
-    prediction, error = found(played)
+    prediction, error = estimate(played)
     predicted["as_played"] = {**_as_played("fleet", prediction.schedule, prediction), "standard_error": error}
     radius = prediction.spectral_radius
     return {"players": game.size, "edges": game.edges, "spectral_radius": radius, "predicted": predicted}
 
 
-def _basic(found: Prediction) -> dict[str, Any]:
-    return {"rate": found.asymptotic_rate, "noise_floor_rms": found.noise_floor_rms}
+def _basic(prediction: Prediction) -> dict[str, Any]:
+    return {"rate": prediction.asymptotic_rate, "noise_floor_rms": prediction.noise_floor_rms}
 
 
-def _as_played(runner: str | None, schedule: Schedule, found: Prediction | None) -> dict[str, Any]:
+def _as_played(runner: str | None, schedule: Schedule, prediction: Prediction | None) -> dict[str, Any]:
     return {
         "runner": runner,
         "schedule": describe(schedule),
-        "rate": None if found is None else found.asymptotic_rate,
-        "rate_from_start": None if found is None else found.rate,
-        "noise_floor_rms": None if found is None else found.noise_floor_rms,
+        "rate": None if prediction is None else prediction.asymptotic_rate,
+        "rate_from_start": None if prediction is None else prediction.rate,
+        "noise_floor_rms": None if prediction is None else prediction.noise_floor_rms,
     }

@@ -92,6 +92,20 @@ def test_records_stay_apart_when_others_are_thinned_out() -> None:
         assert found.players[1].staleness == found.time
 
 
+@pytest.mark.parametrize("detailed", [None, 1, 2, 3, 8, 100])
+def test_records_stay_whole_while_slots_are_reused_and_widened(
+    detailed: int | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(monitor, "_KEPT", 8)
+    trace = Trace(detailed=detailed)
+    for t in range(70):
+        trace.append(record(float(t), size=1 + t // 5))
+        assert trace[-1].players
+        for kept in trace:
+            if detailed is None or kept.players:
+                np.testing.assert_equal(kept.players[0].mean, np.full(1 + int(kept.time) // 5, kept.time))
+
+
 def test_only_the_newest_records_of_a_large_fleet_have_figures_of_single_players() -> None:
     trace = Trace((record(float(t)) for t in range(6)), detailed=2)
     assert [r.regrets is None for r in trace] == [True] * 4 + [False] * 2

@@ -21,8 +21,8 @@ class Comparison:
         figure: `rate` or `floor`.
         verdict: `agrees`, `disagrees` (beyond noise, and by more than 5 %), or `not compared`, if the figure of a
             single run has no known standard error.
-        predicted: what theory said.
-        measured: what came.
+        predicted: the predicted value.
+        measured: the measured value.
         error: standard error of `measured`; None where none is known.
         sentence: the same in words, with the numbers.
     """
@@ -59,26 +59,31 @@ def compare(
         significance: probability with which one comparison may raise a false alarm.
         before: for how long the players had played when times began at 0.
     """
-    replay = prediction.replay
-    if replay is not None and len(replay.squares) == len(times):
-        late = times >= times[-1] / 2
-        found = _replayed_rate(times, amplitudes, prediction.mode, replay), _replayed_floor(squares, late, replay)
-    else:
-        found = (
-            _rate(times, amplitudes, prediction, significance, before),
-            _floor(times, squares, prediction, significance),
-        )
-    return tuple(comparison for comparison in found if comparison is not None)
+    replay, late = prediction.replay, times >= times[-1] / 2
+    if replay is not None and len(replay.squares) != len(times):
+        replay = None
+    rate = floor = None
+    if (mode := prediction.mode) is not None:
+        if replay is None:
+            rate = _rate(times, amplitudes, mode, prediction.schedule, significance, before)
+        else:
+            rate = _replayed_rate(times, amplitudes, mode, replay)
+    if squares is not None and np.isfinite(squares).all():
+        if replay is None:
+            floor = _floor(times[late], squares[late], prediction, significance)
+        else:
+            expected, error = replay.mean(late)
+            measured, root = float(np.sqrt(squares[late].mean())), float(np.sqrt(expected))
+            floor = None if root == 0 else _judged("floor", root, measured, error / (2 * root), _LIMIT)
+    return tuple(comparison for comparison in (rate, floor) if comparison is not None)
 
 
 _LIMIT = 4.0
 """Standard errors by which a run may be off its replay; chance goes further once in 16,000 runs."""
 
 
-def _replayed_rate(
-    times: Array, amplitudes: Sequence[float | None], mode: Mode | None, replay: Replay
-) -> Comparison | None:
-    kept = None if mode is None else _measurable(times.tolist(), amplitudes, mode)
+def _replayed_rate(times: Array, amplitudes: Sequence[float | None], mode: Mode, replay: Replay) -> Comparison | None:
+    kept = _measurable(times.tolist(), amplitudes, mode)
     if kept is None or replay.amplitudes is None or replay.along is None:
         return None
     measured, expected = np.array([amplitudes[k] for k in kept], np.float64), replay.amplitudes[kept]
@@ -90,21 +95,10 @@ def _replayed_rate(
     return _judged("rate", float(slope @ np.log(expected)), float(slope @ np.log(measured)), error, _LIMIT)
 
 
-def _replayed_floor(squares: Array | None, late: NDArray[np.bool_], replay: Replay) -> Comparison | None:
-    if squares is None or not np.isfinite(squares).all():
-        return None
-    expected, error = replay.mean(late)
-    measured, root = np.sqrt(squares[late].mean()), np.sqrt(expected)
-    return None if root == 0 else _judged("floor", float(root), float(measured), error / float(2 * root), _LIMIT)
-
-
 def _rate(
-    times: Array, amplitudes: Sequence[float | None], prediction: Prediction, significance: float, before: float
+    times: Array, amplitudes: Sequence[float | None], mode: Mode, schedule: Schedule, significance: float, before: float
 ) -> Comparison | None:
-    mode = prediction.mode
-    if mode is None:
-        return None
-    slope = measured_slope(times.tolist(), amplitudes, mode, prediction.schedule, before=before)
+    slope = measured_slope(times.tolist(), amplitudes, mode, schedule, before=before)
     if slope is None:
         return None
     if slope.error is None:
@@ -117,12 +111,15 @@ def _rate(
     return _judged("rate", mode.rate, slope.value, slope.error, limit)
 
 
-def _floor(times: Array, squares: Array | None, prediction: Prediction, significance: float) -> Comparison | None:
-    floor = prediction.noise_floor_rms
-    if not floor or squares is None or not np.isfinite(squares).all():
+def _floor(times: Array, squares: Array, prediction: Prediction, significance: float) -> Comparison | None:
+    floor, slowest = prediction.noise_floor_rms, prediction.asymptotic_rate
+    if not floor:
         return None
-    late = times >= times[-1] / 2
-    line = fit(times[late], squares[late], slowest=_slowest(prediction))
+    # `fit` takes half the rate at which squares fade. In rounds that is the slope s of the error itself. On clocks a
+    # player stays where it is until it moves, and squares fade like (1 + s)² − 1 = 2s (1 + s/2) a unit of time.
+    if slowest is not None and prediction.schedule.clock != "rounds":
+        slowest *= 1 + max(slowest, -1.0) / 2
+    line = fit(times, squares, slowest=slowest)
     if not line.enough or line.level <= 0 or line.level_error == 0:
         return None
     limit = critical(significance / 2, line.freedom)
@@ -132,18 +129,6 @@ def _floor(times: Array, squares: Array | None, prediction: Prediction, signific
     # squares that happen to be small scatter little; those of the predicted floor would scatter in proportion to it
     relative = line.level_error / (2 * line.level)
     return _judged("floor", floor, root, relative * max(root, floor), limit)
-
-
-def _slowest(prediction: Prediction) -> float | None:
-    """Half the rate at which what is left of a square fades.
-
-    In rounds that is the slope s of the error itself. On clocks a player stays where it is until it moves, and squares
-    fade like (1 + s)² − 1 = 2s (1 + s/2) a unit of time.
-    """
-    slope = prediction.asymptotic_rate
-    if slope is None or prediction.schedule.clock == "rounds":
-        return slope
-    return slope * (1 + max(slope, -1.0) / 2)
 
 
 _CLOSE = 0.05
@@ -233,10 +218,9 @@ def _measurable(times: Sequence[float], amplitudes: Sequence[float | None], mode
 
 
 def _line(t: Array, a: Array) -> Array:
-    """What makes level and slope of a line out of the logarithms of amplitudes `a`, weighted by these: `[2, T]`."""
+    """The matrix that maps log `a` to level and slope of its least-squares line, weighted by `a`: `[2, T]`."""
     design, w = np.stack([np.ones_like(t), t], axis=1), (a / a.max()) ** 2
-    found: Array = np.linalg.solve(design.T @ (w[:, None] * design), (w[:, None] * design).T)
-    return found
+    return np.asarray(np.linalg.solve(design.T @ (w[:, None] * design), (w[:, None] * design).T))
 
 
 def is_certain(schedule: Schedule) -> bool:
@@ -255,12 +239,12 @@ def _slope_error(t: Array, a: Array, mode: Mode, before: float) -> float | None:
     design = np.stack([np.ones_like(t), t], axis=1)
     functional = _line(t, a)
     variance = float(functional[1] @ covariance @ functional[1])
-    # Birge's ratio: weighted squares of the residuals, found over expected. The fit absorbs a part of the noise.
-    rest = np.log(a) - design @ (functional @ np.log(a))
+    # Birge's ratio: weighted squares of the residuals, observed over expected. The fit absorbs a part of the noise.
+    residuals = np.log(a) - design @ (functional @ np.log(a))
     spread = functional @ covariance @ functional.T
     expected = float(w @ np.diag(covariance) - np.trace(design.T @ (w[:, None] * design) @ spread))
-    found = float(w @ rest**2)
-    stretch = max(1.0, found / expected) if expected > 0 else 1.0
+    observed = float(w @ residuals**2)
+    stretch = max(1.0, observed / expected) if expected > 0 else 1.0
     return float(np.sqrt(max(variance, 0.0) * stretch))
 
 
@@ -307,12 +291,12 @@ def fit(times: Array, values: Array, *, slowest: float | None = None) -> Fit:
         return Fit(float(np.mean(values)) if n else np.nan, np.inf, 0.0, np.inf, 0.0)
     centred = times - times.mean()
     slope = float(centred @ values / (centred @ centred))
-    rest = values - values.mean() - slope * centred
-    squares = float(rest @ rest)
-    phi = float(rest[1:] @ rest[:-1]) / squares if squares > 0 else 0.0
+    residuals = values - values.mean() - slope * centred
+    squares = float(residuals @ residuals)
+    phi = float(residuals[1:] @ residuals[:-1]) / squares if squares > 0 else 0.0
     spacing = float(times[-1] - times[0]) / (n - 1)
-    known = 0.0 if slowest is None else float(np.exp(2 * min(slowest, 0.0) * spacing))
-    phi = min(max(phi, known, 0.0), 0.999)
+    predicted = 0.0 if slowest is None else float(np.exp(2 * min(slowest, 0.0) * spacing))
+    phi = min(max(phi, predicted, 0.0), 0.999)
     count = n * (1 - phi) / (1 + phi)
     variance = squares / max(n - 2, 1)
     stretch = (1 + phi) / (1 - phi)

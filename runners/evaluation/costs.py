@@ -3,21 +3,22 @@
 from collections.abc import Hashable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import compress
 from typing import Any
 
 import numpy as np
 
 from ...agents.measures import PlayerView
-from ...games import FleetGame, Game, PlayerSpec, Prediction, predict
+from ...games import FleetGame, Game, Prediction, predict
 from ...games.adversaries import ATTACKS, Attack, Flooder, Poisoner
 from ...games.theory.costs import honest_players, predict_poisoned, predict_privacy
 from ...games.theory.equilibrium import NoClosedFormError
 from ...topology import mixing_matrix
-from .failures import names_of
+from .failures import first_names, names_of
 from .monitor import Monitor
 
 _MOST = 2000
-"""Players beyond which no cost is told: it takes the whole matrix of influence."""
+"""Players beyond which no cost is computed: it takes the whole matrix of influence."""
 
 _NAMED = 10
 
@@ -48,21 +49,16 @@ def honesty_sentence(attacks: Mapping[Any, str | None], honest: Mapping[str, Any
     for player, name in attacks.items():
         if name is not None:
             by_name.setdefault(name, []).append(str(player))
-    listed = "; ".join(f"{name}: {_first_names(players)}" for name, players in by_name.items())
+    listed = "; ".join(f"{name}: {first_names(players, _NAMED)}" for name, players in by_name.items())
     count = sum(map(len, by_name.values()))
     verb = "breaks" if count == 1 else "break"
-    told = f"{count} of {len(attacks)} players {verb} the rules ({listed})" if count else ""
+    hostile = f"{count} of {len(attacks)} players {verb} the rules ({listed})" if count else ""
     measured, predicted = honest.get("rms"), honest.get("predicted_rms")
     if measured is None:
-        return told or None
+        return hostile or None
     expected = "" if predicted is None else f", predicted {predicted:.4g}"
-    fared = f"the honest ones are {measured:.4g} away from the honest equilibrium{expected}"
-    return f"{told}; {fared}" if told else fared
-
-
-def _first_names(players: list[str]) -> str:
-    more = len(players) - _NAMED
-    return ", ".join(players[:_NAMED]) + (f" and {more} more" if more > 0 else "")
+    distance = f"the honest ones are {measured:.4g} away from the honest equilibrium{expected}"
+    return f"{hostile}; {distance}" if hostile else distance
 
 
 def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[str, Any] | None:
@@ -80,48 +76,37 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
         same quarter; `predicted_rms`, with the noise floor besides, of the honest game in which those who send copies
         of one row send one row.
     """
-    honest, errors = monitor.honest, monitor.errors()
-    if honest is None:
+    if monitor.honest is None:
         return None
-    present = None if monitor.phases is None else monitor.phases.present[-1]
-    counted = honest if present is None else honest & present
-    known = None if errors is None or not counted.any() else errors[counted]
-    shares = shift = None
-    if len(game.players) <= _MOST and not monitor.changing:
-        if monitor.window:
-            shares = monitor.shares.mean(monitor.window[0].time, mixing_matrix(game.graph))
-        with suppress(NoClosedFormError):
-            shift = predict_poisoned(game, shares).errors
-    floors = prediction.floors if monitor.changing else _floors(game, prediction, shares)
-    noise = None if floors is None else floors[counted]
-    return {
-        "players": int(counted.sum()),
-        "max": None if known is None else float(known.max()),
-        "rms": None if known is None else float(np.sqrt((known**2).mean())),
-        "predicted_shift_rms": None if shift is None else float(np.sqrt((shift[counted] ** 2).mean())),
-        "predicted_rms": None
-        if shift is None or noise is None
-        else float(np.sqrt((shift[counted] ** 2 + noise**2).mean())),
-    }
+    counted = monitor.honest if monitor.phases is None else monitor.honest & monitor.phases.present[-1]
+    figures: dict[str, Any] = dict.fromkeys(("players", "max", "rms", "predicted_shift_rms", "predicted_rms"))
+    figures["players"] = int(counted.sum())
+    if (errors := monitor.errors()) is not None and counted.any():
+        figures["max"], figures["rms"] = float(errors[counted].max()), float(np.sqrt((errors[counted] ** 2).mean()))
+    if len(game.players) > _MOST or monitor.changing:
+        return figures
+    shares = monitor.shares.mean(monitor.window[0].time, mixing_matrix(game.graph))
+    with suppress(NoClosedFormError):
+        shift = predict_poisoned(game, shares).errors[counted]
+        figures["predicted_shift_rms"] = float(np.sqrt((shift**2).mean()))
+        if (floors := _floors(game, prediction, shares)) is not None:
+            figures["predicted_rms"] = float(np.sqrt((shift**2 + floors[counted] ** 2).mean()))
+    return figures
 
 
 def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
     """The noise floors, `[N]`, counting only the independent rows in the messages of each sender that is heard."""
     heard = np.ones(len(game.players), bool) if shares is None else (shares - np.diag(np.diag(shares)) > 0).any(axis=0)
-    told = [
-        _independent_rows(game.specs[p]) if here else game.specs[p].samples
-        for p, here in zip(game.players, heard, strict=True)
-    ]
-    if all(n == game.specs[p].samples for p, n in zip(game.players, told, strict=True)):
+    specs = dict(game.specs)
+    for player in compress(game.players, heard):
+        spec = specs[player]
+        if isinstance(spec.conduct, Poisoner) and spec.conduct.how == "collapse":
+            specs[player] = replace(spec, samples=1)
+        elif isinstance(spec.conduct, Flooder):
+            specs[player] = replace(spec, samples=spec.samples * spec.conduct.rows)
+    if all(spec.samples == game.specs[player].samples for player, spec in specs.items()):
         return prediction.floors
-    specs = {p: replace(game.specs[p], samples=n) for p, n in zip(game.players, told, strict=True)}
     return predict(Game(game.graph, specs, anchored=game.anchored), prediction.schedule).floors
-
-
-def _independent_rows(spec: PlayerSpec) -> int:
-    if isinstance(spec.conduct, Poisoner) and spec.conduct.how == "collapse":
-        return 1
-    return spec.samples * (spec.conduct.rows if isinstance(spec.conduct, Flooder) else 1)
 
 
 _PRIVACY_FIGURES = (
@@ -157,8 +142,8 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
     if not isinstance(game, Game) or not has_private(game):
         return dict.fromkeys(_PRIVACY_FIGURES)
     specs = [game.specs[player] for player in game.players]
-    told = [(view.privacy, spec) for view, spec in zip(views, specs, strict=True) if view.privacy is not None]
-    spent = [one for one, _ in told]
+    private = [(view.privacy, spec) for view, spec in zip(views, specs, strict=True) if view.privacy is not None]
+    spent = [one for one, _ in private]
     cost = None
     if not changing and len(game.players) <= _MOST:
         with suppress(NoClosedFormError):
@@ -168,7 +153,7 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
         "epsilon_max": max((one.epsilon for one in spent), default=None),
         "delta_max": max((one.delta for one in spent), default=None),
         "exhausted": sum(one.exhausted for one in spent),
-        "exhausted_networks": sum(one.exhausted and spec.model is not None for one, spec in told),
+        "exhausted_networks": sum(one.exhausted and spec.model is not None for one, spec in private),
         "predicted_cost_rms": None if cost is None else cost.predicted_rms,
         "measured_cost_rms": None if cost is None else cost.measured_rms,
     }
@@ -183,19 +168,19 @@ def privacy_sentence(figures: Mapping[str, Any], players: int) -> str | None:
     """
     if figures.get("epsilon_max") is None:
         return None
-    told = f"Privacy spent: ε up to {figures['epsilon_max']:.3g}, δ up to {figures['delta_max']:.3g}"
-    budgets, over = figures.get("budgets"), figures.get("exhausted_networks")
+    text = f"Privacy spent: ε up to {figures['epsilon_max']:.3g}, δ up to {figures['delta_max']:.3g}"
+    budgets, exhausted = figures.get("budgets"), figures.get("exhausted_networks")
     if budgets and budgets < players:
-        told += f" ({budgets} of {players} players {'has' if budgets == 1 else 'have'} a budget)"
-    if over:
-        told += f"; {over} {'network has' if over == 1 else 'networks have'} nothing left for another step"
+        text += f" ({budgets} of {players} players {'has' if budgets == 1 else 'have'} a budget)"
+    if exhausted:
+        text += f"; {exhausted} {'network has' if exhausted == 1 else 'networks have'} nothing left for another step"
     measured, predicted = figures["measured_cost_rms"], figures["predicted_cost_rms"]
     if predicted is None:
-        return told
+        return text
     if measured is None:
-        return f"{told}; it should shift the equilibrium by {predicted:.3g}"
-    told += f"; it shifts the equilibrium by {measured:.3g}, predicted {predicted:.3g}"
-    return told + (_BEFORE if measured < _FAR_BELOW * predicted else "")
+        return f"{text}; it should shift the equilibrium by {predicted:.3g}"
+    text += f"; it shifts the equilibrium by {measured:.3g}, predicted {predicted:.3g}"
+    return text + (_BEFORE if measured < _FAR_BELOW * predicted else "")
 
 
 def unpaid_sentence(players: Sequence[tuple[Hashable, float | None, bool | None]]) -> str | None:

@@ -7,9 +7,9 @@ from itertools import pairwise
 import numpy as np
 
 from ...games import FleetGame, Game, Prediction
-from ...games.theory.costs import honest_players
 from ...games.theory.noise_floor import floor_limits
 from .comparison import Comparison, compare, critical, fit
+from .costs import has_hostile
 from .failures import (
     MISLEADING,
     Evidence,
@@ -23,14 +23,7 @@ from .failures import (
 from .monitor import Record, average
 from .senders import FALSE_ALARMS, SenderScores
 
-OUTCOMES = (
-    "diverging",
-    "stalled",
-    "collapsing",
-    "oscillating",
-    "converged",
-    "budget reached",
-)
+OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "budget reached")
 """The names of outcomes, in the order in which they are tested."""
 
 _GROWTH = 4.0
@@ -98,35 +91,36 @@ def diagnose(
     for name, value in (("significance", significance), ("tolerance", tolerance)):
         if not 0 < value < 1:
             raise ValueError(f"{name} is {value}, expected above 0 and below 1")
-    seen = gather(game, trace, prediction)
-    settled, still, why = _settled(seen, significance, tolerance, measured=measured)
-    swinging = None if settled else find_rhythm(seen, significance, tolerance)
-    growing = _diverging(seen, significance, tolerance)
+    run = gather(game, trace, prediction)
+    settled, still, why = _settled(run, significance, tolerance, measured=measured)
+    swinging = None if settled else find_rhythm(run, significance, tolerance)
+    growing = _diverging(run, significance, tolerance)
     tests = (
         ("diverging", growing),
-        ("stalled", _stalled(seen, significance)),
-        ("collapsing", _collapsing(seen, tolerance)),
+        ("stalled", _stalled(run, significance)),
+        ("collapsing", _collapsing(run, tolerance)),
         ("oscillating", swinging),
         ("converged", why if settled else None),
     )
     outcome, reason = next(((name, text) for name, text in tests if text is not None), ("budget reached", why))
     movement = growing or swinging
-    signatures = find_signatures(seen, rhythm=movement, settled=settled, significance=significance, tolerance=tolerance)
-    signatures += () if senders is None else _misleading(senders, game.players)
-    comparisons = _compared(game, trace, prediction, significance, before)
+    signatures = find_signatures(run, rhythm=movement, settled=settled, significance=significance, tolerance=tolerance)
+    if senders is not None and senders.accused:
+        signatures += (_misleading(senders, game.players),)
+    comparisons = _comparisons(game, trace, prediction, significance, before)
     return Diagnosis(outcome, (reason, *(c.sentence for c in comparisons)), signatures, comparisons, senders, still)
 
 
-def judge_variety(found: Diagnosis, game: Game, varieties: Sequence[float]) -> Diagnosis:
+def judge_variety(diagnosis: Diagnosis, game: Game, varieties: Sequence[float]) -> Diagnosis:
     """Names how black boxes ended whose parameters are unknown, by the variety of what they generate.
 
     Arguments:
-        found: what the tests of records said.
+        diagnosis: that of the records.
         varieties: variance of generated rows ÷ that of real rows, mean of the players, at each measurement.
     """
     black_boxes = all(game.specs[player].family is None for player in game.players)
-    if found.outcome != "budget reached" or not black_boxes or len(varieties) < 2:
-        return found
+    if diagnosis.outcome != "budget reached" or not black_boxes or len(varieties) < 2:
+        return diagnosis
     first, last = varieties[0], varieties[-1]
     lost = unreached_by_real_data(game)
     if last > _WIDER * max(first, 1.0):
@@ -134,48 +128,43 @@ def judge_variety(found: Diagnosis, game: Game, varieties: Sequence[float]) -> D
     elif last < min(first, 1.0) / _WIDER and lost:
         outcome = "collapsing"
     else:
-        return found
+        return diagnosis
     why = (
         f"what the players generate had {first:.3g} times the variance of real rows at first, and has {last:.3g} times "
         "it now"
     )
-    return replace(found, outcome=outcome, reasons=(why, *found.reasons))
+    return replace(diagnosis, outcome=outcome, reasons=(why, *diagnosis.reasons))
 
 
-def _misleading(senders: SenderScores, names: Sequence[Hashable]) -> tuple[Signature, ...]:
-    """The signature of senders whose messages are not rows of their models; empty if there are none."""
-    if not senders.accused:
-        return ()
-    certain = [names[k] for group in senders.accused for k in group if len(group) == 1]
-    told = [names_of(certain)] * bool(certain)
-    told += [f"one of {names_of([names[k] for k in group])}" for group in senders.accused if len(group) > 1]
-    verb = "seems" if len(senders.accused) == 1 else "seem"
-    accused = tuple(dict.fromkeys(names[k] for group in senders.accused for k in group))
-    highest = max(senders.scores)
-    return (
-        Signature(
-            MISLEADING,
-            f"{' and '.join(told)} {verb} to send false data (score {highest:.3g}; "
-            f"honest players have about 1, and are accused in {100 * FALSE_ALARMS:.0f} of 100 runs)",
-            "compare messages with what the model generates, give their sender less weight, or the others a defence",
-            accused,
-        ),
+def _misleading(senders: SenderScores, names: Sequence[Hashable]) -> Signature:
+    """The signature of the accused senders, whose messages are not rows of their models."""
+    groups = [[names[k] for k in group] for group in senders.accused]
+    certain = [group[0] for group in groups if len(group) == 1]
+    subjects = [names_of(certain)] if certain else []
+    subjects += [f"one of {names_of(group)}" for group in groups if len(group) > 1]
+    verb = "seems" if len(groups) == 1 else "seem"
+    return Signature(
+        MISLEADING,
+        f"{' and '.join(subjects)} {verb} to send false data (score {max(senders.scores):.3g}; "
+        f"honest players have about 1, and are accused in {100 * FALSE_ALARMS:.0f} of 100 runs)",
+        "compare messages with what the model generates, give their sender less weight, or the others a defence",
+        tuple(dict.fromkeys(name for group in groups for name in group)),
     )
 
 
-def _compared(
+def _comparisons(
     game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction, significance: float, before: float
 ) -> tuple[Comparison, ...]:
     together = [record.without_players() for record in trace]
     times, errors = np.array([r.time for r in together]), [r.error_rms for r in together]
     squares = None if any(e is None for e in errors) else np.array(errors, np.float64) ** 2
     amplitudes = [r.amplitude for r in together]
-    found = compare(times, squares, amplitudes, prediction, significance=significance, before=before)
+    comparisons = compare(times, squares, amplitudes, prediction, significance=significance, before=before)
     if isinstance(game, Game) and prediction.replay is None:
-        found = tuple(_within_limits(c, game, prediction) for c in found)
-    if isinstance(game, FleetGame) or honest_players(game.specs, game.players).all():
-        return found
-    return tuple(replace(c, sentence=c.sentence + _HONEST) if c.verdict == "disagrees" else c for c in found)
+        comparisons = tuple(_within_limits(c, game, prediction) for c in comparisons)
+    if not has_hostile(game):
+        return comparisons
+    return tuple(replace(c, sentence=c.sentence + _HONEST) if c.verdict == "disagrees" else c for c in comparisons)
 
 
 def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -> Comparison:
@@ -193,20 +182,20 @@ def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -
     return replace(comparison, verdict="not compared", sentence=sentence)
 
 
-def _settled(seen: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
+def _settled(run: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
     """Whether the squared error agrees with the floor, whether it has no trend any more, and what was tested."""
-    if seen.lost:
-        return False, False, f"no real data reaches {names_of(seen.lost)}, so that there is no equilibrium"
-    if seen.squares is not None:
-        series, what = seen.squares, "distance to the equilibrium"
-    elif seen.means is not None:
-        end = average(seen.means[seen.half])
-        series = np.array([((mu - end) ** 2).mean() for mu in seen.means])
+    if run.lost:
+        return False, False, f"no real data reaches {names_of(run.lost)}, so that there is no equilibrium"
+    if run.squares is not None:
+        series, what = run.squares, "distance to the equilibrium"
+    elif run.means is not None:
+        end = average(run.means[run.half])
+        series = np.array([((mu - end) ** 2).mean() for mu in run.means])
         what = "distance to where the players ended"
     else:
         return False, False, "only samples of the models are known, so that convergence was not tested"
-    half = seen.half
-    line = fit(seen.times[half], series[half], slowest=seen.slowest)
+    half = run.half
+    line = fit(run.times[half], series[half], slowest=run.slowest)
     root = float(np.sqrt(line.level))
     if not line.enough:
         more = "measure more often (play.measurements)" if measured else "play longer (play.moves)"
@@ -218,12 +207,12 @@ def _settled(seen: Evidence, significance: float, tolerance: float, *, measured:
     limit = critical(significance / 2, line.freedom)
     score = line.slope / line.slope_error if line.slope_error > 0 else 0.0
     trend = f"slope of its square over the last half {score:+.1f} standard errors, limit ±{limit:.1f}"
-    floor = seen.floor
+    floor = run.floor
     if floor == 0.0:
         return False, False, f"steps get smaller for ever, so that the {what}, {root:.3g}, keeps falling"
     if abs(score) > limit:
         return False, False, f"the {what} still changes, play longer (play.moves): {trend}"
-    if floor is None or not (seen.exact or root <= (1 + tolerance) * floor):
+    if floor is None or not (run.exact or root <= (1 + tolerance) * floor):
         start = float(np.sqrt(series[0]))
         fell = start**2 >= _FAR_BELOW * line.level
         why = f"It fell {'' if fell else 'only '}from {start:.3g} to {root:.3g}, and no floor is known for this game"
@@ -238,26 +227,26 @@ def _settled(seen: Evidence, significance: float, tolerance: float, *, measured:
     return agrees, True, f"the {what} no longer changes ({trend}). {why}"
 
 
-def _diverging(seen: Evidence, significance: float, tolerance: float) -> str | None:
+def _diverging(run: Evidence, significance: float, tolerance: float) -> str | None:
     """The error at least doubles over the last half, ends above start and floor, and its log has a positive slope.
 
     Where there is no closed form, the length of the step between records takes the place of the error.
     """
-    if not all(np.isfinite(known).all() for figures in (seen.means, seen.errors) for known in figures or ()):
+    if not all(np.isfinite(values).all() for figures in (run.means, run.errors) for values in figures or ()):
         return "mean parameters are no longer finite numbers"
-    if seen.squares is not None:
-        size, times, what = np.sqrt(seen.squares), seen.times, "error"
-    elif seen.means is not None and len(seen.means) > 1:
-        size = np.sqrt([((after - before) ** 2).mean() for before, after in pairwise(seen.means)])
-        times, what = seen.times[1:], "change between records"
+    if run.squares is not None:
+        size, times, what = np.sqrt(run.squares), run.times, "error"
+    elif run.means is not None and len(run.means) > 1:
+        size = np.sqrt([((after - before) ** 2).mean() for before, after in pairwise(run.means)])
+        times, what = run.times[1:], "change between records"
     else:
         return None
-    late = times >= seen.times[-1] / 2
+    late = times >= run.times[-1] / 2
     if not (size[late] > 0).all():
         return None
     line = fit(times[late], 2 * np.log(size[late]))
     growth = line.slope * float(times[-1] - times[late][0])
-    floor = seen.floor or 0.0
+    floor = run.floor or 0.0
     last = float(np.sqrt((size[late][-max(1, int(late.sum()) // 4) :] ** 2).mean()))
     significant = line.enough and line.slope > critical(significance, line.freedom) * line.slope_error
     if not (significant and growth > np.log(_GROWTH) and last > max((1 + tolerance) * floor, float(size[0]))):
@@ -268,29 +257,29 @@ def _diverging(seen: Evidence, significance: float, tolerance: float) -> str | N
     )
 
 
-def _stalled(seen: Evidence, significance: float) -> str | None:
+def _stalled(run: Evidence, significance: float) -> str | None:
     """Players silent for the last quarter, and for so long that at their own pace it has probability `significance`.
 
     At a Poisson pace of r a silence of t has probability e^(−rt). The pace of a player that never did anything is taken
     for one move per unit of time, and as slow as the slowest of the others for what it hears.
     """
     texts = []
-    for counts, verb in ((seen.moves, "moved"), (seen.heard, "heard anyone")):
-        if counts is None or seen.times[-1] <= 0:
+    for counts, verb in ((run.moves, "moved"), (run.heard, "heard anyone")):
+        if counts is None or run.times[-1] <= 0:
             continue
-        total, end = counts[-1], float(seen.times[-1])
+        total, end = counts[-1], float(run.times[-1])
         since = np.full(len(total), end)  # when each player reached its final count
-        for time, made in zip(seen.times, counts, strict=True):
-            since = np.where(made >= total, np.minimum(since, time), since)
+        for time, count in zip(run.times, counts, strict=True):
+            since = np.where(count >= total, np.minimum(since, time), since)
         pace = np.where(since > 0, total / np.maximum(since, 1e-300), 0.0)
         others = pace[pace > 0]
         usual = min(1.0, float(others.min())) if len(others) and verb != "moved" else 1.0
         pace = np.where(pace > 0, pace, usual)
         silent = (end - since > np.log(len(total) / significance) / pace) & (end - since >= end / 4)
-        if verb != "moved" and seen.sent is not None and seen.moves is not None:
-            silent &= seen.sent @ seen.moves[-1] > 0  # only players to which something was sent
+        if verb != "moved" and run.sent is not None and run.moves is not None:
+            silent &= run.sent @ run.moves[-1] > 0  # only players to which something was sent
         if silent.any():
-            names = [p for p, quiet in zip(seen.game.players, silent, strict=True) if quiet]
+            names = [p for p, quiet in zip(run.game.players, silent, strict=True) if quiet]
             texts.append(
                 f"{names_of(names)} {'has' if len(names) == 1 else 'have'} not {verb} since time "
                 f"{since[silent].min():.3g} of {end:.3g}"
@@ -298,19 +287,19 @@ def _stalled(seen: Evidence, significance: float) -> str | None:
     return "; ".join(texts) or None
 
 
-def _collapsing(seen: Evidence, tolerance: float) -> str | None:
+def _collapsing(run: Evidence, tolerance: float) -> str | None:
     """Real data does not reach some players, and tr V(μ) of these falls by `tolerance` from its highest level."""
-    if not seen.lost or seen.means is None:
+    if not run.lost or run.means is None:
         return None
-    family = seen.game.specs[seen.game.players[0]].family
-    if family is None or seen.means[0].shape[1] != family.size:
+    family = run.game.specs[run.game.players[0]].family
+    if family is None or run.means[0].shape[1] != family.size:
         return None
-    some = [k for k, p in enumerate(seen.game.players) if p in set(seen.lost)]
-    variance = np.array([family.variance(mu[some]).sum(axis=-1).mean() for mu in seen.means])
+    unreached = [k for k, p in enumerate(run.game.players) if p in set(run.lost)]
+    variance = np.array([family.variance(mu[unreached]).sum(axis=-1).mean() for mu in run.means])
     levels = np.array([block.mean() for block in np.array_split(variance, min(_BLOCKS, len(variance)))])
     if len(levels) < 4 or not levels[-1] < (1 - tolerance) * levels.max() or levels[-1] > np.median(levels):
         return None
     return (
-        f"no real data reaches {names_of(seen.lost)}, and the variance of their models, tr V(μ), fell from "
+        f"no real data reaches {names_of(run.lost)}, and the variance of their models, tr V(μ), fell from "
         f"{levels.max():.3g} to {levels[-1]:.3g}"
     )

@@ -4,12 +4,10 @@ from dataclasses import dataclass
 from typing import final
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...games.theory.equilibrium import ClosedForm
 from ...games.theory.replay import Replay, independent_statistics
-
-Array = NDArray[np.float64]
+from .comparison import Array
 
 FALSE_ALARMS = 0.01
 """Probability with which any sender is accused in a run of honest players."""
@@ -103,13 +101,9 @@ def score_senders(replay: Replay, mean: Array, closed_form: ClosedForm) -> Sende
     from scipy.special import fdtrc
 
     n = len(mean)
-    if (
-        closed_form.limit is not None
-        or replay.level is None
-        or replay.covariance is None
-        or n > _MOST_PLAYERS
-        or not replay.covariance.any()
-    ):
+    if closed_form.limit is not None or n > _MOST_PLAYERS:
+        return None
+    if replay.level is None or replay.covariance is None or not replay.covariance.any():
         return None
     drawn = min(replay.drawn, _EXACT) - n
     # The inverse of a sample covariance is too large on average; the factor takes that bias out.
@@ -123,17 +117,17 @@ def score_senders(replay: Replay, mean: Array, closed_form: ClosedForm) -> Sende
     variance = closed_form.family.variance(closed_form.equilibrium)
     unit = np.sqrt(np.maximum(variance.mean(axis=0), _SINGULAR * variance.max()) / variance.mean())
     clear *= variance[heard].mean(axis=1) / (variance[heard] / unit**2).mean(axis=1)
-    left, scores, accused = (mean - replay.level) / unit, np.ones(n), list[tuple[int, ...]]()
+    residual, scores, accused = (mean - replay.level) / unit, np.ones(n), list[tuple[int, ...]]()
     while len(heard) and len(accused) < n // 2:
-        off = (pushed.T @ precision @ left) / weights[:, None]
-        found = (off**2).mean(axis=1) * clear
+        bias = (pushed.T @ precision @ residual) / weights[:, None]
+        ratios = (bias**2).mean(axis=1) * clear
         if not accused:
-            scores[heard] = found
-        best = int(np.argmax(found))
+            scores[heard] = ratios
+        best = int(np.argmax(ratios))
         degrees, skewed = independent_statistics(closed_form.family, closed_form.equilibrium[heard[best]], unit)
-        scaled = 1 + (found[best] - 1) * np.sqrt(degrees / skewed)  # of a mean square that is as skewed
-        if n * fdtrc(skewed, drawn, scaled) > FALSE_ALARMS or found[best] < _REST * scores.max() * bool(accused):
+        scaled = 1 + (ratios[best] - 1) * np.sqrt(degrees / skewed)  # of a mean square that is as skewed
+        if n * fdtrc(skewed, drawn, scaled) > FALSE_ALARMS or ratios[best] < _REST * scores.max() * bool(accused):
             break
-        accused.append(tuple(heard[degrees * (found[best] - found) < _AS_LIKELY].tolist()))
-        left = left - pushed[:, best, None] * off[best]
+        accused.append(tuple(heard[degrees * (ratios[best] - ratios) < _AS_LIKELY].tolist()))
+        residual = residual - pushed[:, best, None] * bias[best]
     return SenderScores(scores, tuple(accused))

@@ -4,7 +4,7 @@ from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, S
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -112,10 +112,10 @@ def mean_parameters(player: Player) -> NDArray[np.float64] | None:
     if partial_family and not isinstance(player.model, Tabulated):
         return None
     try:  # not `_failures`, which takes longer than the rest
-        found: NDArray[np.float64] | None = getattr(player.model, "mean_parameters", None)
+        mean: NDArray[np.float64] | None = getattr(player.model, "mean_parameters", None)
     except Exception as error:
         raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
-    return found
+    return mean
 
 
 def held_out(player: Player) -> float | None:
@@ -236,7 +236,7 @@ def gain_of_clone(
 
 
 def _joined(sources: Sequence[Source]) -> Sequence[Source]:
-    """The sources, small ones of which each row has the same weight as one: a memory may hold few rows of a message."""
+    """Joins sources whose rows have equal weight, if any is too small: a memory may hold few rows of a message."""
     if all(source.own or len(source.batch) >= _FEWEST for source in sources):
         return sources
     groups: dict[tuple[Space, bool, float], list[Source]] = {}
@@ -261,13 +261,13 @@ def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores |
         return None
     held = {name for rows in player.data for name in rows.space.names}
     with _failures(player, "class_probabilities or log_density"):
-        found = score_model(player.model, test, label, held or None)
-        if player.moves or found.by_byte is None:
-            return found
+        scores = score_model(player.model, test, label, held or None)
+        if player.moves or scores.by_byte is None:
+            return scores
         try:
-            return replace(found, untouched=score_model(model_of(player.spec), test, label).bits_per_byte)
+            return replace(scores, untouched=score_model(model_of(player.spec), test, label).bits_per_byte)
         except ValueError:  # it has learned nothing yet
-            return found
+            return scores
 
 
 _FEWEST = 4
@@ -291,41 +291,44 @@ def score_model(
         label: the variable that holds the class; empty for texts without one.
         held: the variables that the player's rows hold, if it is not to see more; None for all of the model's.
     """
-    known = model.space.names if held is None else held
+    visible = model.space.names if held is None else held
     parts = [test] if isinstance(test, Batch) else test
     texts = [v for v in model.space if is_text(v)]
     if len(texts) == len(model.space.names) == 1 and isinstance(model, HasByteDensity):
         return _score_on_texts(model, Batch.concatenate([part.restrict(Space((texts[0],))) for part in parts]))
-    named, total = label in model.space, max(1, sum(map(len, parts)))
-    truth, told, densities = [], [], []
+    has_label, total = label in model.space, max(1, sum(map(len, parts)))
+    truth, predictions, densities = [], [], []
     for part in parts:
-        shown = tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in known)
+        shown = tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in visible)
         if not shown:
             continue
         rows = part.restrict(Space(shown))
-        dense = part.restrict(Space((part.space[label], *shown))) if named else rows
+        dense = part.restrict(Space((part.space[label], *shown))) if has_label else rows
         most = min(len(dense), max(1, round(_MOST_DENSITIES * len(dense) / total)))
         chosen = np.unique(np.linspace(0, len(dense) - 1, most).astype(np.int64))
         densities.append(_mean_log_density(model, dense.select(chosen)))
         truth.append(part[label])
-        if named and isinstance(model, HasClasses):
-            told.append(model.class_probabilities(rows))
+        if has_label and isinstance(model, HasClasses):
+            predictions.append(model.class_probabilities(rows))
     if not truth:
         return Scores()
     classes = np.concatenate(truth)
-    means = [
-        found * (len(part) / len(classes)) for found, part in zip(densities, truth, strict=True) if found is not None
-    ]
+    means = [log * (len(part) / len(classes)) for log, part in zip(densities, truth, strict=True) if log is not None]
     mean = sum(means) if len(means) == len(truth) else None
-    if not told:
+    if not predictions:
         return Scores(log_density=mean)
-    probabilities: NDArray[np.float64] = np.concatenate(told)
+    probabilities: NDArray[np.float64] = np.concatenate(predictions)
     with np.errstate(divide="ignore"):
         log_class = float(np.log(probabilities[np.arange(len(classes)), classes]).mean())
     right = probabilities.argmax(axis=1) == classes
     ends = np.cumsum([len(part) for part in truth])[:-1]
     by_part = tuple(float(part.mean()) for part in np.split(right, ends)) if len(truth) > 1 else ()
-    return Scores(float(right.mean()), _auc(classes, probabilities), log_class, mean, by_part=by_part)
+    auc = None
+    if probabilities.shape[1] == 2 and len(np.unique(classes)) == 2:
+        from sklearn.metrics import roc_auc_score  # not at import: players start without scikit-learn
+
+        auc = float(roc_auc_score(classes, probabilities[:, 1]))
+    return Scores(float(right.mean()), auc, log_class, mean, by_part=by_part)
 
 
 def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
@@ -339,14 +342,6 @@ def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
         bits_per_byte=bits_per_byte(logs),
         by_byte=logs.astype(np.float32),
     )
-
-
-def _auc(truth: NDArray[np.int64], told: NDArray[np.float64]) -> float | None:
-    if told.shape[1] != 2 or len(np.unique(truth)) != 2:
-        return None
-    from sklearn.metrics import roc_auc_score  # not at import: players start without scikit-learn
-
-    return float(roc_auc_score(truth, told[:, 1]))
 
 
 def _mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
@@ -368,10 +363,7 @@ def _failures(player: Player, method: str) -> Iterator[None]:
         raise ModelError.of(player.name, player.moves, method, error) from error
 
 
-Array: TypeAlias = NDArray[Any]
-
-
-def bits_per_byte(logs: Array) -> float:
+def bits_per_byte(logs: NDArray[Any]) -> float:
     """−log₂ p of all texts ÷ their bytes: what the model would need to store them. Comparable whatever the tokenizer.
 
     Arguments:
@@ -383,7 +375,7 @@ def bits_per_byte(logs: Array) -> float:
     return float(-np.nansum(logs) / np.log(2) / max(1, np.isfinite(logs[:, :-1]).sum()))
 
 
-def bits_together(logs: Sequence[Array]) -> float | None:
+def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
     """Bits per byte of models that predict together: p(next | before) is the mean of theirs.
 
     Models with different tokenizers are averaged over the pieces between places where a token of each ends.
@@ -395,13 +387,13 @@ def bits_together(logs: Sequence[Array]) -> float | None:
     >>> round(bits_together([sure, unsure]), 9)
     1.0
     """
-    if not logs or len({found.shape for found in logs}) > 1:
+    if not logs or len({log.shape for log in logs}) > 1:
         return None
     all_logs = np.stack(logs).astype(np.float64)
-    read: Array = np.asarray(np.isfinite(all_logs).all(axis=0))
-    ends = ((all_logs != 0) & read).all(axis=0).reshape(-1)
+    finite: NDArray[Any] = np.asarray(np.isfinite(all_logs).all(axis=0))
+    ends = ((all_logs != 0) & finite).all(axis=0).reshape(-1)
     piece = np.cumsum(ends) - ends
-    sums = np.stack([np.bincount(piece, np.where(read, found, 0.0).reshape(-1)) for found in all_logs])
+    sums = np.stack([np.bincount(piece, np.where(finite, log, 0.0).reshape(-1)) for log in all_logs])
     largest = sums.max(axis=0)
     mean = largest + np.log(np.exp(sums - largest).mean(axis=0))
-    return float(-mean.sum() / np.log(2) / max(1, read[:, :-1].sum()))
+    return float(-mean.sum() / np.log(2) / max(1, finite[:, :-1].sum()))

@@ -76,13 +76,12 @@ def play(
     >>> play(game, seed=1, moves=100).outcome
     'converged'
     """
-    measurements = measurements or Measurements(measure)
     steps = Playthrough(
         game,
         runner,
         seed=seed,
         moves=moves,
-        measurements=measurements,
+        measurements=measurements or Measurements(measure),
         examiner=examiner,
         keep_states=keep_states,
         **options,
@@ -95,7 +94,7 @@ def play(
 
 @dataclass(frozen=True, eq=False)
 class Step:
-    """One observation of a run, and what it says.
+    """One observation of a run, with its record and measurement.
 
     Arguments:
         observed: the observation, with rows that players generated if they were looked at closely.
@@ -157,15 +156,8 @@ class Playthrough:
         for record in history:
             self._monitor.remember(record)
         self._monitor.measurements.extend(looked)
-        self._observe = partial(
-            engine,
-            game,
-            seed=seed,
-            moves=moves,
-            measurements=measurements or Measurements(),
-            keep_states=keep_states,
-            **options,
-        )
+        options.update(seed=seed, moves=moves, measurements=measurements or Measurements(), keep_states=keep_states)
+        self._observe = partial(engine, game, **options)
         self._first: Observation | None = None
         self._last: Observation | None = None
 
@@ -182,10 +174,9 @@ class Playthrough:
             self._first, self._last = self._first or observed, observed
             phase = monitor.phase
             record = monitor.read(observed)
-            come = () if phases is None else tuple(phases.change(k) for k in range(phase + 1, monitor.phase + 1))
-            yield Step(
-                observed, record, monitor.measurements[-1] if observed.close and monitor.measurements else None, come
-            )
+            changes = () if phases is None else tuple(phases.change(k) for k in range(phase + 1, monitor.phase + 1))
+            measurement = monitor.measurements[-1] if observed.close and monitor.measurements else None
+            yield Step(observed, record, measurement, changes)
 
     @property
     def prediction(self) -> Prediction:
@@ -193,7 +184,7 @@ class Playthrough:
         return self._monitor.prediction
 
     def outcome(self) -> Outcome:
-        """What came of it, once all steps were made, or of a history that goes to the end."""
+        """The outcome of the run, once its steps or its history have reached the end."""
         last = self._last
         if last is None:
             record = self._monitor.last

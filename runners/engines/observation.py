@@ -58,7 +58,7 @@ class Observation:
     @property
     def held_out(self) -> Mapping[Hashable, float | None]:
         """Mean log-density of each player's holdout, in nats a row."""
-        return {player: found.get("held_out") for player, found in self.figures.items()}
+        return {player: values.get("held_out") for player, values in self.figures.items()}
 
     @property
     def means(self) -> NDArray[Any] | None:
@@ -155,12 +155,11 @@ class PlayerArrays(Sequence[PlayerView]):
         if isinstance(views, PlayerArrays):
             return views
         here = np.ones(len(views), bool) if present is None else present
-        means = [view.mean for view, counts in zip(views, here, strict=True) if counts]
-        known = [mean for mean in means if mean is not None]
+        means = [view.mean for view, is_here in zip(views, here, strict=True) if is_here and view.mean is not None]
         mean: NDArray[Any] | None = None
-        if known and len(known) == len(means) and len({mean.shape for mean in known}) == 1:
-            mean = np.full((len(views), *known[0].shape), np.nan)
-            mean[here] = known
+        if len(means) == np.count_nonzero(here) and len({mean.shape for mean in means}) == 1:
+            mean = np.full((len(views), *means[0].shape), np.nan)
+            mean[here] = means
         return PlayerArrays(
             np.array([view.moves for view in views]),
             mean,
@@ -209,7 +208,7 @@ def total_rejected(players: Sequence[PlayerView]) -> int:
 @final
 @dataclass(frozen=True, eq=False)
 class Measurements:
-    """What is asked, and how often.
+    """What is measured of the players, and how often.
 
     Arguments:
         rows: rows that each player generates for measurement; 0 for none.
@@ -259,20 +258,19 @@ class Measurements:
 def measured(
     players: Mapping[Hashable, Player], measurements: Measurements, *, first: bool, last: bool
 ) -> dict[str, Any]:
-    """What players in this process answer, as the fields of an `Observation`."""
-    found: dict[str, Any] = {}
+    """Measures players in this process; returns fields of an `Observation`."""
+    fields: dict[str, Any] = {}
     if measurements.rows:
-        found["samples"] = {name: evaluation.measure(p, measurements.rows) for name, p in players.items()}
+        fields["samples"] = {name: evaluation.measure(p, measurements.rows) for name, p in players.items()}
     if measurements.regret_steps and not first:
         steps = measurements.regret_steps
-        found["regret_estimates"] = {name: evaluation.estimate_regret(p, steps) for name, p in players.items()}
+        fields["regret_estimates"] = {name: evaluation.estimate_regret(p, steps) for name, p in players.items()}
     if measurements.test is not None:
-        tests = {name: measurements.test_of(name) for name in players}
-        found["scores"] = {
+        fields["scores"] = {
             name: evaluation.score(p, rows, measurements.label)
             for name, p in players.items()
-            if (rows := tests[name]) is not None
+            if (rows := measurements.test_of(name)) is not None
         }
     if last or (measurements.count > 2 and not first):
-        found["figures"] = {name: figures(p) for name, p in players.items()}
-    return found
+        fields["figures"] = {name: figures(p) for name, p in players.items()}
+    return fields

@@ -73,13 +73,13 @@ class PrivateTexts:
     def of(game: Game) -> "PrivateTexts | None":
         """Those of a game; None if no player has texts."""
         parts = [part for player in game.players for part in game.specs[player].parts]
-        found = [part[v.name] for part in parts for v in part.space if is_text(v)]
-        return PrivateTexts(found) if found else None
+        texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
+        return PrivateTexts(texts) if texts else None
 
     def copied(self, texts: Sequence[str]) -> float | None:
         """The share of passages that are among them; None of texts that are shorter than a passage."""
-        found = [passage in self._passages for passage in _passages(texts)]
-        return sum(found) / len(found) if found else None
+        matches = [passage in self._passages for passage in _passages(texts)]
+        return sum(matches) / len(matches) if matches else None
 
 
 def _passages(texts: Sequence[str]) -> Iterator[tuple[str, ...]]:
@@ -109,7 +109,9 @@ class RealRows:
     def of(game: Game, classes: NDArray[np.float64] | None) -> "RealRows | None":
         """Those of the variables that all private rows have; None without any, or if rows are too long to compare."""
         parts = [part for player in game.players for part in game.specs[player].parts]
-        space = _shared([part.space for part in parts])
+        space = parts[0].space if parts else None
+        for part in parts[1:]:
+            space = None if space is None else space.intersection(part.space)
         if space is None or sum(v.size * (v.categories or 1) for v in space) > _MOST_FEATURES:
             return None
         rng = np.random.default_rng(0)
@@ -127,31 +129,23 @@ class RealRows:
             batch: what a player generated.
             shares: its class shares, `[k]`.
         """
-        made = None if batch is None or len(batch) < 2 else self._view(batch.select(slice(_ROWS)))
-        if made is None:
+        generated = None if batch is None or len(batch) < 2 else self._view(batch.select(slice(_ROWS)))
+        if generated is None:
             return None
-        made = made / self._scale
-        real, varied = self._rows.var(axis=0).sum(), made.var(axis=0).sum()
+        generated = generated / self._scale
+        real, varied = self._rows.var(axis=0).sum(), generated.var(axis=0).sum()
         lost = None
         if shares is not None and self._classes is not None and len(shares) == len(self._classes):
             lost = int(((self._classes > 0) & (shares < _LOST * self._classes)).sum())
-        return Variety(float(varied / real) if real else 1.0, energy_test(self._rows, made).coefficient, lost)
+        return Variety(float(varied / real) if real else 1.0, energy_test(self._rows, generated).coefficient, lost)
 
 
 def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
     return features(batch, space) if all(name in batch.space for name in space.names) else None
 
 
-def _shared(spaces: Sequence[Space]) -> Space | None:
-    """The variables that all have."""
-    found = spaces[0] if spaces else None
-    for space in spaces[1:]:
-        found = None if found is None else found.intersection(space)
-    return found
-
-
-_MOST_COMPARED, _COMPARED = 200, 300
-"""Players whose variety is compared with that of real rows, and real rows for it."""
+_MOST_COMPARED = 200
+"""Players whose variety is compared with that of real rows."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -185,7 +179,7 @@ class Measurement:
 
     def figure(self, name: str) -> tuple[float | None, ...]:
         """One figure of all players, by its name in `agents.measures`."""
-        return tuple(found.get(name) for found in self.figures)
+        return tuple(figures.get(name) for figures in self.figures)
 
     @property
     def held_out(self) -> tuple[float | None, ...]:
@@ -195,8 +189,8 @@ class Measurement:
     @property
     def bits_per_byte(self) -> float | None:
         """Mean over players of the bits per byte of test texts; None without any."""
-        known = [s.bits_per_byte for s in self.scores if s is not None and s.bits_per_byte is not None]
-        return sum(known) / len(known) if known else None
+        bits = [s.bits_per_byte for s in self.scores if s is not None and s.bits_per_byte is not None]
+        return sum(bits) / len(bits) if bits else None
 
     @property
     def bits_together(self) -> float | None:
@@ -233,7 +227,7 @@ class Quality:
 
 
 class Labeller(Protocol):
-    """What tells the classes of generated rows."""
+    """Classifies generated rows."""
 
     @property
     def carrier(self) -> str | None:
@@ -274,8 +268,8 @@ class References:
 
     def shares(self, batch: Batch) -> NDArray[np.float64] | None:
         """Class shares of what the judge looks at, `[k]`; None without it, and where it is of no class."""
-        found = np.asarray(self.judge.shares(batch[self.variable])) if self.variable in batch.space else None
-        return found if found is not None and found.any() else None
+        shares = np.asarray(self.judge.shares(batch[self.variable])) if self.variable in batch.space else None
+        return shares if shares is not None and shares.any() else None
 
     def classes(self, batch: Batch) -> NDArray[Any] | None:
         """The class of each row, `[n]`; None without what the judge looks at."""
@@ -306,10 +300,12 @@ class Examiner:
     alphabets: Mapping[str, Alphabet] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        labels = {label_of(self.game.space(player)) for player in self.game.players} - {None}
-        held = self.label is None or any(self.label in self.game.space(player) for player in self.game.players)
-        if self.label is None or not held:
-            object.__setattr__(self, "label", labels.pop() if self.label is None and len(labels) == 1 else None)
+        spaces = [self.game.space(player) for player in self.game.players]
+        if self.label is None:
+            labels = set(map(label_of, spaces)) - {None}
+            object.__setattr__(self, "label", labels.pop() if len(labels) == 1 else None)
+        elif not any(self.label in space for space in spaces):
+            object.__setattr__(self, "label", None)
 
     @cached_property
     def predicted(self) -> NDArray[np.float64] | None:
@@ -321,10 +317,9 @@ class Examiner:
             return None
         if self.label is None and any(self.game.specs[p].class_shares is None for p in self.game.players):
             return None
+        carrier = None if self.references is None else self.references.carrier
         try:
-            return predicted_mixtures(
-                self.game, self.label, carrier=None if self.references is None else self.references.carrier
-            )
+            return predicted_mixtures(self.game, self.label, carrier=carrier)
         except (UnanchoredError, GameError):  # no real data somewhere, or rows of unknown class
             return None
 
@@ -347,19 +342,16 @@ class Examiner:
         """
         if len(self.game.players) > _MOST_COMPARED:
             return None
-        known = self.references
-        if not isinstance(known, References):
-            label = self.label
-            if label is None:
-                return RealRows.of(self.game, None)
-            parts = [part for p in self.game.players for part in self.game.specs[p].parts if label in part.space]
-            return RealRows.of(self.game, class_shares_among(parts, label) if parts else None)
-
-        chosen = np.random.default_rng(0).permutation(len(known.labels))[:_COMPARED]
-        told = [self.game.specs[p].class_shares for p in self.game.players]
-        owned = [shares for shares in told if shares is not None]
-        classes = np.mean(owned, axis=0) if owned else np.bincount(known.labels) / len(known.labels)
-        return RealRows(known.features[chosen], known.view, classes)
+        references, specs = self.references, [self.game.specs[p] for p in self.game.players]
+        if isinstance(references, References):
+            chosen = np.random.default_rng(0).permutation(len(references.labels))[:_ROWS]
+            owned = [spec.class_shares for spec in specs if spec.class_shares is not None]
+            classes = np.mean(owned, axis=0) if owned else np.bincount(references.labels) / len(references.labels)
+            return RealRows(references.features[chosen], references.view, classes)
+        if self.label is None:
+            return RealRows.of(self.game, None)
+        parts = [part for spec in specs for part in spec.parts if self.label in part.space]
+        return RealRows.of(self.game, class_shares_among(parts, self.label) if parts else None)
 
     def predicted_of(self, player: Hashable) -> NDArray[np.float64] | None:
         """Predicted class shares of one player, `[k]`; None where nothing is predicted."""
@@ -395,14 +387,11 @@ class Examiner:
     def examine(self, observed: Observation) -> Measurement:
         """The measurement of a close observation."""
         players = tuple(self.game.players)
-        shares = tuple(self.shares(observed.samples.get(p)) for p in players)
-        predicted = [self.predicted_of(p) for p in players]
-        varieties = tuple(
-            self._variety(observed.samples.get(p), found) for p, found in zip(players, shares, strict=True)
-        )
+        samples = [observed.samples.get(p) for p in players]
+        shares = tuple(map(self.shares, samples))
         distances = [
-            None if found is None or told is None else total_variation(found, told)
-            for found, told in zip(shares, predicted, strict=True)
+            None if measured is None or predicted is None else total_variation(measured, predicted)
+            for measured, predicted in zip(shares, map(self.predicted_of, players), strict=True)
         ]
         return Measurement(
             observed.time,
@@ -413,7 +402,7 @@ class Examiner:
             tuple(observed.regret_estimates.get(p) for p in players),
             tuple(observed.figures.get(p, {}) for p in players),
             tuple(observed.scores.get(p) for p in players),
-            varieties=varieties,
+            varieties=tuple(map(self._variety, samples, shares)),
         )
 
     @cached_property
@@ -423,14 +412,14 @@ class Examiner:
 
     def _variety(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
         """What is left of the variety of real rows, and of texts how many are copied, repeated, or of no known kind."""
-        found = None if self.real is None else self.real.compare(batch, shares)
+        variety = None if self.real is None else self.real.compare(batch, shares)
         text = None if batch is None else next((v.name for v in batch.space if is_text(v)), None)
-        if found is None or batch is None or text is None:
-            return found
-        texts, known = decode_texts(batch[text]), self.references
-        judge = known.judge if isinstance(known, References) and known.variable == text else None
+        if variety is None or batch is None or text is None:
+            return variety
+        texts, references = decode_texts(batch[text]), self.references
+        judge = references.judge if isinstance(references, References) and references.variable == text else None
         return replace(
-            found,
+            variety,
             distinct=distinct_ngrams(texts),
             copied=None if self.private_texts is None else self.private_texts.copied(texts),
             unknown=None if judge is None else float(1 - judge.known(batch[text]).mean()),
@@ -448,41 +437,30 @@ class Examiner:
         Distances that fewer rows than features would have to give are left out. Errors of class shares are told where
         the `shares` are given.
         """
-        if not isinstance(self.references, References) or not batch or self.references.variable not in batch.space:
+        real = self.references
+        if not isinstance(real, References) or not batch or real.variable not in batch.space:
             return None
         if find_spec("torchmetrics") is None:  # texts have a judge without it
             return None
         from ...agents.models.neural.judge import frechet_distance, two_sample_test
 
-        known = self.references
-        varied: dict[str, Any] = {}
-        if is_text(batch.space[known.variable]):
-            texts = decode_texts(batch[known.variable])
-            varied = {
-                "distinct": distinct_ngrams(texts),
-                "similarity": self_similarity(texts),
-                "share_errors": None if shares is None else known.judge.share_errors(shares, len(batch)).tolist(),
-            }
-        made = known.judge.features(batch[known.variable])
-        own = np.isin(known.labels, self.own_classes(player))
+        generated = real.judge.features(batch[real.variable])
+        own = np.isin(real.labels, self.own_classes(player))
         parts = {"own": own, "other": ~own, "all": np.ones_like(own)}
-        enough = known.features.shape[1] + 1  # fewer rows have no covariance of full rank
-        shown = {name: rows for name, rows in parts.items() if min(rows.sum(), len(made)) >= enough}
-        frechet = {name: frechet_distance(known.features[rows], made) for name, rows in shown.items()}
-        like = self._like_predicted(player, len(made), rng) if len(made) >= enough else None
-        found = None if like is None else two_sample_test(known.features[like], made, rng)
-        if found is None:
-            return Quality(frechet, None, None, **varied)
-        return Quality(frechet, found.accuracy, found.p_value, **varied)
-
-    def _like_predicted(self, player: Hashable, n: int, rng: np.random.Generator) -> NDArray[np.int64] | None:
-        """Positions of n real rows, drawn without repetition, with the predicted class shares."""
-        predicted = self.predicted_of(player)
-        if not isinstance(self.references, References) or predicted is None:
-            return None
-        counts = rng.multinomial(n, predicted)
-        places = [np.flatnonzero(self.references.labels == c) for c in range(len(counts))]
-        if any(count > len(rows) for count, rows in zip(counts, places, strict=True)):
-            return None
-        chosen = [rng.choice(rows, count, replace=False) for count, rows in zip(counts, places, strict=True)]
-        return np.concatenate(chosen)
+        enough = real.features.shape[1] + 1  # fewer rows have no covariance of full rank
+        shown = {name: rows for name, rows in parts.items() if min(rows.sum(), len(generated)) >= enough}
+        frechet = {name: frechet_distance(real.features[rows], generated) for name, rows in shown.items()}
+        test = None
+        if len(generated) >= enough and (predicted := self.predicted_of(player)) is not None:
+            # As many real rows, with the predicted class shares, drawn without repetition.
+            counts = rng.multinomial(len(generated), predicted)
+            draws = [(np.flatnonzero(real.labels == c), count) for c, count in enumerate(counts)]
+            if all(count <= len(rows) for rows, count in draws):
+                chosen = np.concatenate([rng.choice(rows, count, replace=False) for rows, count in draws])
+                test = two_sample_test(real.features[chosen], generated, rng)
+        quality = Quality(frechet, None, None) if test is None else Quality(frechet, test.accuracy, test.p_value)
+        if not is_text(batch.space[real.variable]):
+            return quality
+        texts = decode_texts(batch[real.variable])
+        errors = None if shares is None else real.judge.share_errors(shares, len(batch)).tolist()
+        return replace(quality, distinct=distinct_ngrams(texts), similarity=self_similarity(texts), share_errors=errors)

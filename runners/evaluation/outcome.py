@@ -20,6 +20,7 @@ from ...games.theory.mixtures import total_variation
 from ...topology.old_names import old_member, takes_old
 from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
 from ..storage.paths import finite
+from .comparison import Array
 from .costs import attack_name, honest_error, honesty_sentence, privacy_figures
 from .diagnosis import Diagnosis, diagnose, judge_variety
 from .examiner import Examiner, Measurement, Quality, References, Variety
@@ -87,8 +88,8 @@ class PlayerOutcome:
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}
-        known = "".join(f", {name}={value:.3g}" for name, value in figures.items() if value is not None)
-        return f"<PlayerOutcome {self.title}: {self.moves:,} moves{known}>"
+        listed = "".join(f", {name}={value:.3g}" for name, value in figures.items() if value is not None)
+        return f"<PlayerOutcome {self.title}: {self.moves:,} moves{listed}>"
 
     @property
     def title(self) -> str:
@@ -142,7 +143,7 @@ class PlayerOutcome:
 @takes_old(looks="measurements")
 @dataclass(frozen=True, eq=False)
 class Outcome:
-    """What a run leaves.
+    """The result of a run.
 
     Arguments:
         runner: the engine.
@@ -203,9 +204,9 @@ class Outcome:
     def headline(self) -> str:
         """What happened, in one sentence."""
         if self.honest_error is not None:
-            fared = honesty_sentence({p.player: p.conduct for p in self.players}, self.honest_error)
-            if fared is not None:
-                return f"{fared[0].upper()}{fared[1:]}."
+            sentence = honesty_sentence({p.player: p.conduct for p in self.players}, self.honest_error)
+            if sentence is not None:
+                return f"{sentence[0].upper()}{sentence[1:]}."
         verdicts = {comparison.verdict for comparison in self.diagnosis.comparisons}
         theory = "; theory and measurement differ" if "disagrees" in verdicts else ""
         if verdicts == {"agrees"}:
@@ -221,7 +222,7 @@ class Outcome:
 
     def _learned(self) -> str | None:
         """How many players learned all classes; None where not all of them should, or none had to learn one."""
-        players = () if isinstance(self.players, LazySequence) else [p for p in self.players if p.present]
+        players = [p for p in _examined(self) if p.present]
         if not players or any(p.mixture is None or p.predicted_mixture is None for p in players):
             return None
         goals = {frozenset(np.flatnonzero(np.asarray(p.predicted_mixture) >= CAN_GENERATE)) for p in players}
@@ -238,25 +239,25 @@ class Outcome:
         `class_names` are there only where classes have names.
         """
         columns = [c for c in RUN_COLUMNS if self.honest_error is not None or not c.name.startswith("honest_error.")]
-        found = {column.name: column.read(self) for column in columns}
-        if found["class_names"] is None:
-            del found["class_names"]
-        return found
+        figures = {column.name: column.read(self) for column in columns}
+        if figures["class_names"] is None:
+            del figures["class_names"]
+        return figures
 
     def frame(self) -> Any:
         """A pandas frame with a row a player, the columns of `players.json`; those without any value come last."""
         import pandas as pd
 
-        found = pd.DataFrame(player_rows(self.players))
-        return found[sorted(found, key=lambda name: bool(found[name].isna().all()))]
+        frame = pd.DataFrame(player_rows(self.players))
+        return frame[sorted(frame, key=lambda name: bool(frame[name].isna().all()))]
 
     def summary(self) -> dict[str, Any]:
         """The same for JSON, a dictionary for each section; null where a figure does not apply or is not finite."""
-        found: dict[str, Any] = {}
+        sections: dict[str, Any] = {}
         for name, value in self.figures().items():
             section, dot, key = name.rpartition(".")
-            (found.setdefault(section, {}) if dot else found)[key] = value
-        cleaned: dict[str, Any] = finite(found)
+            (sections.setdefault(section, {}) if dot else sections)[key] = value
+        cleaned: dict[str, Any] = finite(sections)
         return cleaned
 
     def draw_convergence(self) -> "Picture | None":
@@ -267,9 +268,9 @@ class Outcome:
 
     def __str__(self) -> str:
         """What happened in a sentence, and the main figures, a line each."""
-        known = _main_figures(self.figures())
-        wide = max(map(len, known), default=0)
-        return "\n".join([self.headline, *(f"{meaning:{wide}}  {text}" for meaning, text in known.items())])
+        texts = _main_figures(self.figures())
+        width = max(map(len, texts), default=0)
+        return "\n".join([self.headline, *(f"{meaning:{width}}  {text}" for meaning, text in texts.items())])
 
     def _repr_html_(self) -> str:
         """What happened, the main figures, and the curves where there is a closed form."""
@@ -310,8 +311,8 @@ def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | No
     """
     import pandas as pd  # slow to import, and only a notebook needs it
 
-    known = _main_figures(figures)
-    html = f"<p><b>{escape(headline)}</b></p>{pd.DataFrame({'': known.values()}, index=list(known)).to_html()}"
+    texts = _main_figures(figures)
+    html = f"<p><b>{escape(headline)}</b></p>{pd.DataFrame({'': texts.values()}, index=list(texts)).to_html()}"
     if picture is not None:
         url = base64.b64encode(picture._repr_png_()).decode()
         html += f'<img alt="Error and regret over moves per player" src="data:image/png;base64,{url}">'
@@ -320,8 +321,8 @@ def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | No
 
 def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
     """The main figures of a run that are known, by what they mean."""
-    known = {c.meaning: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
-    return {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in known.items()}
+    values = {c.meaning: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
+    return {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
 
 
 Number: TypeAlias = float | None
@@ -336,8 +337,8 @@ def _class_names(examiner: Examiner | None) -> tuple[str, ...]:
     if examiner is None or examiner.label is None:
         return ()
     specs = examiner.game.specs.values()
-    found = (column for spec in specs for column in spec.columns if column.variable == examiner.label)
-    words = () if (column := next(found, None)) is None else column.words
+    labels = (column for spec in specs for column in spec.columns if column.variable == examiner.label)
+    words = () if (column := next(labels, None)) is None else column.words
     if words == tuple(map(str, range(len(words)))):
         return ()
     return words if len(words) != 1 else (*words, f"not {words[0]}")  # a single category is one of two
@@ -347,15 +348,11 @@ def player_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
     """The figures of players as `players.json` holds them; names of owners and classes only if there are any."""
     columns = [column for column in PLAYER_COLUMNS if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
-    for name in _NAMES:
+    for name in ("owner", "own_class_names", "shares_by_class", "predicted_by_class"):
         if all(row[name] is None for row in rows):
             for row in rows:
                 del row[name]
     return rows
-
-
-_NAMES = ("owner", "own_class_names", "shares_by_class", "predicted_by_class")
-"""Figures of players that say in words what others say in numbers."""
 
 
 def _listed(shares: NDArray[np.float64] | None) -> list[float] | None:
@@ -366,29 +363,13 @@ def _frechet(classes: str) -> Callable[[PlayerOutcome], Number]:
     return lambda p: None if p.quality is None else p.quality.frechet.get(classes)
 
 
-def _answer(name: str, player: PlayerOutcome) -> Number:
-    return player.figures.get(name)
+def _measure(name: str) -> Callable[[PlayerOutcome], Number]:
+    return lambda p: p.figures.get(name)
 
 
-def _gain(player: PlayerOutcome) -> Number:
-    return None if player.regret_estimate is None else player.regret_estimate.gain
-
-
-def _known(outcome: Outcome, read: Callable[[PlayerOutcome], Number]) -> list[float]:
-    """A figure of the players that have it; a game of arrays has no players to ask."""
-    players = () if isinstance(outcome.players, LazySequence) else outcome.players
-    return [value for value in map(read, players) if value is not None]
-
-
-def _largest_estimate(outcome: Outcome) -> tuple[Number, Number]:
-    """The largest estimate of a regret and its standard error."""
-    players = () if isinstance(outcome.players, LazySequence) else outcome.players
-    estimates = [(p.regret_estimate.gain, p.regret_estimate.error) for p in players if p.regret_estimate is not None]
-    return max(estimates, key=lambda estimate: estimate[0], default=(None, None))
-
-
-def _mean(values: Sequence[float]) -> Number:
-    return float(np.mean(values)) if values else None
+def _examined(outcome: Outcome) -> Sequence[PlayerOutcome]:
+    """The players of a run; none of a game of arrays, whose players are not examined."""
+    return () if isinstance(outcome.players, LazySequence) else outcome.players
 
 
 Subject = TypeVar("Subject")
@@ -420,6 +401,15 @@ class Column(Generic[Subject]):
         return self.kind in (str, str | None, int, Count, float, Number)
 
 
+def _fields(part: str, *, written: bool = True, **meanings: str) -> list[Column[PlayerOutcome]]:
+    """A column for each named field of a part of `PlayerOutcome`, such as `scores`; None without that part."""
+
+    def reader(name: str) -> Callable[[PlayerOutcome], Number]:
+        return lambda player: None if (values := getattr(player, part)) is None else getattr(values, name)
+
+    return [Column(name, Number, meaning, reader(name), written) for name, meaning in meanings.items()]
+
+
 PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("player", str, "player", lambda p: str(p.player)),
     Column("owner", str | None, "whose rows it has", lambda p: p.owner),
@@ -430,7 +420,7 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("error", Number, "distance", lambda p: p.error),
     Column("floor", Number, "predicted distance", lambda p: p.floor),
     Column("error_ratio", Number, "measured ÷ predicted distance", lambda p: p.error_ratio, written=False),
-    *(Column(m.name, Number, m.title, partial(_answer, m.name)) for m in MEASURES),
+    *(Column(m.name, Number, m.title, _measure(m.name)) for m in MEASURES),
     Column("own_classes", list[int], "classes in its private data", lambda p: p.own_classes),
     Column("own_class_names", list[str] | None, "classes in its private data", lambda p: p.own_class_names),
     Column("generates", list[int], "classes that it generates", lambda p: p.generates),
@@ -461,12 +451,9 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
         "what a clone gained by learning on (nats), a lower bound of the regret, ± standard error",
         lambda p: p.regret_estimate and asdict(p.regret_estimate),
     ),
-    Column("accuracy", Number, "accuracy", lambda p: p.accuracy),
-    Column("auc", Number, "AUC", lambda p: p.auc),
-    Column("log_class", Number, "log-probability of the true class", lambda p: p.scores and p.scores.log_class),
-    Column("log_density", Number, "log-density of test rows", lambda p: p.scores and p.scores.log_density),
-    Column("bits_per_byte", Number, "bits per byte of test texts", lambda p: p.scores and p.scores.bits_per_byte),
-    Column("untouched", Number, "bits per byte before it learned", lambda p: p.scores and p.scores.untouched),
+    *_fields("scores", accuracy="accuracy", auc="AUC"),
+    *_fields("scores", log_class="log-probability of the true class", log_density="log-density of test rows"),
+    *_fields("scores", bits_per_byte="bits per byte of test texts", untouched="bits per byte before it learned"),
     Column(
         "quality",
         dict[str, Any] | None,
@@ -476,34 +463,10 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column("frechet_own", Number, "Fréchet distance to real rows of own classes", _frechet("own"), written=False),
     Column("frechet_other", Number, "Fréchet distance to real rows of other classes", _frechet("other"), written=False),
     Column("frechet_all", Number, "Fréchet distance to real rows of all classes", _frechet("all"), written=False),
-    Column(
-        "two_sample",
-        Number,
-        "accuracy with which generated rows are told from real ones",
-        lambda p: p.quality and p.quality.two_sample,
-        written=False,
-    ),
-    Column(
-        "distinct",
-        Number,
-        "different pairs of words among all in its texts",
-        lambda p: p.quality and p.quality.distinct,
-        written=False,
-    ),
-    Column(
-        "similarity",
-        Number,
-        "how alike two of its texts are on average",
-        lambda p: p.quality and p.quality.similarity,
-        written=False,
-    ),
-    Column(
-        "diversity",
-        Number,
-        "variance of what it generates ÷ that of real rows",
-        lambda p: p.variety and p.variety.diversity,
-        written=False,
-    ),
+    *_fields("quality", two_sample="accuracy with which generated rows are told from real ones", written=False),
+    *_fields("quality", distinct="different pairs of words among all in its texts", written=False),
+    *_fields("quality", similarity="how alike two of its texts are on average", written=False),
+    *_fields("variety", diversity="variance of what it generates ÷ that of real rows", written=False),
     Column(
         "distance_real",
         Number,
@@ -514,13 +477,12 @@ PLAYER_COLUMNS: tuple[Column[PlayerOutcome], ...] = (
     Column(
         "lost_classes", Number, "real classes that it has lost", lambda p: p.variety and p.variety.lost, written=False
     ),
-    Column("copied", Number, "share of passages copied from private texts", lambda p: p.variety and p.variety.copied),
-    Column("unknown", Number, "share of texts of none of the kinds", lambda p: p.variety and p.variety.unknown),
+    *_fields("variety", copied="share of passages copied from private texts"),
+    *_fields("variety", unknown="share of texts of none of the kinds"),
     Column("verified", Number, "share of rows heard that its verifier let pass", lambda p: p.verified, written=False),
     Column("rejected", dict[str, int], "messages refused, by reason", lambda p: dict(p.rejected)),
     Column("staleness", Number, "staleness (moves)", lambda p: p.staleness),
-    Column("epsilon", Number, "ε spent", lambda p: p.privacy and p.privacy.epsilon),
-    Column("delta", Number, "δ spent", lambda p: p.privacy and p.privacy.delta),
+    *_fields("privacy", epsilon="ε spent", delta="δ spent"),
     Column("exhausted", bool | None, "budget of privacy is exhausted", lambda p: p.privacy and p.privacy.exhausted),
 )
 """The figures of a player, in the order of `players.json`."""
@@ -536,10 +498,24 @@ def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column[Outcome]]
         yield Column(f"{name}.{key}", kind, meaning, reader(key))
 
 
-def _over_players(name: str, meaning: str, read: Callable[[PlayerOutcome], Number]) -> Iterator[Column[Outcome]]:
-    """The largest and the mean value of a figure, over the players that have it."""
-    yield Column(f"{name}.max", Number, f"largest {meaning}", lambda o: max(_known(o, read), default=None))
-    yield Column(f"{name}.mean", Number, f"mean {meaning}", lambda o: _mean(_known(o, read)))
+def _over_players(name: str, meaning: str) -> Iterator[Column[Outcome]]:
+    """The largest and the mean value of an attribute of players, over those that have it."""
+
+    def read(combine: Callable[[list[float]], Any], outcome: Outcome) -> Number:
+        values = [value for player in _examined(outcome) if (value := getattr(player, name)) is not None]
+        return float(combine(values)) if values else None
+
+    yield Column(f"{name}.max", Number, f"largest {meaning}", partial(read, max))
+    yield Column(f"{name}.mean", Number, f"mean {meaning}", partial(read, np.mean))
+
+
+def _gap_estimate(outcome: Outcome) -> tuple[Number, Number, Number]:
+    """The largest estimate of a regret, its standard error, and the mean estimate."""
+    estimates = [p.regret_estimate for p in _examined(outcome) if p.regret_estimate is not None]
+    if not estimates:
+        return None, None, None
+    largest = max(estimates, key=lambda estimate: estimate.gain)
+    return largest.gain, largest.error, float(np.mean([estimate.gain for estimate in estimates]))
 
 
 RUN_COLUMNS: tuple[Column[Outcome], ...] = (
@@ -557,12 +533,12 @@ RUN_COLUMNS: tuple[Column[Outcome], ...] = (
     Column("predicted.rate", Number, "predicted slope", lambda o: o.prediction.rate),
     Column("predicted.noise_floor_rms", Number, "predicted distance", lambda o: o.prediction.noise_floor_rms),
     Column("measured.rate", Number, "measured slope", lambda o: o.rate),
-    *_over_players("total_variation", "total variation", lambda p: p.total_variation),
-    *_over_players("accuracy", "accuracy", lambda p: p.accuracy),
-    *_over_players("auc", "AUC", lambda p: p.auc),
-    Column("nash_gap_estimate.max", Number, "largest estimate of a regret (nats)", lambda o: _largest_estimate(o)[0]),
-    Column("nash_gap_estimate.error", Number, "standard error of that estimate", lambda o: _largest_estimate(o)[1]),
-    Column("nash_gap_estimate.mean", Number, "mean estimate of a regret (nats)", lambda o: _mean(_known(o, _gain))),
+    *_over_players("total_variation", "total variation"),
+    *_over_players("accuracy", "accuracy"),
+    *_over_players("auc", "AUC"),
+    Column("nash_gap_estimate.max", Number, "largest estimate of a regret (nats)", lambda o: _gap_estimate(o)[0]),
+    Column("nash_gap_estimate.error", Number, "standard error of that estimate", lambda o: _gap_estimate(o)[1]),
+    Column("nash_gap_estimate.mean", Number, "mean estimate of a regret (nats)", lambda o: _gap_estimate(o)[2]),
     *_section("privacy", Count, budgets="players with a budget of privacy"),
     *_section("privacy", Number, epsilon_max="largest ε spent", delta_max="largest δ spent"),
     *_section("privacy", Count, exhausted="players whose budget is spent"),
@@ -600,18 +576,15 @@ def conclude(
     phases = monitor.phases
     if monitor.last is None:
         raise ValueError("the monitor has seen no observation, expected at least one")
-    errors, regrets = (
-        found if found is None or phases is None else found[phases.present[-1]]
-        for found in (monitor.errors(), monitor.regrets())
-    )
-    rms = None if errors is None else float(np.sqrt((errors**2).mean()))
-    prediction = monitor.replayed()
+    errors, regrets, prediction = monitor.errors(), monitor.regrets(), monitor.replayed()
     diagnosis = _diagnosis(game, monitor, prediction)
-    if isinstance(game, FleetGame):
-        players: Sequence[PlayerOutcome] = _array_players(monitor, last)
-    else:
+    players = _players(monitor, last, regrets, errors, prediction.floors if isinstance(game, Game) else None)
+    if isinstance(game, Game):
         examiner = examiner or Examiner(game)
-        players = _players(game, monitor, last, examiner, prediction, np.random.default_rng(seed))
+        players = list(_with_measurements(players, game, monitor, last, examiner, seed))
+    if phases is not None:
+        errors, regrets = (None if values is None else values[phases.present[-1]] for values in (errors, regrets))
+    rms = None if errors is None else float(np.sqrt((errors**2).mean()))
     return Outcome(
         runner=runner,
         seed=seed,
@@ -632,7 +605,7 @@ def conclude(
         aside=last.aside,
         privacy=privacy_figures(game, last.players, changing=monitor.changing),
         honest_error=None if isinstance(game, FleetGame) else honest_error(game, monitor, prediction),
-        changes=() if phases is None else changes_of(monitor.trace.together, monitor.last.time, phases),
+        changes=() if phases is None else tuple(_changes(monitor.trace.together, monitor.last.time, phases)),
         graph=None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph,
     )
 
@@ -643,146 +616,121 @@ def _diagnosis(game: Game | FleetGame, monitor: Monitor, prediction: Prediction)
         return diagnose(game, monitor.trace, prediction)
     if (phases := monitor.phases) is not None:
         trace, begun = final_phase(monitor.trace, phases)
-        return diagnose(phases.games[-1], trace, _of_last_phase(prediction, monitor, phases), before=begun)
-    found = diagnose(game, monitor.trace, prediction, senders=monitor.senders(prediction.replay))
+        if prediction.replay is None or prediction.floors is None:
+            prediction = phases.prediction(len(phases) - 1)
+        else:  # cut it down to the same records and players
+            here = phases.present[-1]
+            late = np.flatnonzero([record.time >= phases.starts[-1] for record in monitor.trace.together])
+            prediction = replace(prediction, floors=prediction.floors[here], replay=prediction.replay.part(late, here))
+        return diagnose(phases.games[-1], trace, prediction, before=begun)
+    diagnosis = diagnose(game, monitor.trace, prediction, senders=monitor.senders(prediction.replay))
     evidence = monitor.evidence
-    if evidence is not monitor.trace and found.outcome != "stalled":  # measurements are too few to show a stall
-        found = diagnose(game, evidence, monitor.prediction, measured=True)
-    seen = ([v.diversity for v in measurement.varieties if v is not None] for measurement in monitor.measurements)
-    return judge_variety(found, game, [float(np.mean(known)) for known in seen if known])
+    if evidence is not monitor.trace and diagnosis.outcome != "stalled":  # measurements are too few to show a stall
+        diagnosis = diagnose(game, evidence, monitor.prediction, measured=True)
+    diversities = (
+        [v.diversity for v in measurement.varieties if v is not None] for measurement in monitor.measurements
+    )
+    return judge_variety(diagnosis, game, [float(np.mean(values)) for values in diversities if values])
 
 
 def _players(
-    game: Game,
-    monitor: Monitor,
-    last: Observation,
-    examiner: Examiner,
-    prediction: Prediction,
-    rng: np.random.Generator,
-) -> list[PlayerOutcome]:
-    errors, regrets, floors = monitor.errors(), monitor.regrets(), prediction.floors
-    phases = monitor.phases
-    measurement = monitor.measurements[-1] if monitor.measurements else None
-    names = _class_names(examiner)
-    if measurement is None or measurement.time != last.time:
-        measurement = examiner.examine(last) if phases is None else examine_present(examiner, last, phases)
-    judge = examiner if phases is None else replace(examiner, game=phases.games[-1])
-    players = []
-    for i, (name, view) in enumerate(zip(game.players, last.players, strict=True)):
-        here = phases is None or bool(phases.present[-1][i])
-        scores = measurement.scores[i]
-        if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
-            scores = replace(scores, untouched=initial.untouched)  # only the first measurement has it
-        passed, failed = view.received.get("passed", 0), view.received.get("failed", 0)
-        players.append(
-            PlayerOutcome(
-                player=name,
-                moves=view.moves,
-                regret=None if regrets is None or not here else float(regrets[i]),
-                error=None if errors is None or not here else float(errors[i]),
-                floor=None if floors is None or not here else float(floors[i]),
-                figures=measurement.figures[i],
-                mixture=measurement.shares[i],
-                predicted_mixture=judge.predicted_of(name) if here else None,
-                own_classes=examiner.own_classes(name),
-                rejected=view.rejected,
-                staleness=view.staleness,
-                regret_estimate=measurement.regrets[i],
-                scores=scores,
-                quality=judge.quality(name, last.samples.get(name), rng, measurement.shares[i]) if here else None,
-                present=here,
-                privacy=view.privacy,
-                conduct=attack_name(game.specs[name].conduct),
-                variety=measurement.varieties[i] if measurement.varieties else None,
-                verified=passed / (passed + failed) if passed + failed else None,
-                owner=None if game.specs[name].owner == str(name) else game.specs[name].owner,
-                class_names=names,
-            )
-        )
-    return players
-
-
-def _array_players(monitor: Monitor, last: Observation) -> LazySequence[PlayerOutcome]:
-    errors, regrets = monitor.errors(), monitor.regrets()
+    monitor: Monitor, last: Observation, regrets: Array | None, errors: Array | None, floors: Array | None
+) -> Sequence[PlayerOutcome]:
+    """The outcomes of players as far as records tell them, each made on demand; the arrays are `[N]`."""
 
     def make(i: int) -> PlayerOutcome:
-        view = last.players[i]
+        view, present = last.players[i], monitor.phases is None or bool(monitor.phases.present[-1][i])
+        passed, failed = view.received.get("passed", 0), view.received.get("failed", 0)
         return PlayerOutcome(
             player=monitor.players[i],
             moves=view.moves,
-            regret=None if regrets is None else float(regrets[i]),
-            error=None if errors is None else float(errors[i]),
-            floor=None,
+            regret=None if regrets is None or not present else float(regrets[i]),
+            error=None if errors is None or not present else float(errors[i]),
+            floor=None if floors is None or not present else float(floors[i]),
             figures={},
             mixture=None,
             predicted_mixture=None,
             own_classes=[],
             rejected=view.rejected,
             staleness=view.staleness,
+            present=present,
+            privacy=view.privacy,
+            verified=passed / (passed + failed) if passed + failed else None,
         )
 
     return LazySequence(len(last.players), make)
 
 
+def _with_measurements(
+    players: Sequence[PlayerOutcome], game: Game, monitor: Monitor, last: Observation, examiner: Examiner, seed: int
+) -> Iterator[PlayerOutcome]:
+    """Completes the outcomes of players from their specs and the last measurement."""
+    phases, class_names, rng = monitor.phases, _class_names(examiner), np.random.default_rng(seed)
+    measurement = monitor.measurements[-1] if monitor.measurements else None
+    if measurement is None or measurement.time != last.time:
+        measurement = examine_present(examiner, last, phases)
+    judge = examiner if phases is None else replace(examiner, game=phases.games[-1])
+    for i, (name, player) in enumerate(zip(game.players, players, strict=True)):
+        spec, scores = game.specs[name], measurement.scores[i]
+        if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
+            scores = replace(scores, untouched=initial.untouched)  # only the first measurement has it
+        yield replace(
+            player,
+            figures=measurement.figures[i],
+            mixture=measurement.shares[i],
+            predicted_mixture=judge.predicted_of(name) if player.present else None,
+            own_classes=examiner.own_classes(name),
+            regret_estimate=measurement.regrets[i],
+            scores=scores,
+            quality=judge.quality(name, last.samples.get(name), rng, measurement.shares[i]) if player.present else None,
+            conduct=attack_name(spec.conduct),
+            variety=measurement.varieties[i] if measurement.varieties else None,
+            owner=None if spec.owner == str(name) else spec.owner,
+            class_names=class_names,
+        )
+
+
 def final_phase(trace: Sequence[Record], phases: Phases) -> tuple[Sequence[Record], float]:
-    """The records of the last phase as those of a run of its own, and how long play had gone on before it.
+    """The records of the last phase as those of a run of `phases.games[-1]`, and the time of the first of them.
 
     They hold those present alone, and time, moves and messages are counted from the first of them.
-
-    Returns:
-        Records in a game of those present, `phases.games[-1]`, and the time of the first of them.
     """
     late = [k for k, record in enumerate(trace) if record.time >= phases.starts[-1]]
     if not late:
         return [], 0.0
     here, first = phases.present[-1], trace[late[0]]
-    return LazySequence(len(late), lambda k: _counted_from(trace[late[k]], first, here)), first.time
+    start = PlayerArrays.of(first.players, here)
+
+    def make(k: int) -> Record:
+        record = trace[late[k]]
+        now = PlayerArrays.of(record.players, here)
+        return replace(
+            record,
+            time=record.time - first.time,
+            seconds=record.seconds - first.seconds,
+            messages=record.messages - first.messages,
+            bytes=record.bytes - first.bytes,
+            undelivered=record.undelivered - first.undelivered,
+            players=PlayerArrays(
+                (now.moves - start.moves)[here],
+                None if now.mean is None else now.mean[here],
+                {name: (counts - start.received.get(name, 0))[here] for name, counts in now.received.items()},
+                now.staleness[here],
+                (now.rejected - start.rejected)[here],
+            ),
+            regrets=None if record.regrets is None else record.regrets[here],
+            errors=None if record.errors is None else record.errors[here],
+            present=None,
+        )
+
+    return LazySequence(len(late), make), first.time
 
 
-def _of_last_phase(prediction: Prediction, monitor: Monitor, phases: Phases) -> Prediction:
-    """The prediction for those present in the end, from when the last of them came or went."""
-    found, here = phases.prediction(len(phases) - 1), phases.present[-1]
-    if prediction.replay is None or prediction.floors is None:
-        return found
-    late = np.flatnonzero([record.time >= phases.starts[-1] for record in monitor.trace.together])
-    known = {name: getattr(prediction, name) for name in ("noise_floor_rms", "rate")}
-    mode = None if found.mode is None or prediction.mode is None else replace(found.mode, noise=prediction.mode.noise)
-    return replace(found, floors=prediction.floors[here], mode=mode, replay=prediction.replay.part(late, here), **known)
-
-
-def changes_of(trace: Sequence[Record], now: float, phases: Phases) -> tuple[Change, ...]:
-    """The changes up to `now`, in moves per player, each with the error that was measured before the next one."""
+def _changes(trace: Sequence[Record], now: float, phases: Phases) -> Iterator[Change]:
+    """The changes up to time `now`, each with the root mean square error over the last quarter of its phase."""
     ends = [*phases.starts[1:], np.inf]
-    come = range(1, phases.at(now) + 1)
-    return tuple(phases.change(k, _late_error(trace, phases.starts[k], ends[k], now)) for k in come)
-
-
-def _late_error(trace: Sequence[Record], start: float, end: float, now: float) -> float | None:
-    """Root mean square error over the last quarter of a phase; at its very end the next one is in force."""
-    late = start + (min(end, now) - start) * (1 - WINDOW)
-    errors = [r.error_rms for r in trace if late <= r.time < end]
-    known = [e for e in errors if e is not None]
-    return float(np.sqrt(np.mean(np.square(known)))) if known and len(known) == len(errors) else None
-
-
-def _counted_from(record: Record, first: Record, here: NDArray[np.bool_]) -> Record:
-    """The record of the players `here` alone, with time and counts that begin at record `first`."""
-    now, begun = (PlayerArrays.of(r.players, here) for r in (record, first))
-    return replace(
-        record,
-        time=record.time - first.time,
-        seconds=record.seconds - first.seconds,
-        messages=record.messages - first.messages,
-        bytes=record.bytes - first.bytes,
-        undelivered=record.undelivered - first.undelivered,
-        players=PlayerArrays(
-            (now.moves - begun.moves)[here],
-            None if now.mean is None else now.mean[here],
-            {name: (counts - begun.received.get(name, 0))[here] for name, counts in now.received.items()},
-            now.staleness[here],
-            (now.rejected - begun.rejected)[here],
-        ),
-        regrets=None if record.regrets is None else record.regrets[here],
-        errors=None if record.errors is None else record.errors[here],
-        present=None,
-    )
+    for k in range(1, phases.at(now) + 1):
+        late = phases.starts[k] + (min(ends[k], now) - phases.starts[k]) * (1 - WINDOW)
+        errors = [r.error_rms for r in trace if late <= r.time < ends[k]]  # at its very end the next phase is in force
+        rms = float(np.sqrt(np.mean(np.array(errors) ** 2))) if errors and None not in errors else None
+        yield phases.change(k, rms)

@@ -19,19 +19,8 @@ from ...games import Prediction
 from ...games.phases import Change
 from .monitor import Record
 
-COLOURS = (
-    "#0072B2",
-    "#D55E00",
-    "#009E73",
-    "#CC79A7",
-    "#E69F00",
-    "#56B4E9",
-    "#8C6D31",
-    "#7F7F7F",
-    "#332288",
-    "#882255",
-)
-"""Of what is told apart, in turn; the first six, of Okabe and Ito (2008), also with red-green colour blindness."""
+COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#8C6D31", "#7F7F7F", "#332288", "#882255")
+"""Colours of series, in turn; the first six, of Okabe and Ito (2008), also suit red-green colour blindness."""
 
 MARKS = ("o", "s", "^", "D", "v", "P", "X")
 """Of dots, as the colours."""
@@ -45,14 +34,14 @@ _ACROSS = 3
 _LONGEST = 200
 """Letters of a text in a figure: matplotlib takes minutes for one that fills a file."""
 
-Asked = ParamSpec("Asked")
+Arguments = ParamSpec("Arguments")
 
 
 class Picture(Figure):
     """A figure that a notebook shows by itself, without `%matplotlib inline`."""
 
     def encoded(self, kind: str = "png", dpi: int = 150) -> bytes:
-        """The figure as a file of this kind, `png` or `svg`, holds it."""
+        """The bytes of the figure as a `png` or `svg` file."""
         buffer = io.BytesIO()
         self.savefig(buffer, format=kind, dpi=dpi)
         return buffer.getvalue()
@@ -86,14 +75,14 @@ def show_image(panel: Axes, pixels: Any, names: Sequence[str] = (), title: str =
     panel.set_title(title, fontsize=10)
 
 
-def plain_texts(draw: Callable[Asked, Picture | None]) -> Callable[Asked, Picture | None]:
+def plain_texts(draw: Callable[Arguments, Picture | None]) -> Callable[Arguments, Picture | None]:
     """Makes a function that draws a figure show names and titles as they are: to matplotlib `$x$` is mathematics.
 
     What an axis writes of its own accord, such as powers of ten, comes when the figure is drawn, and stays as it is.
     """
 
     @functools.wraps(draw)
-    def drawn(*args: Asked.args, **kwargs: Asked.kwargs) -> Picture | None:
+    def drawn(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Picture | None:
         figure = draw(*args, **kwargs)
         for text in [] if figure is None else figure.findobj(Text):
             if written := text.get_text():
@@ -106,7 +95,7 @@ def plain_texts(draw: Callable[Asked, Picture | None]) -> Callable[Asked, Pictur
 def round_ticks(axis: Axis) -> None:
     """Lets a logarithmic axis show 0.002, 0.005, 0.01 …; powers of ten only where numbers are very small or large."""
     axis.set_major_locator(_RoundNumbers())
-    axis.set_major_formatter(FuncFormatter(_plain))
+    axis.set_major_formatter(FuncFormatter(_tick_label))
     axis.set_minor_formatter(NullFormatter())
 
 
@@ -119,7 +108,7 @@ class _RoundNumbers(LogLocator):
         return super().tick_values(vmin, vmax)
 
 
-def _plain(value: float, _: int | None) -> str:
+def _tick_label(value: float, _: int | None) -> str:
     return f"{value:g}" if 1e-4 <= value < 1e5 else f"{value:.0e}".replace("e-0", "e-").replace("e+0", "e")
 
 
@@ -193,8 +182,8 @@ def draw_curves(curves: Curves) -> Picture | None:
     elif curves.floor:
         since = max(curves.changes, default=times[0])
         left.plot([since, times[-1]], [curves.floor] * 2, color="black", linestyle="--", label="predicted floor")
-    if curves.mode is not None and curves.rate is not None and (seen := curves.mode > 0).any():
-        mode_times, sizes = times[seen], curves.mode[seen]
+    if curves.mode is not None and curves.rate is not None and (positive := curves.mode > 0).any():
+        mode_times, sizes = times[positive], curves.mode[positive]
         left.plot(mode_times, sizes, color=COLOURS[2], linewidth=1, label="slowest mode that the start excites")
         line = sizes[0] * np.exp(curves.rate * (mode_times - mode_times[0]))
         shown = line > 0.3 * np.min([*sizes, *errors[errors > 0]])

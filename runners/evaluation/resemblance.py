@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch, FleetGame, Game
 from ...games.data.columns import Column
+from ...games.theory.mixtures import total_variation
 from .outcome import Outcome
 
 _BINS = 10
@@ -47,8 +48,8 @@ class Resemblance:
     @property
     def pairs(self) -> float | None:
         """The mean over pairs of columns; None for a single column, or where no pair has a score."""
-        found = self.scores[np.triu_indices(len(self.names), 1)]
-        return float(np.nanmean(found)) if np.isfinite(found).any() else None
+        scores = self.scores[np.triu_indices(len(self.names), 1)]
+        return float(np.nanmean(scores)) if np.isfinite(scores).any() else None
 
     def frame(self) -> Any:
         """A pandas frame with a row a column: its `score`, and the worst of its pairs."""
@@ -56,17 +57,11 @@ class Resemblance:
 
         pairs = np.where(np.eye(len(self.names), dtype=bool) | np.isnan(self.scores), np.inf, self.scores)
         worst = pairs.argmin(axis=1)
-        found = [
-            (pairs[k, w], self.names[w]) if np.isfinite(pairs[k, w]) else (None, None) for k, w in enumerate(worst)
+        rows = [
+            (name, score, row[k], self.names[k]) if np.isfinite(row[k]) else (name, score, None, None)
+            for name, score, row, k in zip(self.names, np.diag(self.scores), pairs, worst, strict=True)
         ]
-        return pd.DataFrame(
-            {
-                "column": self.names,
-                "score": np.diag(self.scores),
-                "worst_pair": [score for score, _ in found],
-                "with": [name for _, name in found],
-            }
-        )
+        return pd.DataFrame(rows, columns=["column", "score", "worst_pair", "with"])
 
     def as_json(self) -> dict[str, Any]:
         """Plain values, for a JSON file."""
@@ -74,17 +69,17 @@ class Resemblance:
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Resemblance":
-        """What `as_json` gave."""
+        """The inverse of `as_json`."""
         return cls(tuple(stored["columns"]), np.array(stored["scores"], np.float64))
 
 
 def table_columns(game: Game | FleetGame) -> tuple[Column, ...]:
     """The columns of the tables that the players' rows come from, each once; nothing of other data."""
-    found: dict[str, Column] = {}
+    columns: dict[str, Column] = {}
     for spec in () if isinstance(game, FleetGame) else game.specs.values():
         for column in spec.columns:
-            found.setdefault(column.name, column)
-    return tuple(found.values())
+            columns.setdefault(column.name, column)
+    return tuple(columns.values())
 
 
 def resemblance_of(outcome: Outcome) -> Resemblance | None:
@@ -103,24 +98,24 @@ def resemblance_of(outcome: Outcome) -> Resemblance | None:
         if rows and spec.parts:
             real += [*spec.parts, *([spec.holdout] if isinstance(spec.holdout, Batch) and spec.holdout else [])]
             synthetic.append(rows.select(slice(0, max(1, len(rows) * spec.rows // most))))
-    told = [column for column in columns if any(column.variable in rows.space for rows in synthetic)][:_MOST_COLUMNS]
-    return resemblance(told, _cells(told, real), _cells(told, synthetic)) if told else None
+    shown = [column for column in columns if any(column.variable in rows.space for rows in synthetic)][:_MOST_COLUMNS]
+    return resemblance(shown, _cells(shown, real), _cells(shown, synthetic)) if shown else None
 
 
 def _cells(columns: Sequence[Column], batches: Sequence[Batch]) -> NDArray[np.float64]:
     """The rows as numbers, rounded as in the table: `[n, columns]`, NaN for what a batch does not hold."""
-    found = np.full((sum(map(len, batches)), len(columns)), np.nan)
-    begun = 0
+    cells = np.full((sum(map(len, batches)), len(columns)), np.nan)
+    start = 0
     for batch in batches:
         for k, column in enumerate(columns):
             if column.variable is not None and column.variable in batch.space:
                 values = batch[column.variable]
-                found[begun : begun + len(batch), k] = (
+                cells[start : start + len(batch), k] = (
                     values if column.kind == "categorical" else column.numbers(values)
                 )
-        begun += len(batch)
-    kept = np.linspace(0, len(found) - 1, min(len(found), _MOST_ROWS)).round().astype(int)
-    return np.asarray(found[kept])
+        start += len(batch)
+    kept = np.linspace(0, len(cells) - 1, min(len(cells), _MOST_ROWS)).round().astype(int)
+    return np.asarray(cells[kept])
 
 
 def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> Resemblance:
@@ -139,7 +134,7 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
             if not here.any() or not there.any():
                 continue
             if i == j and of_numbers:
-                score = 1 - _distance(real[here, i], synthetic[there, i])
+                score = 1 - _kolmogorov_smirnov(real[here, i], synthetic[there, i])
             elif of_numbers and numbers[j]:
                 score = 1 - abs(_correlation(real[here], i, j) - _correlation(synthetic[there], i, j)) / 2
             else:
@@ -152,14 +147,14 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
 
 def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
     """Both as whole numbers from 0, equal where the values are, or the parts of the real range that they are in."""
-    known, both = real[~np.isnan(real)], np.concatenate([real, synthetic])
-    if cut and len(known):
-        both = np.digitize(both, np.histogram_bin_edges(known, _BINS)[1:-1]).astype(np.float64)
+    filled, both = real[~np.isnan(real)], np.concatenate([real, synthetic])
+    if cut and len(filled):
+        both = np.digitize(both, np.histogram_bin_edges(filled, _BINS)[1:-1]).astype(np.float64)
     _, place = np.unique(both, return_inverse=True)
     return np.split(place, [len(real)])
 
 
-def _distance(real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> float:
+def _kolmogorov_smirnov(real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> float:
     """The largest difference of the two distribution functions."""
     at = np.concatenate([real, synthetic])
     shares = [np.searchsorted(np.sort(rows), at, "right") / len(rows) for rows in (real, synthetic)]
@@ -178,4 +173,4 @@ def _variation(real: NDArray[np.int64], synthetic: NDArray[np.int64]) -> float:
     kinds, place = np.unique(np.concatenate([real, synthetic]), return_inverse=True)
     parts = np.split(place, [len(real)])
     shares = [np.bincount(part, minlength=len(kinds)) / len(part) for part in parts]
-    return float(np.abs(shares[0] - shares[1]).sum() / 2)
+    return total_variation(*shares)

@@ -454,7 +454,8 @@ class Monitor:
         if self._log.lack:
             raise ReplayError(self._log.lack)
         times, phases, mode = self._times, self.phases, self.prediction.mode
-        vector = None if mode is None else mode.vector
+        # The mode of tables has an entry for each cell, not for each player.
+        vector = None if mode is None or self._game.tables else mode.vector
         if vector is not None and phases is not None:
             vector = np.nan_to_num(phases.spread(vector, len(phases) - 1))
 

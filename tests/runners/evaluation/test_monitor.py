@@ -9,10 +9,12 @@ from numpy.typing import NDArray
 from nashgossip.games import Game, PlayerSpec
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
-from nashgossip.runners import Monitor, Observation, play
+from nashgossip.runners import Monitor, Observation, play, virtual
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import monitor as monitoring
-from nashgossip.topology import attach_alpha, generate_graph
+from nashgossip.topology import attach_alpha, generate_graph, membership
+
+from ...table_games import random_table_game
 
 
 def game(samples: int = 100, start: Any = "data") -> Game:
@@ -143,3 +145,13 @@ def test_too_short_a_transient_has_no_rate() -> None:
     monitor.read(observed(0.0, means))
     monitor.read(observed(1.0, means))
     assert monitor.rate() is None
+
+
+def test_tables_of_which_one_is_absent_throughout_keep_their_mode_and_are_not_replayed() -> None:
+    exact, played = (random_table_game(4, np.random.default_rng(0), samples=n) for n in (10**14, 10))
+    graphs = membership(played.graph, [(0.0, played.players[0], "leave")])
+    monitor = Monitor(exact, "rounds", graphs=graphs)
+    assert monitor.prediction.mode is not None
+    records = [monitor.read(observation) for observation in virtual(played, seed=0, moves=3, graphs=graphs)]
+    assert monitor.replayed().replay is None
+    assert records[-1].amplitude is not None

@@ -110,6 +110,7 @@ class Step:
 
 
 @final
+@takes_old(looked="earlier_measurements")
 class Playthrough:
     """A game that is being played: iterate over its steps to play it, then ask for its outcome.
 
@@ -117,7 +118,7 @@ class Playthrough:
         game: as for `play`, and so are `runner`, `seed`, `moves`, `measurements`, `examiner`, `keep_states` and
             `options`.
         history: records of the same run before it was interrupted, for an engine that resumes.
-        looked: measurements of the same run before it was interrupted.
+        earlier_measurements: measurements of the same run before it was interrupted.
 
     Raises:
         UnknownNameError, NoShortcutError, ValueError: as `play`.
@@ -134,7 +135,7 @@ class Playthrough:
         examiner: Examiner | None = None,
         keep_states: bool = False,
         history: Iterable[Record] = (),
-        looked: Iterable[Measurement] = (),
+        earlier_measurements: Iterable[Measurement] = (),
         **options: Any,
     ) -> None:
         if moves < 1:
@@ -155,7 +156,7 @@ class Playthrough:
             )
         for record in history:
             self._monitor.remember(record)
-        self._monitor.measurements.extend(looked)
+        self._monitor.measurements.extend(earlier_measurements)
         options.update(seed=seed, moves=moves, measurements=measurements or Measurements(), keep_states=keep_states)
         self._observe = partial(engine, game, **options)
         self._first: Observation | None = None

@@ -18,7 +18,7 @@ from ...games.data.words import Alphabet
 from ...games.player_spec import class_histogram, class_shares_among, label_of
 from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ...topology import UnanchoredError
-from ...topology.old_names import old_member
+from ...topology.old_names import old_member, takes_old
 from ..engines.observation import Observation
 
 _ROWS = 300
@@ -148,6 +148,7 @@ _MOST_COMPARED = 200
 """Players whose variety is compared with that of real rows."""
 
 
+@takes_old(surprises="distance_to_expected")
 @dataclass(frozen=True, eq=False)
 class Measurement:
     """All players at one measurement, in the order of the graph; None where a figure does not apply.
@@ -161,8 +162,8 @@ class Measurement:
         regrets: estimates of lower bounds.
         figures: each player's figures by name, see `agents.measures`.
         scores: how each does on test rows.
-        surprises: total variations of the shares to those that the messages heard let expect at that moment; known
-            once the run has ended.
+        distance_to_expected: total variations of the shares to those expected from the messages heard until then;
+            known once the run has ended.
         varieties: what is left of the variety of real rows; nothing of more than 200 players.
     """
 
@@ -174,8 +175,9 @@ class Measurement:
     regrets: tuple[RegretEstimate | None, ...]
     figures: tuple[Mapping[str, float | None], ...]
     scores: tuple[Scores | None, ...]
-    surprises: tuple[float | None, ...] = ()
+    distance_to_expected: tuple[float | None, ...] = ()
     varieties: tuple[Variety | None, ...] = ()
+    surprises = old_member("distance_to_expected")
 
     def figure(self, name: str) -> tuple[float | None, ...]:
         """One figure of all players, by its name in `agents.measures`."""

@@ -493,7 +493,7 @@ class Monitor:
                     None if shares is None or not expected.any() else total_variation(shares, expected)
                     for shares, expected in zip(measurements[k].shares, mixtures, strict=True)
                 )
-                measurements[k] = replace(measurements[k], surprises=distances)
+                measurements[k] = replace(measurements[k], distance_to_expected=distances)
         return tuple(measurements)
 
     def senders(self, replay: Replay | None) -> SenderScores | None:

@@ -9,8 +9,9 @@ from numpy.typing import NDArray
 from nashgossip.games import Game, PlayerSpec
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
-from nashgossip.runners import Monitor, Observation, play, virtual
+from nashgossip.runners import Monitor, Observation, Playthrough, play, virtual
 from nashgossip.runners.engines import PlayerView
+from nashgossip.runners.evaluation import Measurement
 from nashgossip.runners.evaluation import monitor as monitoring
 from nashgossip.topology import attach_alpha, generate_graph, membership
 
@@ -155,3 +156,14 @@ def test_tables_of_which_one_is_absent_throughout_keep_their_mode_and_are_not_re
     records = [monitor.read(observation) for observation in virtual(played, seed=0, moves=3, graphs=graphs)]
     assert monitor.replayed().replay is None
     assert records[-1].amplitude is not None
+
+
+def test_measurements_are_taken_and_read_by_their_old_names() -> None:
+    with pytest.warns(DeprecationWarning, match="distance_to_expected"):
+        old = Measurement(0.0, 0.0, (), (), (), (), (), (), surprises=(0.5,))  # type: ignore[call-arg]
+    with pytest.warns(DeprecationWarning, match="distance_to_expected"):
+        assert old.surprises == old.distance_to_expected == (0.5,)
+    with pytest.warns(DeprecationWarning, match="earlier_measurements"):
+        steps = Playthrough(game(), moves=1, looked=[old])
+    list(steps)
+    assert steps.outcome().measurements[0] is old

@@ -39,7 +39,9 @@ def test_what_players_generate_is_expected_at_every_moment() -> None:
         examiner=Examiner(game),
     ).measurements
     assert len(looks) == 9
-    far, near = (np.array([getattr(look, name) for look in looks]) for name in ("total_variations", "surprises"))
+    far, near = (
+        np.array([getattr(look, name) for look in looks]) for name in ("total_variations", "distance_to_expected")
+    )
     assert far[1].max() > 0.2, "after five moves the classes have not spread yet"
     assert near.max() < 0.06
 
@@ -51,4 +53,6 @@ def test_they_are_on_record(tmp_path: Path) -> None:
     directory.describe(dump_experiment(load_experiment("ring")), game, 1)
     assert directory.conclude(outcome) == []
     rows = pq.read_table(tmp_path / "run" / "surprises.parquet").to_pylist()
-    assert [row["total_variation"] for row in rows] == [far for look in outcome.measurements for far in look.surprises]
+    assert [row["total_variation"] for row in rows] == [
+        far for look in outcome.measurements for far in look.distance_to_expected
+    ]

@@ -75,6 +75,7 @@ class Supervisor:
             ModelError: a model failed.
         """
         self.graph_index = graph_index
+        self._counts.note_absent(self._layout.absent[graph_index])
         self._admit(self._living())
         if not self._synchronous:  # a checkpoint may be of the graph before; rounds all go back to one
             self.call("connect", graph_index)
@@ -170,6 +171,8 @@ class Supervisor:
                 self.call("restore", 0, on=joining)
             self.call("enter", done, on=joining)
         self.call("connect", graph_index, on=joining)
+        if self._counts.unreported - self._layout.absent[graph_index]:
+            self._poll(thorough=True)  # their counts from before the resume, before they send more
         if waits:
             self.call("introduce", on=joining)
             self.call("start")
@@ -423,7 +426,8 @@ class Counts:
         before: what the run to go on with had come to, see `Persistence.resume`; empty for a new one.
 
     `moves` is player → moves made. `received` and `rejected` are player → what became of messages to it, as in
-    `PlayerView`. `time` is in moves per player.
+    `PlayerView`. `time` is in moves per player. `unreported` are the players that left before the run was resumed and
+    have not reported since.
     """
 
     def __init__(self, players: Iterable[Hashable], before: Mapping[str, Any]) -> None:
@@ -438,6 +442,11 @@ class Counts:
         self.received: dict[Hashable, dict[str, int]] = {name: {} for name in names}
         self.rejected: dict[Hashable, dict[str, int]] = {name: {} for name in names}
         self._heard: dict[Hashable, Mapping[str, int | None]] = dict(zip(names, before.get("heard", ()), strict=False))
+        self.unreported = set[Hashable]()
+
+    def note_absent(self, players: Iterable[Hashable]) -> None:
+        """Notes the players that are absent at the start. What they have sent is in the totals of `before` already."""
+        self.unreported = {player for player in players if self.moves[player]}
 
     def begin(self) -> None:
         """Starts the watch: what actors take to start does not count as seconds of play."""
@@ -453,8 +462,11 @@ class Counts:
                     mine[name] = mine.get(name, 0) + self._risen(name, player.name, count)
             self._lift(player.name)
             # by player: the sum of an actor falls when one of its players leaves, and jumps when that comes back
-            self._sums["messages"] += self._risen("messages", player.name, player.sent)
-            self._sums["bytes"] += self._risen("bytes", player.name, player.bytes or 0)
+            for name, count in (("messages", player.sent), ("bytes", player.bytes or 0)):
+                increase = self._risen(name, player.name, count)
+                if player.name not in self.unreported:
+                    self._sums[name] += increase
+            self.unreported.discard(player.name)
         self._sums["undelivered"] += self._risen("undelivered", index, report.superseded + report.unreachable)
 
     def _lift(self, player: Hashable) -> None:
@@ -494,7 +506,7 @@ class Counts:
     def copy(self) -> "Counts":
         """Another one that is where this one is."""
         other = copy(self)
-        for name in ("moves", "_sums", "_reported", "_heard"):
+        for name in ("moves", "_sums", "_reported", "_heard", "unreported"):
             setattr(other, name, getattr(self, name).copy())
         for name in ("received", "rejected"):
             setattr(other, name, {player: counts.copy() for player, counts in getattr(self, name).items()})

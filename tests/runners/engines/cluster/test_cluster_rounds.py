@@ -11,8 +11,9 @@ from typer.testing import CliRunner
 
 from nashgossip.agents import Move, Player, blueprints
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, StepSize
-from nashgossip.runners import Deployment, play
+from nashgossip.runners import Deployment, cluster, play
 from nashgossip.runners.cli import main as command
+from nashgossip.runners.engines.cluster.deployment import Persistence
 from nashgossip.topology import GraphSequence, attach_alpha, generate_graph, membership
 
 from ....ray_runs import ray_session
@@ -110,6 +111,19 @@ def test_players_come_go_and_come_back_between_rounds(style: str, size: int) -> 
     assert [p.moves for p in found.players] == [9, 10, 13, 13, 7]
     assert [r.time for r in found.trace] == [0.0, 4.0, 8.0, 12.0, 13.0]
     assert [change.time for change in found.changes[-4:]] == [3.0, 5.0, 6.5, 9.0]
+
+
+def test_messages_count_once_when_a_player_that_was_absent_at_a_resume_comes_back(tmp_path: Path) -> None:
+    game, saved = game_on(), dict[str, Any]()
+    graphs = membership(game.graph, EVENTS)  # after round 8 player 0 is absent for a while, and player 4 for good
+
+    def traffic(moves: int, folder: str, persistence: Persistence) -> tuple[int, int]:
+        deployment = Deployment(players_per_actor=PLAYERS, storage=tmp_path / folder, persistence=persistence)
+        *_, last = cluster(game, seed=7, moves=moves, every=4, mode="synchronous", graphs=graphs, deployment=deployment)
+        return last.messages, last.bytes
+
+    traffic(8, "resumed", Persistence(on_checkpoint=lambda number, totals: saved.update(totals, checkpoint=number)))
+    assert traffic(13, "resumed", Persistence(resume=saved)) == traffic(13, "whole", Persistence())
 
 
 def test_another_seed_or_other_events_give_other_states() -> None:

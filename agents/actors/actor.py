@@ -5,6 +5,7 @@ import os
 from collections.abc import Callable, Container, Hashable, Mapping, Sequence
 from typing import Any, TypeVar, final
 
+import numpy as np
 import ray
 from numpy.typing import NDArray
 from ray.exceptions import RayError, RayTaskError
@@ -21,63 +22,9 @@ from .checkpointing import Checkpointer, ModelFailures
 from .host import Host, SideThread
 from .plan import HostPlan, PlayerReport, Report
 from .synchronous import Parcel, SynchronousPlay
-from .transport import Envelope, Outbox, Packet, Peers, messages_in
+from .transport import Envelope, Outbox, Packet, messages_in, pack
 
 T = TypeVar("T")
-
-
-@final
-class Instruments:
-    """Measures players, and sets aside those whose models fail at it, if that is the policy."""
-
-    def __init__(self, host: Host, failures: ModelFailures, thread: SideThread) -> None:
-        self._host, self._failures, self._thread = host, failures, thread
-
-    def of_each(self, measure: Callable[[Player], T], names: Container[Hashable] | None = None) -> dict[Hashable, T]:
-        """Player → its measurement. Players that are set aside, now or earlier, are left out.
-
-        Arguments:
-            measure: measures one player.
-            names: the players to measure; all by default.
-
-        Raises:
-            ModelError: a model failed, and the policy is another than to skip it.
-        """
-        players = [p for name, p in list(self._host.players.items()) if names is None or name in names]
-        return {player.name: seen[0] for player in players if (seen := self._seen(player, measure))}
-
-    def reports(self) -> list[PlayerReport]:
-        """Reports of all players, in order. A player that was set aside has the mean of its last state.
-
-        While models learn in the thread, one that cannot tell its mean has none, and is asked again the next time.
-        """
-        host = self._host
-        return [
-            PlayerReport(
-                **vars(view_player(player, self._mean)) | {"bytes": host.bytes[name]}, name=name, sent=host.sent[name]
-            )
-            for name, player in list(host.players.items())
-        ]
-
-    def _seen(self, player: Player, measure: Callable[[Player], T]) -> tuple[T] | None:
-        if player.name in self._failures.aside:
-            return None
-        try:
-            return (measure(player),)
-        except ModelError as error:
-            if not self._failures.skips:
-                raise
-            self._failures.meet(player.name, error)
-            return None
-
-    def _mean(self, player: Player) -> Any:
-        if player.name in self._failures.aside or self._thread.busy:
-            try:
-                return evaluation.mean_parameters(player)
-            except ModelError:  # already reported, or the model was read half-way through an update
-                return None
-        seen = self._seen(player, evaluation.mean_parameters)
-        return None if seen is None else seen[0]
 
 
 @final
@@ -112,20 +59,19 @@ class PlayerActor:
             plan.positions,
             plan.graph_index,
             silent=self._failures.silent,
-            failed=self._failures.meet,
+            failed=self._failures.handle,
             archive=None if plan.archive is None else plan.archive(),
         )
         if plan.settled is not None:
             plan.settled()
         self._thread = SideThread()
-        self._peers = Peers(plan.find, plan.put)
+        self._handles: dict[int, Any] = {}  # of other actors, looked up when first needed
         self._outbox = Outbox(self._send, plan.homes.__getitem__)
         self._rounds = SynchronousPlay(plan, self._host, self._thread)
         self._checkpointer = Checkpointer(plan, self._host, self._rounds, self._failures)
         self._gossip = AsynchronousPlay(
             plan, self._host, self._failures, self._checkpointer, self._outbox, self._thread
         )
-        self._instruments = Instruments(self._host, self._failures, self._thread)
         self._starting = asyncio.Lock()
         self._begun = self._checkpointer.resume()
         if self._begun and not plan.synchronous and plan.restarted():
@@ -150,7 +96,7 @@ class PlayerActor:
             begun, self._begun = self._begun, True
             if not begun:
                 self._rounds.held = await self._thread.run(lambda: self._host.publications(first=True))
-                self._failures.require_none()
+                self._failures.raise_if_ended()
                 await self._thread.run(lambda: self._checkpointer.save(0))
                 self._plan.tell("begun", players=len(self._host.players), process=os.getpid())
         return not begun
@@ -209,29 +155,20 @@ class PlayerActor:
         if graph_index == self._host.graph_index:
             return
         before = set(self._host.players)
-        self._peers.forget()  # an actor that left and comes back may run in another process
+        self._handles.clear()  # an actor that left and comes back may run in another process
         envelopes = await self._thread.run(lambda: self._connect(graph_index))
-        self._failures.require_none()
+        self._failures.raise_if_ended()
         for player in self._host.players.keys() - before:
             self._plan.tell("joined", player)
         for player in before - self._host.players.keys():
             self._plan.tell("left", player)
         if self._plan.synchronous:
-            self._rounds.held = [*self._travelling(), *envelopes]
+            self._rounds.connected(envelopes)
         else:
             self._outbox.post(envelopes)
 
-    def _travelling(self) -> list[Envelope]:
-        """What is held for edges that the graph in force has."""
-        blueprints = {blueprint.name: blueprint for blueprint in self._plan.blueprints_by_graph[self._host.graph_index]}
-        return [
-            envelope
-            for envelope in self._rounds.held
-            if envelope.listener
-            in getattr(blueprints[envelope.sender], "listeners" if envelope.message else "neighbours")
-        ]
-
     def _connect(self, graph_index: int) -> list[Envelope]:
+        """The part of `connect` that runs in the thread, between two moves; returns what is still to be delivered."""
         before = set(self._host.players)
         publish = self._host.connect(graph_index)
         if self._plan.settled is not None:
@@ -286,12 +223,16 @@ class PlayerActor:
 
     async def report(self) -> Report:
         """Counts and failures of the actor, and a report of each player."""
-        self._gossip.require_sound()
+        self._gossip.raise_if_crashed()
+        players = []
+        for name, player in list(self._host.players.items()):
+            view = vars(view_player(player, self._mean)) | {"bytes": self._host.bytes[name]}
+            players.append(PlayerReport(**view, name=name, sent=self._host.sent[name]))
         return Report(
             process=os.getpid(),
             incarnation=self._checkpointer.incarnation,
             graph_index=self._host.graph_index,
-            players=self._instruments.reports(),
+            players=players,
             superseded=self._outbox.superseded,
             unreachable=self._outbox.unreachable,
             failure=self._failures.ended,
@@ -314,19 +255,19 @@ class PlayerActor:
             batch = evaluation.measure(player, n)
             return None if batch is None else dict(batch.arrays)
 
-        return await self._of_each(rows)
+        return await self._measure_each(rows)
 
     async def figures(self) -> dict[Hashable, dict[str, float | None]]:
         """See `measures.figures`."""
-        return await self._of_each(figures)
+        return await self._measure_each(figures)
 
     async def estimate_regret(self, steps: int) -> dict[Hashable, RegretEstimate | None]:
         """See `evaluation.estimate_regret`."""
-        return await self._of_each(lambda player: evaluation.estimate_regret(player, steps))
+        return await self._measure_each(lambda player: evaluation.estimate_regret(player, steps))
 
     async def score(self, label: str, tests: Mapping[Hashable, int], *rows: Batch) -> dict[Hashable, Scores | None]:
         """See `evaluation.score`; `tests` says of each player which of `rows` are its own."""
-        return await self._of_each(lambda p: evaluation.score(p, rows[tests[p.name]], label), tests)
+        return await self._measure_each(lambda p: evaluation.score(p, rows[tests[p.name]], label), tests)
 
     async def state(self) -> dict[Hashable, State]:
         """See `Player.state`."""
@@ -344,18 +285,45 @@ class PlayerActor:
 
     # --- helpers --------------------------------------------------------------------------------------------------
 
-    async def _of_each(
+    async def _measure_each(
         self, measure: Callable[[Player], T], names: Container[Hashable] | None = None
     ) -> dict[Hashable, T]:
-        return await self._thread.run(lambda: self._instruments.of_each(measure, names))
+        """Measures the named players, by default all, in the thread; those that are set aside are left out."""
+
+        def measure_all() -> dict[Hashable, T]:
+            results = {}
+            for name, player in list(self._host.players.items()):
+                if (names is None or name in names) and name not in self._failures.aside:
+                    try:
+                        results[name] = measure(player)
+                    except ModelError as error:
+                        self._failures.skip_or_raise(name, error)
+            return results
+
+        return await self._thread.run(measure_all)
+
+    def _mean(self, player: Player) -> NDArray[np.float64] | None:
+        """The mean parameters of a player, also of one that was set aside; None if its model cannot tell them now."""
+        # An error is no failure if one was reported already, or if the model may be half-way through an update.
+        excused = player.name in self._failures.aside or self._thread.busy
+        try:
+            return evaluation.mean_parameters(player)
+        except ModelError as error:
+            if not excused:
+                self._failures.skip_or_raise(player.name, error)
+            return None
 
     async def _send(self, home: int, envelopes: list[Envelope]) -> bool:
-        """Sends a batch; False if the other process is away, dead or not there yet."""
+        """Sends a batch, and waits until it has arrived; False if the other process is away, dead or not there yet."""
         try:
-            await self._peers.send(home, envelopes)
-        except RayTaskError:
+            packet, large = pack(envelopes, self._plan.put)
+            if home not in self._handles:
+                self._handles[home] = await asyncio.to_thread(self._plan.find, home)
+            await self._handles[home].deliver.remote(packet, *large)
+        except RayTaskError:  # the other actor is there, and raised
             raise
         except (RayError, LookupError):
+            self._handles.pop(home, None)  # one that is dead for good may have a successor of the same number
             return False
         for envelope in envelopes:
             self._host.count(envelope)
@@ -381,8 +349,8 @@ def fetch_plan(plan: Any) -> HostPlan:
     """
     if not ray.get_gpu_ids():
         os.environ["CUDA_VISIBLE_DEVICES"] = ""
-    found: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
-    return found
+    fetched: HostPlan = ray.get(plan) if isinstance(plan, ray.ObjectRef) else plan
+    return fetched
 
 
 def was_restarted() -> bool:

@@ -54,10 +54,9 @@ class AsynchronousPlay:
                 self._playing.result()  # raises what ended play while it was being halted
             self._stopping.clear()
             self._turns.clear()
-            for player in self._host.players:
-                self._clocks.stop(player)
+            self._clocks.stop(*self._host.players)
             self._start_clocks(self._host.players)
-            self._checkpointer.wait()
+            self._checkpointer.reset_timer()
             self._playing = asyncio.create_task(self._play())
 
     async def _play(self) -> None:
@@ -128,14 +127,13 @@ class AsynchronousPlay:
         self._outbox.clear()
         await self._outbox.sent()
 
-    def require_sound(self) -> None:
+    def raise_if_crashed(self) -> None:
         """Raises the exception that ended play, unless play was stopped on request."""
         if self._playing is not None and self._playing.done() and not self._stopping.is_set():
             self._playing.result()
 
-    def connected(self, before: Iterable[Hashable]) -> None:
+    def connected(self, before: set[Hashable]) -> None:
         """The host has gone over to another graph; `before` are the players that it had."""
-        before = set(before)
         self._turns.clear()
         for player in before - self._host.players.keys():
             self._clocks.stop(player)
@@ -165,7 +163,7 @@ class Clocks:
 
     Arguments:
         rate: ticks per second; None for players that take turns without pause.
-        pause: player → seconds to its next tick, drawn anew at each call.
+        pause: player → seconds to its next tick, drawn anew at each call; not called without a rate.
         now: the time at the start, in seconds.
 
     >>> clocks = Clocks(None, pause=lambda player: 0.0, now=0.0)
@@ -187,9 +185,10 @@ class Clocks:
         for player in players:
             self._schedule(player, begin)
 
-    def stop(self, player: Hashable) -> None:
-        """Stops the clock of a player."""
-        self._queue = [entry for entry in self._queue if entry[2] != player]
+    def stop(self, *players: Hashable) -> None:
+        """Stops the clocks of players."""
+        stopped = set(players)
+        self._queue = [entry for entry in self._queue if entry[2] not in stopped]
         heapq.heapify(self._queue)
 
     def due(self, now: float) -> list[Hashable]:

@@ -60,7 +60,7 @@ class Checkpointer:
             self._spacing = max(self._plan.checkpoint_seconds, _LEAST_SPACING * (self._tried - began))
         self.number, self._refused = number, 0
 
-    def wait(self) -> None:
+    def reset_timer(self) -> None:
         """Counts the time to the next checkpoint from now on: actors that start to play together save together."""
         self._tried = time.monotonic()
 
@@ -175,12 +175,13 @@ class ModelFailures:
         self.restarted = 0
         self._failed_at: dict[Hashable, int] = {}
 
-    @property
-    def skips(self) -> bool:
-        """Whether a player whose model fails is set aside, and the others go on."""
-        return self._plan.policy == "skip"
+    def skip_or_raise(self, player: Hashable, error: ModelError) -> None:
+        """For a model that failed while it was measured: sets its player aside if the policy is `skip`, else raises."""
+        if self._plan.policy != "skip":
+            raise error
+        self.handle(player, error)
 
-    def meet(self, player: Hashable, error: ModelError) -> None:
+    def handle(self, player: Hashable, error: ModelError) -> None:
         """Applies the policy to a player whose model failed.
 
         Raises:
@@ -190,7 +191,7 @@ class ModelFailures:
         self._plan.tell(
             "failed", player, level="error", move=error.move, cause=error.cause, trace=failure.trace, policy=policy
         )
-        if self.skips:
+        if policy == "skip":
             self.aside[player] = failure
         elif self._plan.synchronous:
             self.ended = failure
@@ -207,7 +208,7 @@ class ModelFailures:
             return failure
         self._failed_at[player] = move
         try:
-            self.restarted += 1
+            self.restarted += 1  # first, because the restart saves a checkpoint with this count
             self._restart(player)
         except LookupError:  # it failed before it was saved for the first time
             self.restarted -= 1
@@ -220,7 +221,7 @@ class ModelFailures:
             return replace(failure, cause=f"{failure.cause}; storage refused to take it back ({cause}); look after it")
         return None
 
-    def require_none(self) -> None:
+    def raise_if_ended(self) -> None:
         """Raises ModelError if a failure has ended play."""
         if self.ended is not None:
             raise self.ended.error

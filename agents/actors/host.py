@@ -51,7 +51,9 @@ class Host:
         archive: Archive | None = None,
     ) -> None:
         self._silent, self._failed, self._archive = silent, failed, archive
-        self._blueprints_by_graph, self._absent, self._positions = blueprints_by_graph, absent, dict(positions)
+        self._blueprints = [{blueprint.name: blueprint for blueprint in row} for row in blueprints_by_graph]
+        self._absent, self._positions = absent, positions
+        self._names = {position: name for name, position in positions.items()}
         self.graph_index = graph_index
         self.players: dict[Hashable, Player] = {
             blueprint.name: blueprint.build(graph_index)
@@ -130,20 +132,18 @@ class Host:
         """
         self.graph_index = graph_index
         here: dict[Hashable, Player] = {}
-        opened: list[Player] = []
-        for blueprint in self._blueprints_by_graph[graph_index]:
-            player = self.players.get(blueprint.name) or self._away.pop(blueprint.name, None)
-            absent = blueprint.name in self._absent[graph_index]
+        newcomers = []
+        for name, blueprint in self._blueprints[graph_index].items():
+            player = self.players.get(name) or self._away.pop(name, None)
+            absent = name in self._absent[graph_index]
             if player is not None:
                 blueprint.place(player, graph_index)
-            elif absent:
-                continue
-            else:
-                player = blueprint.build(graph_index)
-                opened.append(player)
-            (self._away if absent else here)[blueprint.name] = player
-        self.players = here
-        return self.publications([player.name for player in opened], first=True)
+                (self._away if absent else here)[name] = player
+            elif not absent:
+                here[name] = blueprint.build(graph_index)
+                newcomers.append(name)
+        self.players = here  # replaced whole, because the event loop reads it meanwhile
+        return self.publications(newcomers, first=True)
 
     def state(self) -> dict[str, Any]:
         """Everything that the next moves depend on, as a tree for a checkpoint."""
@@ -162,19 +162,16 @@ class Host:
 
     def load(self, state: State) -> None:
         """Goes on from the `state()` of a host with the same blueprints."""
-        names = {position: name for name, position in self._positions.items()}
-        blueprints = {blueprint.name: blueprint for blueprint in self._blueprints_by_graph[state["graph_index"]]}
-        self.graph_index = state["graph_index"]
-        known = self.players | self._away
-        found: dict[str, dict[Hashable, Player]] = {"players": {}, "away": {}}
-        for side, players in found.items():
-            for position, saved in state[side]:
-                blueprint = blueprints[names[position]]
-                player = known.get(blueprint.name) or blueprint.build()
-                blueprint.place(player, self.graph_index)
-                player.load(saved)
-                players[blueprint.name] = player
-        self.players, self._away = found["players"], found["away"]
+        names, self.graph_index = self._names, state["graph_index"]
+        blueprints, built = self._blueprints[self.graph_index], self.players | self._away
+        present, away = dict[Hashable, Player](), dict[Hashable, Player]()
+        for players, states in ((present, state["players"]), (away, state["away"])):
+            for position, saved in states:
+                name = names[position]
+                players[name] = built.get(name) or blueprints[name].build()
+                blueprints[name].place(players[name], self.graph_index)
+                players[name].load(saved)
+        self.players, self._away = present, away
         for position, heard in state["heard"]:
             self.players[names[position]].logged = heard
         self.sent = Counter({names[position]: count for position, count in state["sent"]})
@@ -188,18 +185,16 @@ class Host:
         Raises:
             LookupError: the state has no such player.
         """
-        position = self._positions[player]
-        states = [*state["players"], *state["away"]]  # it may have come back since
-        saved = next((one for place, one in states if place == position), None)
+        saved = dict([*state["players"], *state["away"]]).get(self._positions[player])  # it may have come back since
         if saved is None:
             raise LookupError(f"the checkpoint has no player {player}")
-        self._connect(player, state["graph_index"])  # the messages are those of its neighbours of then
-        taken_back = self.players[player]
+        taken_back, then = self.players[player], state["graph_index"]
+        self._blueprints[then][player].place(taken_back, then)  # the saved messages are from its neighbours of then
         spent = spending(taken_back)
         taken_back.load(saved)
         if (accountant := accountant_of(taken_back.model)) is not None:
             accountant.keep(spent)
-        self._connect(player, self.graph_index)
+        self._blueprints[self.graph_index][player].place(taken_back, self.graph_index)
 
     def envelope_state(self, envelopes: Iterable[Envelope]) -> list[Any]:
         """Envelopes as a tree of plain values, for a checkpoint."""
@@ -211,15 +206,11 @@ class Host:
 
     def load_envelopes(self, saved: Iterable[Any]) -> list[Envelope]:
         """The envelopes whose `envelope_state` this is."""
-        names = {position: name for name, position in self._positions.items()}
+        names = self._names
         return [
             Envelope(names[a], names[b], None if number is None else Message.received(names[a], number, arrays))
             for a, b, number, arrays in saved
         ]
-
-    def _connect(self, player: Hashable, graph_index: int) -> None:
-        blueprint = next(blueprint for blueprint in self._blueprints_by_graph[graph_index] if blueprint.name == player)
-        blueprint.place(self.players[player], graph_index)
 
     def _answer(self, player: Hashable, asker: Hashable) -> list[Envelope]:
         """The answer of a player; nothing if it is not here, or has none."""

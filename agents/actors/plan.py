@@ -58,18 +58,18 @@ class Archive(Protocol):
         ...
 
     def load(self, state: Any) -> None:
-        """Keeps what the one kept whose `state()` this is, and nothing else."""
+        """Replaces all that is kept by a `state()`."""
         ...
 
 
-def tell(log: Log | None, teller: str, event: str, **fields: Any) -> None:
+def tell(log: Log | None, origin: str, event: str, **fields: Any) -> None:
     """Writes an event to a log, if there is one; what it cannot take goes to the process's own output."""
     if log is None:
         return
     try:
         log.write(event, **fields)
     except OSError as error:
-        logging.getLogger(__name__).error("%s: %s, %s (%s)", teller, event, fields, error)
+        logging.getLogger(__name__).error("%s: %s, %s (%s)", origin, event, fields, error)
 
 
 @dataclass(frozen=True, eq=False)
@@ -171,7 +171,7 @@ class Failure:
 
 @dataclass(frozen=True, eq=False)
 class PlayerReport(PlayerView):
-    """What the supervisor reads of one player.
+    """A `PlayerView` on its way from an actor to the supervisor, with the two fields that only this way needs.
 
     Arguments:
         name: the player.

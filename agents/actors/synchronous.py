@@ -48,7 +48,17 @@ class SynchronousPlay:
             await self._thread.run(load)
             self.number, self._answers = number, None
 
-    async def answer(self, number: int, homes: Sequence[int], parcels: Iterable[Parcel]) -> list[Parcel]:
+    def connected(self, joining: Iterable[Envelope]) -> None:
+        """Drops what is held for edges that a new graph lacks, and holds the publications of the players that join."""
+        blueprints = {blueprint.name: blueprint for blueprint in self._plan.blueprints_by_graph[self._host.graph_index]}
+
+        def has_edge(envelope: Envelope) -> bool:
+            sender = blueprints[envelope.sender]
+            return envelope.listener in (sender.listeners if envelope.message else sender.neighbours)
+
+        self.held = [*filter(has_edge, self.held), *joining]
+
+    async def answer(self, number: int, homes: Sequence[int], parcels: Sequence[Parcel]) -> list[Parcel]:
         """Delivers the publications of a round, and answers the requests. Called only in games with pull gossip.
 
         Arguments:
@@ -69,7 +79,7 @@ class SynchronousPlay:
                 self._answers = await self._thread.run(lambda: self._host.answers(requests))
             return self._parcels(self._answers, homes)
 
-    async def move(self, number: int, homes: Sequence[int], parcels: Iterable[Parcel]) -> list[Parcel]:
+    async def move(self, number: int, homes: Sequence[int], parcels: Sequence[Parcel]) -> list[Parcel]:
         """Delivers the answers, or without pull gossip the publications, and moves; see `answer`.
 
         Raises:
@@ -77,7 +87,7 @@ class SynchronousPlay:
             OutOfStepError: the players are at another round.
         """
         async with self._beat:
-            if self.number != number + 1:
+            if self.number != number + 1:  # else the move is made, and only its answer was lost
                 self._require(number, answered=self._plan.pulls)
                 await self._hear(self.held if self._answers is None else self._answers, parcels)
                 self.held = await self._thread.run(self._host.publications)
@@ -96,15 +106,15 @@ class SynchronousPlay:
                 f"round {number} is played, but the players of actor {self._plan.index} are at round {self.number}"
             )
 
-    async def _hear(self, said: Iterable[Envelope], parcels: Iterable[Parcel]) -> list[tuple[Hashable, Hashable]]:
+    async def _hear(self, local: Iterable[Envelope], parcels: Sequence[Parcel]) -> list[tuple[Hashable, Hashable]]:
         """Delivers what was said here and elsewhere; returns the requests as (asker, neighbour).
 
         Arguments:
-            said: by the players of this process. Messages to other processes have arrived, and are only counted.
+            local: sent by the players of this process. Messages to other processes have arrived, and are only counted.
             parcels: from other processes.
         """
         requests: list[tuple[Hashable, Hashable]] = []
-        for envelope in said:
+        for envelope in local:
             here = envelope.listener in self._host.players
             if envelope.message is None:
                 if here:
@@ -113,8 +123,7 @@ class SynchronousPlay:
                 self._host.deliver([envelope])
             elif self._plan.homes[envelope.listener] != self._plan.index:
                 self._host.count(envelope)
-        parcels = list(parcels)
-        fetched = await asyncio.gather(*[_contents(large) for _, large in parcels])  # from several nodes at once
+        fetched = await asyncio.gather(*[asyncio.gather(*map(_fetch, large)) for _, large in parcels])  # all at once
         for (packet, _), contents in zip(parcels, fetched, strict=True):
             for listener, message in messages_in(packet, contents):
                 self._host.receive(listener, message)
@@ -129,11 +138,6 @@ class SynchronousPlay:
         return [pack(part, self._plan.put) for part in parts.values()]
 
 
-async def _contents(large: Iterable[Any]) -> list[Mapping[str, Any]]:
-    """Large contents, those that lie elsewhere fetched at once."""
-
-    async def content(one: Any) -> Mapping[str, Any]:
-        found: Mapping[str, Any] = one if isinstance(one, Mapping) else await one
-        return found
-
-    return await asyncio.gather(*map(content, large))
+async def _fetch(content: Any) -> Any:
+    """A large content, given itself or a reference to it."""
+    return content if isinstance(content, Mapping) else await content

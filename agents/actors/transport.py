@@ -96,7 +96,12 @@ class Outbox:
 
     async def _send(self, home: int) -> None:
         while (waiting := self._waiting.get(home)) and self.failure is None:
-            batch = _batch(waiting)
+            batch, size = list[Envelope](), 0
+            for key in list(waiting):
+                size += 0 if (message := waiting[key].message) is None else message.nbytes
+                if batch and size > _BATCH_BYTES:
+                    break
+                batch.append(waiting.pop(key))
             try:
                 arrived = await self._deliver(home, batch)
             except Exception as error:
@@ -105,52 +110,6 @@ class Outbox:
             if not arrived:
                 self.unreachable += len(batch)
                 await asyncio.sleep(_BACK_OFF_S)
-
-
-def _batch(waiting: dict[_Key, Envelope]) -> list[Envelope]:
-    """Takes the next batch out of what waits for a process."""
-    batch: list[Envelope] = []
-    size = 0
-    for key, envelope in list(waiting.items()):
-        size += 0 if envelope.message is None else envelope.message.nbytes
-        if batch and size > _BATCH_BYTES:
-            break
-        batch.append(waiting.pop(key))
-    return batch
-
-
-@final
-class Peers:
-    """Sends to other actors. Their handles are looked up when first needed, and again after a call that failed.
-
-    Arguments:
-        find: number of an actor → its handle, or LookupError; called in a thread.
-        put: stores a large content once for all its listeners, and returns what travels in its place.
-    """
-
-    def __init__(self, find: Callable[[int], Any], put: Callable[[Any], Any]) -> None:
-        self._find, self._put = find, put
-        self._handles: dict[int, Any] = {}
-
-    def forget(self) -> None:
-        """Looks all handles up anew: an actor that left and came back lives in another process."""
-        self._handles.clear()
-
-    async def send(self, home: int, envelopes: Iterable[Envelope]) -> None:
-        """Sends envelopes to an actor, and returns once it has taken them in.
-
-        Raises:
-            LookupError: there is no such actor now.
-            Exception: what the call raised.
-        """
-        packet, large = pack(envelopes, self._put)
-        try:
-            if home not in self._handles:
-                self._handles[home] = await asyncio.to_thread(self._find, home)
-            await self._handles[home].deliver.remote(packet, *large)
-        except Exception:
-            self._handles.pop(home, None)  # one that is dead for good may have a successor of the same number
-            raise
 
 
 Packet: TypeAlias = tuple[list[tuple[Hashable, int, list[Hashable], Any]], list[tuple[Hashable, Hashable]]]
@@ -192,12 +151,7 @@ def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Pack
 
 
 def messages_in(packet: Packet, large: Sequence[Mapping[str, Any]]) -> Iterator[tuple[Hashable, Message]]:
-    """Listener and message, one after the other; each listener still has to check its own.
-
-    Arguments:
-        packet: what `pack` made.
-        large: the contents that travelled beside it.
-    """
+    """Unpacks what `pack` made into pairs (listener, message); each listener still has to check its own."""
     for sender, sequence, listeners, content in packet[0]:
         arrays = large[content] if isinstance(content, int) else content
         message = Message.received(sender, sequence, arrays)

@@ -100,7 +100,7 @@ async def test_what_a_player_has_spent_is_saved_before_anybody_hears_of_it(tmp_p
 async def test_a_player_whose_spending_cannot_be_saved_is_not_heard(model: type[Paying], tmp_path: Path) -> None:
     crew = await gossiping([Full(CheckpointStore(tmp_path, "full")), CheckpointStore(tmp_path, "sound")], model)
     with pytest.raises(OSError, match="No space left"):
-        await until(lambda: crew.actors[0]._gossip.require_sound() is not None)
+        await until(lambda: crew.actors[0]._gossip.raise_if_crashed() is not None)
     assert max(crew.handles[0, 1].arrived) == 0  # the introduction, whose spending the first checkpoint holds
 
 

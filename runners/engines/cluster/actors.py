@@ -54,26 +54,23 @@ _DONE = {
     "halt": "have stopped",
     "stop": "have stopped",
 }
-"""Method → what those have done that have answered."""
+"""Method → how a progress message describes the actors that have answered."""
 
 
 @final
 class ActorPool:
     """The actors of a run; use it as a context manager, which ends them all.
 
-    Arguments:
-        graph_index: number of the graph in force when actors are made.
-
     `handles` are those of the actors that are wanted, by number. One that is being restarted has a handle too.
     `awaited` are the calls under way, each with the number of its actor.
     """
 
-    def __init__(self, layout: Layout, graph_index: int = 0) -> None:
-        self._layout, self._graph_index, self._deployment = layout, graph_index, layout.deployment
+    def __init__(self, layout: Layout) -> None:
+        self.layout, self._deployment = layout, layout.deployment
         self._class = ray.remote(PlayerActor)
         self.handles: dict[int, Any] = {}
         self.awaited: dict[Any, int] = {}
-        self._plans: dict[int, Any] = {}
+        self._plans: dict[int, Any] = {}  # references that keep large plans in the object store, for restarts
         wanted = [(layout.resources_of(index).cpus, layout.labels_of(index)) for index in layout.indices]
         self._cpus = equal_share(wanted, nodes()) if self._deployment.cpus is None else self._deployment.cpus
 
@@ -109,7 +106,7 @@ class ActorPool:
                     )
                 time.sleep(RETRY_S / 10)
             finder = partial(find_actor, namespace, run)
-            plan: Any = self._layout.plan(index, self._graph_index, find=finder, put=ray.put, restarted=was_restarted)
+            plan: Any = self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted)
             if _size(plan) > LARGE / 2:  # Ray forgets larger ones, and could not start the actor again
                 plan = self._plans[index] = ray.put(plan)
             self.handles[index] = self._class.options(**self._options(index)).remote(partial(fetch_plan, plan))
@@ -124,27 +121,27 @@ class ActorPool:
 
         `ray.get_actor` would not do: it gives a handle of an actor that has died, if this process has had one.
         """
-        named = {"name": f"{self._deployment.run}/{index}", "namespace": self._deployment.namespace}
-        return named in list_named_actors(all_namespaces=True)
+        entry = {"name": f"{self._deployment.run}/{index}", "namespace": self._deployment.namespace}
+        return entry in list_named_actors(all_namespaces=True)
 
     def why_silent(self, indices: Iterable[int]) -> str:
         """Why actors do not answer, if the cluster is the reason, and what to do; else nothing."""
         from ray._private import state
 
-        found = [state.actors(self.handles[index]._actor_id.hex()) for index in indices]
-        ports = {actor["Address"]["IPAddress"]: actor["Address"]["Port"] for actor in found if actor}
+        actors = [state.actors(self.handles[index]._actor_id.hex()) for index in indices]
+        ports = {actor["Address"]["IPAddress"]: actor["Address"]["Port"] for actor in actors if actor}
         closed = [f"{node}, port {port}" for node, port in ports.items() if node and not answers(node, port)]
         if closed:
             return (
                 f"no connection to node {' and node '.join(closed)}; let all nodes reach each other on the ports that "
                 "Ray uses, see docs/cluster-access.md"
             )
-        if any(actor.get("State") == "RESTARTING" for actor in found):
+        if any(actor.get("State") == "RESTARTING" for actor in actors):
             return "the process died, and found no room to start again; leave CPUs free (cluster.cpus), or add nodes"
         return ""
 
     def _options(self, index: int) -> dict[str, Any]:
-        deployment, own = self._deployment, self._layout.resources_of(index)
+        deployment, own = self._deployment, self.layout.resources_of(index)
         options: dict[str, Any] = {
             "name": f"{deployment.run}/{index}",
             "namespace": deployment.namespace,
@@ -153,7 +150,7 @@ class ActorPool:
             "max_restarts": deployment.restarts if deployment.on_failure == "restart" else 0,
             "max_concurrency": _CONCURRENCY,
         }
-        if labels := self._layout.labels_of(index):
+        if labels := self.layout.labels_of(index):
             options["label_selector"] = labels
         if own.memory:
             options["memory"] = int(own.memory)
@@ -176,7 +173,7 @@ class ActorPool:
             return
         lacking: dict[str, list[Hashable]] = {}
         for index, (node, shared, saved) in self.call("storage", on=indices, **options).items():
-            players = self._layout.players_of(index)
+            players = self.layout.players_of(index)
             if not shared or (not saved and any(moves[player] for player in players)):
                 lacking.setdefault(node, []).extend(players)
         if lacking:
@@ -217,42 +214,42 @@ class ActorPool:
         """
         wanted = [index for index in (self.handles if on is None else on) if index in self.handles]
         results: dict[int, Any] = {}
-        left: dict[int, Any] = {}
+        references: dict[int, Any] = {}
 
         def issue(index: int) -> Any:
             own = arguments if each is None else each(index)
             call = getattr(self.handles[index], method)
             if kept is None:
                 return call.remote(*own)
-            found = call.options(num_returns=kept(index) + 1).remote(*own)
-            first, *left[index] = found if isinstance(found, list) else [found]  # Ray gives one alone
+            returns = call.options(num_returns=kept(index) + 1).remote(*own)
+            first, *references[index] = returns if isinstance(returns, list) else [returns]  # Ray gives one alone
             return first
 
         calls = self.awaited = {issue(index): index for index in wanted}
         missed: list[int] = []  # called again together, so that one pause serves them all
         answered, retry = time.monotonic(), math.inf
-        pause, told = FEW_S, time.monotonic()
+        pause, announced = FEW_S, time.monotonic()
         while calls or missed:
             now = time.monotonic()
-            if now > told + pause:
-                pause, told = 2 * pause, now
+            if now > announced + pause:
+                pause, announced = 2 * pause, now
                 done = _DONE.get(method, "have answered")
                 self._deployment.persistence.say(f"{len(results)} of {len(wanted)} processes {done}")
-            seconds = min(answered + patience, retry, told + pause) - now
+            seconds = min(answered + patience, retry, announced + pause) - now
             if ready := ready_of(calls, 1, seconds):
                 index = calls.pop(ready[0])
                 try:
-                    found = self.result(index, ready[0])
+                    result = self.result(index, ready[0])
                 except Exception as error:
                     with contextlib.suppress(Exception):  # Ray writes of errors that it believes to be overlooked
-                        ray.get(left.get(index, []))
+                        ray.get(references.get(index, []))
                     if not isinstance(error, Lost):
                         raise
                     if lost(error):
                         missed.append(index)
                         retry = min(retry, time.monotonic() + RETRY_S)
                 else:
-                    results[index] = found if kept is None else left[index]
+                    results[index] = result if kept is None else references[index]
                     answered = time.monotonic()
             elif time.monotonic() >= answered + patience:
                 raise Silent(*calls.values(), *missed)
@@ -275,14 +272,14 @@ class ActorPool:
         except RayTaskError as error:
             cause = error.cause
             if isinstance(cause, ModelError):
-                found = ModelError(cause.player, cause.move, cause.cause)
-                found.add_note(str(error))
-                raise found from error
-            if self._layout.synchronous and isinstance(cause, _SET_BACK) and not isinstance(cause, RayTaskError):
+                failure = ModelError(cause.player, cause.move, cause.cause)
+                failure.add_note(str(error))
+                raise failure from error
+            if self.layout.synchronous and isinstance(cause, _SET_BACK) and not isinstance(cause, RayTaskError):
                 raise Rollback from error
             if isinstance(cause, OSError | CheckpointError):
                 raise StoreError(
-                    f"the storage of {named(self._layout.players_of(index))} failed: {type(cause).__name__}: {cause}; "
+                    f"the storage of {named(self.layout.players_of(index))} failed: {type(cause).__name__}: {cause}; "
                     "make room and let all nodes reach it, then go on with `nashgossip resume`"
                 ) from error
             raise
@@ -291,7 +288,7 @@ class ActorPool:
         except (RayActorError, OutOfMemoryError, NodeDiedError) as error:
             raise Lost(index, error, forever=not self._exists(index)) from error
         except ObjectLostError as error:  # a large answer, or what another process has said in rounds, and died
-            if self._layout.synchronous:
+            if self.layout.synchronous:
                 raise Rollback from error
             raise Lost(index, error, lives=True) from error  # if it is dead, the next call says so
 

@@ -1,5 +1,6 @@
 """Where and how the actors of a run live, and whether there is room for them."""
 
+import itertools
 import math
 import sys
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -14,9 +15,7 @@ from ...storage.paths import RunPath
 from ..published import PublishedBatches
 from .errors import TooLargeError
 
-_POLICIES = ("fail", "skip", "restart")
-
-_PLACEMENTS = ("default", "spread")
+_CHOICES = {"on_failure": ("fail", "skip", "restart"), "placement": ("default", "spread")}
 
 _FEW_PER_CPU = 5
 """Players for each CPU up to which each has a process of its own: they start within 7 s, or 14 s with torch."""
@@ -32,18 +31,18 @@ class Node:
 
     def fits(self, selectors: Mapping[str, str]) -> bool:
         """Whether processes that ask for these labels can live here. Selectors are Ray's: `a`, `!a`, `in(a, b)`."""
-        return all(_selects(selector, self.labels.get(name)) for name, selector in selectors.items())
+        for name, selector in selectors.items():
+            wanted = selector.removeprefix("!").strip()
+            choices = wanted[3:-1].split(",") if wanted.startswith("in(") else [wanted]
+            listed = self.labels.get(name) in [choice.strip() for choice in choices]
+            if listed == selector.startswith("!"):
+                return False
+        return True
 
     def room(self, cpus: float, gpus: float) -> int:
         """How many processes fit that take so many CPUs and GPUs each."""
         most = self.cpus / cpus if gpus == 0 else min(self.cpus / cpus, self.gpus / gpus)
         return int(most + 1e-9)  # 0.3 / 0.1 is less than 3
-
-
-def _selects(selector: str, value: str | None) -> bool:
-    wanted = selector.removeprefix("!").strip()
-    choices = wanted[3:-1].split(",") if wanted.startswith("in(") else [wanted]
-    return (value in [choice.strip() for choice in choices]) != selector.startswith("!")
 
 
 def equal_share(actors: Sequence[tuple[float | None, Mapping[str, str]]], nodes: Sequence[Node]) -> float:
@@ -92,7 +91,7 @@ class Persistence:
         kept: takes in, at measurements and at the end, the batches that players have published and actors have kept.
         on_start: called before any actor is made, with what the start will take.
         say: is told of each step that takes more than a few seconds, while it lasts; by default the standard error is.
-        on_observation: called after each observation has been consumed, and while a run that is resumed catches up,
+        on_observation: called after each observation has been consumed, and while a resumed run repeats unsaved moves,
             with a function that lets all actors save a checkpoint, after which the run can be given up and resumed.
         on_checkpoint: called in rounds when all have saved a checkpoint, with its number and what the run has come to,
             for `resume`.
@@ -201,12 +200,9 @@ class Deployment:
         for name, value in {"cpus": self.cpus or 0.0, "gpus": self.gpus, "restarts": self.restarts}.items():
             if not value >= 0:
                 raise ValueError(f"{name} is {value}, expected a number of at least 0")
-        for name, word, known in (
-            ("on_failure", self.on_failure, _POLICIES),
-            ("placement", self.placement, _PLACEMENTS),
-        ):
-            if word not in known:
-                raise ValueError(f"{name} is {word!r}, expected one of: {', '.join(known)}")
+        for name, choices in _CHOICES.items():
+            if getattr(self, name) not in choices:
+                raise ValueError(f"{name} is {getattr(self, name)!r}, expected one of: {', '.join(choices)}")
 
     def fitted(self, players: Sequence[Hashable], nodes: Sequence[Node]) -> "Deployment":
         """The same, with `players_per_actor` as these nodes can serve them, where it was left open."""
@@ -227,17 +223,16 @@ class Deployment:
     def homes(self, players: Sequence[Hashable]) -> dict[Hashable, int]:
         """Player → number of its process. Players that follow each other share one, but for those with nodes or
         resources of their own."""
-        found: dict[Hashable, int] = {}
-        count, shared, room = 0, 0, 0
+        homes: dict[Hashable, int] = {}
+        numbers, shared, room = itertools.count(), 0, 0
         for player in players:
-            if not self._alone(player) and room > 0:
-                found[player], room = shared, room - 1
+            if self._alone(player):
+                homes[player] = next(numbers)
                 continue
-            found[player] = count
-            if not self._alone(player):
-                shared, room = count, (self.players_per_actor or 1) - 1
-            count += 1
-        return found
+            if room <= 0:
+                shared, room = next(numbers), self.players_per_actor or 1
+            homes[player], room = shared, room - 1
+        return homes
 
     def _alone(self, player: Hashable) -> bool:
         return str(player) in self.nodes or str(player) in self.players

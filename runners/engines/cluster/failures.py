@@ -7,7 +7,6 @@ from typing import NoReturn, final
 from ....agents.actors.plan import Failure, Report
 from .actors import ActorPool
 from .errors import Lost, PlayerLostError, Rollback, StallError, StartError, named, reason_of
-from .layout import Layout
 
 
 @final
@@ -21,12 +20,12 @@ class FailurePolicy:
     that play no more, with the failure of their model, or None where their process died.
     """
 
-    def __init__(self, layout: Layout, pool: ActorPool, tell: Callable[..., None]) -> None:
+    def __init__(self, pool: ActorPool, tell: Callable[..., None]) -> None:
         self.away: set[int] = set()
         self.skipped: set[int] = set()
         self.aside: dict[Hashable, Failure | None] = {}
-        self._layout, self._pool, self._deployment, self._tell = layout, pool, layout.deployment, tell
-        self._moved: dict[Hashable, tuple[int, float]] = {}
+        self._layout, self._pool, self._deployment, self._tell = pool.layout, pool, pool.layout.deployment, tell
+        self._moved: dict[Hashable, tuple[int, float]] = {}  # player → its moves, and when they last rose
 
     def lost(self, error: Lost) -> bool:
         """A call of an actor was lost: whether to call again.
@@ -41,11 +40,7 @@ class FailurePolicy:
         return again
 
     def lost_at_restore(self, error: Lost) -> bool:
-        """The same while all actors are taken back already.
-
-        Raises:
-            PlayerLostError: see `lost`.
-        """
+        """As `lost`, but without `Rollback`: all actors are being taken back already."""
         players, policy = self._layout.players_of(error.index), self._deployment.on_failure
         if error.lives and policy != "restart":  # it is the same process that is called again
             return True
@@ -73,29 +68,19 @@ class FailurePolicy:
         return True
 
     def lost_at_start(self, error: Lost) -> bool:
-        """The same while actors are started.
-
-        Raises:
-            StartError: it will not be restarted.
-        """
+        """As `lost`, while actors start; raises StartError if the actor will not be restarted."""
         if error.forever or (self._deployment.on_failure != "restart" and not error.lives):
             raise StartError(f"an actor died while starting: {reason_of(error.error)}") from error.error
         return True
 
     def start_error(self, silent: Sequence[int], wanted: int, limit: float) -> StartError:
-        """What to raise when actors did not start in time.
-
-        Arguments:
-            silent: their numbers.
-            wanted: how many were to start.
-            limit: the time that they had, in seconds.
-        """
+        """The error for `silent` actors, of `wanted` in all, that did not start within `limit` seconds."""
         who = f"{len(silent)} of {wanted} actors, of {named(self._layout.players_of(*silent))}, did not start"
         if cause := self._pool.why_silent(silent):
             return StartError(f"{who} within {limit:.0f} s: {cause}")
-        known = ", ".join({str(labels): None for index in silent if (labels := self._layout.labels_of(index))})
-        where = f" on nodes with labels {known}" if known else ""
-        remedy = ", or start nodes with these labels, or change cluster.labels and cluster.nodes" if known else ""
+        selectors = ", ".join({str(labels): None for index in silent if (labels := self._layout.labels_of(index))})
+        where = f" on nodes with labels {selectors}" if selectors else ""
+        remedy = ", or start nodes with these labels, or change cluster.labels and cluster.nodes" if selectors else ""
         if self._deployment.players:
             remedy += ", or ask for less in cluster.players"
         return StartError(
@@ -126,19 +111,17 @@ class FailurePolicy:
             raise failure.error
         raise PlayerLostError("the processes of all players died; if memory is short, play fewer or smaller models")
 
-    def require_progress(self, players: Sequence[Hashable], moves: Mapping[Hashable, int]) -> None:
+    def require_progress(self, moves: Mapping[Hashable, int]) -> None:
         """Raises StallError if a player has made no move for longer than patience allows.
 
-        Arguments:
-            players: those that should move; for one that was not among them the last time, its patience begins now.
-            moves: of each.
+        `moves` are those of the players that should move. For one that was missing the last time, patience begins now.
         """
         now = perf_counter()
         before, self._moved = self._moved, {}
-        for player in players:
-            seen = before.get(player)
-            self._moved[player] = (moves[player], now) if seen is None or moves[player] > seen[0] else seen
-        stuck = [player for player in players if now - self._moved[player][1] > self._deployment.patience]
+        for player, count in moves.items():
+            last = before.get(player)
+            self._moved[player] = (count, now) if last is None or count > last[0] else last
+        stuck = [player for player, (_, since) in self._moved.items() if now - since > self._deployment.patience]
         if stuck:
             self.give_up(stuck)
 

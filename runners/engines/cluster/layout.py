@@ -27,8 +27,8 @@ class Layout:
         synchronous: whether the actors play in rounds.
 
     `homes` is player → number of its actor, `indices` are these numbers. `changes` are the times, in moves, at which
-    the next graph takes over; `absent` holds the absent players of each graph. `asking` says whether some players ask
-    others.
+    the next graph takes over; `absent` holds the absent players of each graph. `first_graph` is the number of the graph
+    in which the run begins or is resumed. `asking` says whether some players ask others.
     """
 
     def __init__(
@@ -41,13 +41,16 @@ class Layout:
         synchronous: bool = False,
     ) -> None:
         self.deployment, self.synchronous = deployment, synchronous
-        self._game, self._seed = game, seed
+        self.game, self._seed = game, seed
         self.asking = any(spec.gossip.pulls for spec in game.specs.values())
         self._graphs = [game.graph] if graphs is None else [piece.graph for piece in graphs]
         self.absent = [frozenset()] if graphs is None else [graphs.absent_at(piece.start) for piece in graphs]
         self.changes = () if graphs is None else graphs.changes
         self.homes = deployment.homes(game.players)
         self.indices = sorted(set(self.homes.values()))
+        resume = deployment.persistence.resume or {}
+        checkpoint, time = resume.get("checkpoint", 0), resume.get("time", 0)
+        self.first_graph = self.saved_in(checkpoint) if synchronous else self.in_force(time)
 
     def in_force(self, now: float) -> int:
         """The number of the graph at a time, in moves."""
@@ -57,21 +60,19 @@ class Layout:
         """The number of the graph in which a checkpoint in rounds was saved: before those that change at that time."""
         return sum(math.ceil(at) < now for at in self.changes)
 
-    def needed(self, graph_index: int) -> list[int]:
-        """The actors that have a player in the graph of this number."""
-        return sorted({self.homes[p] for p in self.homes if p not in self.absent[graph_index]})
-
     def living(self, graph_index: int) -> list[int]:
         """The actors there should be in the graph of this number.
 
         An actor whose players have all left ends. In rounds, and where nothing is saved, it stays if one of them comes
         back later, as only its memory knows what that player knew.
         """
+
+        def needed(absences: Sequence[frozenset[Hashable]]) -> set[int]:
+            return {home for absent in absences for player, home in self.homes.items() if player not in absent}
+
         if self.deployment.storage is not None and not self.synchronous:
-            return self.needed(graph_index)
-        numbers = range(len(self.absent))
-        met = {index for number in numbers[: graph_index + 1] for index in self.needed(number)}
-        return sorted(met & {index for number in numbers[graph_index:] for index in self.needed(number)})
+            return sorted(needed([self.absent[graph_index]]))
+        return sorted(needed(self.absent[: graph_index + 1]) & needed(self.absent[graph_index:]))
 
     def players_of(self, *indices: int) -> list[Hashable]:
         """The players of some actors."""
@@ -88,36 +89,32 @@ class Layout:
     @cached_property
     def listening(self) -> list[dict[int, list[int]]]:
         """For each graph: number of an actor → the others that may hear something from it."""
-        found = []
+        by_graph = []
         for row in self._blueprints_by_graph:
             homes: dict[int, set[int]] = {index: set() for index in self.indices}
             for blueprint in row:
                 others = (*blueprint.listeners, *blueprint.neighbours)  # requests travel against the edges
                 homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}
-            found.append({index: sorted(others - {index}) for index, others in homes.items()})
-        return found
+            by_graph.append({index: sorted(others - {index}) for index, others in homes.items()})
+        return by_graph
 
-    def plan(self, index: int, graph_index: int, **services: Callable[..., Any]) -> HostPlan:
-        """What an actor is made from.
-
-        Arguments:
-            index: its number.
-            graph_index: number of the graph in force when it starts.
-            services: `find`, `put` and `restarted` of the plan.
-        """
+    def plan(self, index: int, **services: Callable[..., Any]) -> HostPlan:
+        """The plan of the actor of this number; `services` are its `find`, `put` and `restarted`."""
         deployment, name = self.deployment, f"actor-{index:05d}"
         here = [
             [blueprint for blueprint in row if self.homes[blueprint.name] == index] for row in self._blueprints_by_graph
         ]
-        known = {blueprint.name for row in here for blueprint in row}
-        known |= {other for row in here for blueprint in row for other in (*blueprint.neighbours, *blueprint.listeners)}
+        involved = {blueprint.name for row in here for blueprint in row}
+        involved |= {
+            other for row in here for blueprint in row for other in (*blueprint.neighbours, *blueprint.listeners)
+        }
         storage, kept = deployment.storage, deployment.persistence.kept
         return HostPlan(
             index=index,
             blueprints_by_graph=here,
             absent=self.absent,
-            homes={player: self.homes[player] for player in self.homes if player in known},
-            positions={player: k for k, player in enumerate(self.homes) if player in known},
+            homes={player: self.homes[player] for player in self.homes if player in involved},
+            positions={player: k for k, player in enumerate(self.homes) if player in involved},
             rate=deployment.rate,
             synchronous=self.synchronous,
             settled=deployment.settled,
@@ -128,17 +125,17 @@ class Layout:
             store=None if storage is None else CheckpointStore(storage / "checkpoints", name),
             checkpoint_seconds=deployment.checkpoint_seconds,
             log=None if storage is None else Journal(storage / "logs" / f"{name}.jsonl"),
-            archive=None if kept is None else kept.among(known),
-            graph_index=graph_index,
+            archive=None if kept is None else kept.among(involved),
+            graph_index=self.first_graph,
             trusted=trusted(),
             **services,
         )
 
     @cached_property
     def _blueprints_by_graph(self) -> list[Sequence[Blueprint]]:
-        game, found = self._game, list[Sequence[Blueprint]]()
+        game, by_graph = self.game, list[Sequence[Blueprint]]()
         for graph in self._graphs:
             played = game if graph is game.graph else Game(graph, game.specs, anchored=game.anchored)
             # Ray limits the threads of a process by the CPUs that it asked for
-            found.append([replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)])
-        return found
+            by_graph.append([replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)])
+        return by_graph

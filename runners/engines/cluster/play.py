@@ -81,27 +81,25 @@ def cluster(
             "fail or skip"
         )
     deployment = replace(deployment, run=deployment.run or f"run-{uuid.uuid4().hex[:12]}")
-    own = nodes_to_start(deployment)
-    if own:  # so that it is said at once
-        deployment = _announced(deployment, game, moves, own, RAY_START_S)
+    local = nodes_to_start(deployment)
+    if local:  # known without Ray, so that the estimate need not wait for its start
+        deployment = _announced(deployment, game, moves, local, RAY_START_S)
     with ray_session(deployment):
-        if not own:
+        if not local:
             deployment = _announced(deployment, game, moves, nodes())
         if not deployment.oversubscribe:
             resources: dict[str, float] = ray.cluster_resources()  # type: ignore[no-untyped-call]
             require_room(estimate_start(game, deployment, resources.get("CPU", 1.0), moves), resources)
         layout = Layout(game, seed, deployment, graphs, synchronous=synchronous)
-        resume = deployment.persistence.resume or {}
-        begin = layout.saved_in(resume.get("checkpoint", 0)) if synchronous else layout.in_force(resume.get("time", 0))
-        with ActorPool(layout, begin) as pool:
-            supervisor = Supervisor(game, layout, pool, measurements or Measurements(), moves, keep_states=keep_states)
+        with ActorPool(layout) as pool:
+            supervisor = Supervisor(pool, measurements or Measurements(), moves, keep_states=keep_states)
             with warnings_of_ray(supervisor.warned):
-                supervisor.start(begin)
+                supervisor.start()
                 if synchronous:
-                    yield from _in_rounds(supervisor, layout, moves, int(every or 1))
+                    yield from _in_rounds(supervisor, deployment, moves, int(every or 1))
                 else:
                     pause = every or max(_INTERVAL_S, _INTERVAL_PER_PLAYER_S * len(game.players))
-                    yield from _asynchronously(supervisor, layout, moves, pause)
+                    yield from _asynchronously(supervisor, deployment, moves, pause)
 
 
 def _announced(
@@ -136,17 +134,16 @@ def packed(deployment: Deployment, game: Game, there: Sequence[Node]) -> Deploym
     return deployment
 
 
-def _asynchronously(supervisor: Supervisor, layout: Layout, moves: int, pause: float) -> Iterator[Observation]:
+def _asynchronously(supervisor: Supervisor, deployment: Deployment, moves: int, pause: float) -> Iterator[Observation]:
     """Gossip, observed after every pause of so many seconds."""
-    persistence = layout.deployment.persistence
-    if persistence.resume is None:
+    on_observation = deployment.persistence.on_observation or (lambda save: None)
+    if deployment.persistence.resume is None:
         yield supervisor.observe(first=True)
         supervisor.introduce()
     else:
         supervisor.introduce()
-        for _ in supervisor.catch_up(pause):
-            if persistence.on_observation is not None:
-                persistence.on_observation(supervisor.save_and_stop)
+        for _ in supervisor.redo_unsaved_moves(pause):
+            on_observation(supervisor.save_and_stop)
         yield supervisor.observe(thorough=True)
     while True:
         time.sleep(pause)
@@ -155,22 +152,22 @@ def _asynchronously(supervisor: Supervisor, layout: Layout, moves: int, pause: f
             supervisor.forget(observed)
             break
         yield observed
-        if persistence.on_observation is not None:
-            persistence.on_observation(supervisor.save_and_stop)
+        on_observation(supervisor.save_and_stop)
     supervisor.stop()
     yield supervisor.observe(last=True)
 
 
-def _in_rounds(supervisor: Supervisor, layout: Layout, moves: int, every: int) -> Iterator[Observation]:
+def _in_rounds(supervisor: Supervisor, deployment: Deployment, moves: int, every: int) -> Iterator[Observation]:
     """Rounds, with a common checkpoint now and then, to which all go back when a process dies.
 
     `done` rounds are played, `saved` were at the last checkpoint, and the last observation that was shown is that after
     `shown`. Rounds that are played again are the very same, so that nothing is shown twice.
     """
-    deployment, persistence = layout.deployment, layout.deployment.persistence
+    persistence = deployment.persistence
     resumed = persistence.resume is not None
     done = 0 if persistence.resume is None else int(persistence.resume["checkpoint"])
-    shown, saved, since = done - (not resumed or done >= moves), done, time.monotonic()
+    shown = done if resumed and done < moves else done - 1  # a run that is resumed at its end shows that once more
+    saved, since = done, time.monotonic()
     spacing = deployment.checkpoint_seconds if deployment.storage is not None else math.inf
     taken_back = resumed
 
@@ -183,7 +180,7 @@ def _in_rounds(supervisor: Supervisor, layout: Layout, moves: int, every: int) -
                 return
             saved, since = done, time.monotonic()
             if persistence.on_checkpoint is not None:
-                persistence.on_checkpoint(done, supervisor.totals)
+                persistence.on_checkpoint(done, supervisor.counts.totals)
 
     def leave() -> None:
         save()
@@ -193,10 +190,8 @@ def _in_rounds(supervisor: Supervisor, layout: Layout, moves: int, every: int) -
         try:
             if taken_back:
                 done, taken_back = saved, False
-                supervisor.take_back(saved, layout.saved_in(saved))
-            elif shown >= 0:
-                if layout.in_force(done) != supervisor.graph_index:
-                    supervisor.connect(layout.in_force(done), done)
+                supervisor.take_back(saved)
+            elif shown >= 0:  # the first observation comes before any round
                 supervisor.play_round(done)
                 done += 1
                 if done % every and done < moves:

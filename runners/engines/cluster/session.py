@@ -124,9 +124,9 @@ def nodes() -> list[Node]:
     """The nodes of the cluster that live."""
     import ray
 
-    found = [node for node in ray.nodes() if node["Alive"]]  # type: ignore[no-untyped-call]
+    alive = [node for node in ray.nodes() if node["Alive"]]  # type: ignore[no-untyped-call]
     return [
-        Node(node["Resources"].get("CPU", 0.0), node["Resources"].get("GPU", 0.0), node["Labels"]) for node in found
+        Node(node["Resources"].get("CPU", 0.0), node["Resources"].get("GPU", 0.0), node["Labels"]) for node in alive
     ]
 
 
@@ -150,13 +150,8 @@ def _start(workers: int | None, options: Mapping[str, Any], stack: contextlib.Ex
     session = uuid.uuid4().hex
     command = [sys.executable, "-I", "-S", reaper.__file__, session, str(os.getpid()), time.strftime(reaper.TIME)]
     stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, start_new_session=True))
-    kindness = os.environ.get(_NICENESS, "0")  # 15 of itself: beside other programs players would hardly ever move
-    with (
-        loopback(),
-        _environment(reaper.VARIABLE, session),
-        _environment(_NICENESS, kindness),
-        _environment(_HIDES_GPUS, "1"),
-    ):
+    niceness = os.environ.get(_NICENESS, "0")  # at Ray's default of 15, players hardly move beside other programs
+    with loopback(), _environment({reaper.VARIABLE: session, _NICENESS: niceness, _HIDES_GPUS: "1"}):
         patiently(lambda: ray.init(num_cpus=workers or joblib.cpu_count(), include_dashboard=False, **options))
 
 
@@ -289,23 +284,23 @@ def loopback() -> Iterator[None]:
     before = getattr(ray_constants, _SWITCH)
     setattr(ray_constants, _SWITCH, False)
     try:
-        with _environment(name, "0"):
+        with _environment({name: "0"}):
             yield
     finally:
         setattr(ray_constants, _SWITCH, before)
 
 
 @contextlib.contextmanager
-def _environment(name: str, value: str) -> Iterator[None]:
-    """A variable of the environment, for processes that are started in the block."""
-    before = os.environ.get(name)
-    os.environ[name] = value
+def _environment(variables: Mapping[str, str]) -> Iterator[None]:
+    """Sets variables of the environment for the processes that are started in the block."""
+    before = {name: os.environ[name] for name in variables if name in os.environ}
+    os.environ.update(variables)
     try:
         yield
     finally:
-        os.environ.pop(name)
-        if before is not None:
-            os.environ[name] = before
+        for name in variables:
+            del os.environ[name]
+        os.environ.update(before)
 
 
 # --- functions where players live ----------------------------------------------------------------------------------
@@ -330,10 +325,12 @@ def call_where_players_live(
     import ray
     from ray.exceptions import RayError, RayTaskError
 
-    _require_nodes(list(arguments), deployment)
+    labels = {player: deployment.labels_of("" if player is None else str(player)) for player in arguments}
+    with named_while("waiting for a free CPU to read the players' data", deployment.persistence.say):
+        _require_nodes(labels)
     try:
         with named_while("the players' data are being read where they live", deployment.persistence.say):
-            calls = [_task(function, player, deployment).remote(*given) for player, given in arguments.items()]
+            calls = [_task(function, labels[player]).remote(*given) for player, given in arguments.items()]
             return list(ray.get(calls))
     except RayTaskError as error:
         if isinstance(error.cause, ValueError):
@@ -344,43 +341,33 @@ def call_where_players_live(
         raise StartError(f"a process that reads the players' data died: {reason}") from error
 
 
-def _require_nodes(players: Sequence[Hashable], deployment: Deployment) -> None:
-    """Waits until a task that does nothing has run for each player. This has a bound, which `function` has not.
-
-    Raises:
-        StartError: no node takes one up.
-    """
+def _require_nodes(labels: Mapping[Hashable, Mapping[str, str]]) -> None:
+    """Raises StartError unless an empty task runs in time on a node of each player; the real task has no time limit."""
     import ray
 
-    limit = start_limit(len(players))
-    tasks = {_task(_nothing, player, deployment).remote(): player for player in players}
-    with named_while("waiting for a free CPU to read the players' data", deployment.persistence.say):
-        _, waiting = ray.wait(list(tasks), num_returns=len(tasks), timeout=limit)
+    limit = start_limit(len(labels))
+    tasks = {_task(_nothing, labels[player]).remote(): player for player in labels}
+    _, waiting = ray.wait(list(tasks), num_returns=len(tasks), timeout=limit)
     if not waiting:
         return
     for task in waiting:
         ray.cancel(task)
     silent = [tasks[task] for task in waiting]
-    labels = {str(found): None for player in silent if (found := _labels(player, deployment))}
+    selectors = dict.fromkeys(str(labels[player]) for player in silent if labels[player])
     who = "the players" if None in silent else named(silent)
     where, remedy = " with a free CPU", "end other runs, or start more nodes"
-    if labels:
-        where = f" with labels {', '.join(labels)} and a free CPU"
+    if selectors:
+        where = f" with labels {', '.join(selectors)} and a free CPU"
         remedy = "start nodes with these labels (ray start --labels=…), or change cluster.labels and cluster.nodes"
     raise StartError(f"no node{where} was there within {limit:.0f} s to read the data of {who}; {remedy}")
 
 
-def _task(function: Callable[..., Any], player: Hashable, deployment: Deployment) -> Any:
+def _task(function: Callable[..., Any], labels: Mapping[str, str]) -> Any:
     import ray
 
-    labels = _labels(player, deployment)
     options: dict[str, Any] = {"num_cpus": 1, "max_retries": 0} | ({"label_selector": labels} if labels else {})
     return ray.remote(trusting(function)).options(**options)
 
 
-def _labels(player: Hashable, deployment: Deployment) -> dict[str, str]:
-    return deployment.labels_of("" if player is None else str(player))
-
-
 def _nothing() -> None:
-    """What it takes to know that a node is there."""
+    """The empty task that shows that a node is there."""

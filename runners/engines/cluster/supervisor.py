@@ -2,9 +2,10 @@
 
 import contextlib
 import logging
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import replace
+from functools import partial
 from time import perf_counter, sleep
 from typing import Any, final
 
@@ -12,10 +13,9 @@ import numpy as np
 import ray
 from numpy.typing import NDArray
 
-from ....agents.actors.plan import PlayerReport, Report, tell
+from ....agents.actors.plan import Report, tell
 from ....agents.measures import PlayerView
 from ....agents.models.protocol import WaitingFor
-from ....games import Game
 from ....games.theory.replay import stack_moves
 from ...storage.journal import Journal
 from ..observation import Measurements, Observation
@@ -23,7 +23,6 @@ from .actors import ActorPool, ready_of
 from .deployment import start_limit
 from .errors import Lost, Rollback, Silent, StoreError, named
 from .failures import FailurePolicy
-from .layout import Layout
 
 _ANSWER_S = 2.0
 
@@ -33,76 +32,71 @@ _REST_S = 5.0
 
 @final
 class Supervisor:
-    """Has players start, play and stop, and observes them. The `FailurePolicy` knows what to do when an actor dies.
+    """Starts, directs, observes and stops the players. The `FailurePolicy` decides what to do when an actor dies.
 
     Arguments:
         measurements: when players are looked at closely, and what they are asked.
         moves: of each player, when the run ends.
         keep_states: whether the last observation holds the players' states.
 
-    `graph_index` is the number of the graph in force.
+    `graph_index` is the number of the graph in force, `counts` how far the run is.
     """
 
-    def __init__(
-        self, game: Game, layout: Layout, pool: ActorPool, measurements: Measurements, moves: int, *, keep_states: bool
-    ) -> None:
-        self.graph_index = 0
-        self._game, self._layout, self._pool, self._synchronous = game, layout, pool, layout.synchronous
+    def __init__(self, pool: ActorPool, measurements: Measurements, moves: int, *, keep_states: bool) -> None:
+        layout, deployment = pool.layout, pool.layout.deployment
+        self._game, self._layout, self._pool, self._synchronous = layout.game, layout, pool, layout.synchronous
         self._measurements, self._budget, self._keep_states = measurements, moves, keep_states
-        self._patience, self._storage = layout.deployment.patience, layout.deployment.storage
+        self._patience, self._storage = deployment.patience, deployment.storage
+        self._persistence = deployment.persistence
         self._log = None if self._storage is None else Journal(self._storage / "logs" / "laboratory.jsonl")
-        self._policy = FailurePolicy(layout, pool, self._tell)
-        self._questions = _Questions(game, layout, measurements, self.call)
-        self._counts = Counts(game.players, layout.deployment.persistence.resume or {})
-        self._saved: Counts | None = None
-        self._looked = self._counts.time
-        self._players: dict[Hashable, PlayerReport] = {}
-        self._heard: dict[Hashable, list[NDArray[np.int32]]] = {}
-        self._asked: dict[int, Any] = {}
-        self._processes: dict[int, int] = {}
-        self._said: dict[int, list[Any]] = {}
+        self._tell = partial(tell, self._log, "laboratory")
+        self._policy = FailurePolicy(pool, self._tell)
+        self.graph_index = layout.first_graph
+        self.counts = Counts(self._game.players, self._persistence.resume or {}, layout.absent[self.graph_index])
+        self._saved: Counts | None = None  # in rounds, the counts at the last checkpoint
+        self._observed_at = self.counts.time
+        self._views: dict[Hashable, PlayerView] = {}  # as last reported
+        self._move_logs: dict[Hashable, list[NDArray[np.int32]]] = {}  # reported since the last observation
+        self._pending: dict[int, Any] = {}  # actor → the call of `report` that it has not answered yet
+        self._processes: dict[int, int] = {}  # actor → its process; another one means that it has died
+        self._parcels: dict[int, list[Any]] = {}  # actor → references to its parcels for the next beat
+        tests = {player: rows for player in self._game.players if (rows := measurements.test_of(player)) is not None}
+        references = {id(rows): ray.put(rows) for rows in tests.values()}  # players may share their test rows
+        self._tests = {player: references[id(rows)] for player, rows in tests.items()}
 
     # --- the start and the end ------------------------------------------------------------------------------------
 
-    def start(self, graph_index: int) -> None:
-        """Starts the actors of the players that are there, which make their first publications or go on.
-
-        Arguments:
-            graph_index: number of the graph in force.
+    def start(self) -> None:
+        """Starts the actors of the players that are present, which make their first publications or go on.
 
         Raises:
             StartError: they did not start in time, or died while starting.
             ModelError: a model failed.
         """
-        self.graph_index = graph_index
-        self._counts.note_absent(self._layout.absent[graph_index])
         self._admit(self._living())
         if not self._synchronous:  # a checkpoint may be of the graph before; rounds all go back to one
-            self.call("connect", graph_index)
-        self._counts.begin()
+            self.call("connect", self.graph_index)
+        self.counts.begin()
 
     def introduce(self) -> None:
         """Delivers the first publications, and lets every actor move."""
         self.call("introduce")
         self.call("start")
 
-    def catch_up(self, pause: float) -> Iterator[None]:
-        """Lets every actor play again what it had done after its checkpoint; yields after each pause.
+    def redo_unsaved_moves(self, pause: float) -> Iterator[None]:
+        """After a resume, waits until all players have made as many moves as are on record; yields after each pause.
 
-        None of it is counted: the run goes on from the last record once every actor has come as far again.
-
-        Raises:
-            ModelError, PlayerLostError, StallError: see `observe`.
+        Their checkpoints may be older than the last record. The moves between the two are not counted again.
         """
-        before = self._counts
+        before = self.counts
         while True:
-            self._counts = before.copy()
+            self.counts = before.copy()
             present = self._read(None, thorough=True)
-            made = {p: self._players[p].moves for p in present if p in self._players}
-            if all(moves >= before.moves[p] for p, moves in made.items()):
-                self._counts.begin()
+            moves = {p: self._views[p].moves for p in present if p in self._views}
+            if all(moves[p] >= before.moves[p] for p in moves):
+                self.counts.begin()
                 return
-            self._policy.require_progress(list(made), made)
+            self._policy.require_progress(moves)
             sleep(pause)
             yield
 
@@ -117,43 +111,32 @@ class Supervisor:
 
         The others, whose process is dead or whose model learns on, will go on from their last one.
         """
-        busy: Collection[int] = ()
+        resting = list(self._pool.handles)
 
         def call_resting(method: str, *arguments: Any, patience: float = self._patience) -> dict[int, Any]:
-            resting = [index for index in self._pool.handles if index not in busy]
             return self._ask(method, *arguments, on=resting, patience=patience, lost=lambda error: False)
 
         try:
             call_resting("halt", patience=_REST_S)
         except Silent as error:
-            busy = error.indices
-            players = self._layout.players_of(*busy)
+            resting = [index for index in resting if index not in error.indices]
+            players = self._layout.players_of(*error.indices)
             self._tell("not saved", players=[str(player) for player in players])
-            self._layout.deployment.persistence.say(
-                f"a model still learns: of {named(players)} the last checkpoint stays"
-            )
+            self._persistence.say(f"a model still learns: of {named(players)} the last checkpoint stays")
         with contextlib.suppress(Silent):
             call_resting("stop", True)
-            self._questions.collect(call_resting)
+            self.collect(call_resting)
 
-    def collect(self) -> None:
-        """Takes over the published batches that actors have kept, as measurements do."""
-        self._questions.collect(self.call)
-
-    @property
-    def totals(self) -> dict[str, Any]:
-        """What the run has come to, for `Persistence.resume`."""
-        return self._counts.totals
+    def collect(self, call: Callable[[str], Mapping[int, Any]] | None = None) -> None:
+        """Takes over the published batches that actors keep, if any; `call` asks the actors, by default all of them."""
+        if self._persistence.kept is not None:
+            for batches in (call or self.call)("published").values():
+                self._persistence.kept.merge(batches)
 
     # --- players that join and leave ------------------------------------------------------------------------------
 
     def connect(self, graph_index: int, done: int = 0) -> None:
-        """Goes over to another graph: actors of players that join are started, those of players that leave ended.
-
-        Arguments:
-            graph_index: its number.
-            done: rounds played.
-        """
+        """Goes over to another graph after `done` rounds; starts and ends the actors of players that join and leave."""
         needed = set(self._layout.living(graph_index)) - self._policy.skipped
         waits = not self._synchronous and not needed <= self._pool.handles.keys()
         began = perf_counter()
@@ -161,8 +144,8 @@ class Supervisor:
             self.call("halt")
         self._poll(thorough=True)  # the last report of players that leave
         before, self.graph_index = set(self._pool.handles), graph_index
-        self._said = {}
-        self._counts.mark()
+        self._parcels = {}
+        self.counts.mark()
         self.call("connect", graph_index)
         joining = [index for index in self._living() if index not in before]
         self._admit(joining)
@@ -171,14 +154,14 @@ class Supervisor:
                 self.call("restore", 0, on=joining)
             self.call("enter", done, on=joining)
         self.call("connect", graph_index, on=joining)
-        if self._counts.unreported - self._layout.absent[graph_index]:
+        if self.counts.unreported - self._layout.absent[graph_index]:
             self._poll(thorough=True)  # their counts from before the resume, before they send more
         if waits:
             self.call("introduce", on=joining)
             self.call("start")
             self._policy.excuse(perf_counter() - began)
         leaving = before - set(self._living())
-        self._questions.collect(self.call, on=sorted(leaving))
+        self.collect(partial(self.call, on=sorted(leaving)))
         self._end(leaving)
 
     def _living(self) -> list[int]:
@@ -190,7 +173,7 @@ class Supervisor:
         self._pool.start(indices)
         limit = start_limit(len(indices))
         try:
-            self._pool.require_storage(indices, self._counts.moves, patience=limit, lost=self._policy.lost_at_start)
+            self._pool.require_storage(indices, self.counts.moves, patience=limit, lost=self._policy.lost_at_start)
             self._ask("begin", on=indices, patience=limit, lost=self._policy.lost_at_start)
         except Silent as error:
             raise self._policy.start_error(error.indices, len(indices), limit) from None
@@ -199,45 +182,40 @@ class Supervisor:
         for index in indices:
             if index in self._pool.handles:
                 self._pool.end(index)
-            for known in (self._asked, self._processes):
-                known.pop(index, None)
+            self._pending.pop(index, None)
+            self._processes.pop(index, None)
 
     # --- rounds ---------------------------------------------------------------------------------------------------
 
     def play_round(self, done: int) -> None:
-        """Beats time for one round: each player receives messages, answers requests, and moves.
-
-        Arguments:
-            done: rounds played before.
-
-        Raises:
-            Rollback, ModelError, PlayerLostError, StallError: see `call`.
-        """
-        if not self._said:
+        """Plays the round after `done` rounds: each player receives messages, answers requests, and moves."""
+        if (graph_index := self._layout.in_force(done)) != self.graph_index:
+            self.connect(graph_index, done)
+        if not self._parcels:
             self._beat("publish", done)
         if self._layout.asking:
             self._beat("answer", done)
         self._beat("move", done)
 
-    def _beat(self, method: str, *number: int) -> None:
+    def _beat(self, method: str, done: int) -> None:
         """Calls a method of each actor with the messages to it, and keeps references to those that it sends."""
         listening = self._layout.listening[self.graph_index]
         homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
-        said, self._said = self._said, {}
-        found = self.call(
+        incoming, self._parcels = self._parcels, {}
+        outgoing = self.call(
             method,
-            each=lambda index: (*number, homes[index], *said.get(index, ())),
+            each=lambda index: (done, homes[index], *incoming.get(index, ())),
             kept=lambda index: len(homes[index]),
         )
-        self._said = {index: [] for index in found}
-        for index, parcels in found.items():
+        self._parcels = {index: [] for index in outgoing}
+        for index, parcels in outgoing.items():
             for home, parcel in zip(homes[index], parcels, strict=True):
-                self._said[home].append(parcel)
+                self._parcels[home].append(parcel)
 
     def save(self, number: int) -> None:
         """Lets every actor save a checkpoint between two rounds."""
         self.call("save", number)
-        self._saved = self._counts.copy()
+        self._saved = self.counts.copy()
 
     def save_last(self, number: int | None = None) -> bool:
         """Saves the final checkpoints; whether all actors did. A storage that refuses takes no result away."""
@@ -248,21 +226,21 @@ class Supervisor:
             return False
         return True
 
-    def take_back(self, number: int, graph_index: int) -> None:
+    def take_back(self, number: int) -> None:
         """Takes every actor back to a checkpoint, those that died and live again included.
 
         What is played again is the very same, and is counted once.
         """
         self._tell("taken back", checkpoint=number)
-        self.graph_index, self._looked, self._said = graph_index, float(number), {}
-        living = self._layout.living(graph_index)
+        self.graph_index, self._observed_at, self._parcels = self._layout.saved_in(number), float(number), {}
+        living = self._layout.living(self.graph_index)
         self._end(set(self._pool.handles) - set(living))
         self._admit([index for index in living if index not in self._pool.handles])
         self.call("restore", number, lost=self._policy.lost_at_restore)
         if self._saved is not None:
-            self._counts = self._saved.copy()
+            self.counts = self._saved.copy()
         self._processes.clear()
-        self._asked.clear()
+        self._pending.clear()
 
     # --- calls ----------------------------------------------------------------------------------------------------
 
@@ -285,7 +263,7 @@ class Supervisor:
         with WaitingFor(lambda: self._layout.players_of(*list(self._pool.awaited.values()))):
             return self._pool.call(method, *arguments, **options)
 
-    # --- what is seen ---------------------------------------------------------------------------------------------
+    # --- observations ---------------------------------------------------------------------------------------------
 
     def observe(
         self, *, time: float | None = None, first: bool = False, last: bool = False, thorough: bool = False
@@ -308,28 +286,25 @@ class Supervisor:
         """
         thorough = thorough or first or last or self._synchronous
         present = self._read(time, thorough=thorough)
-        if (
-            not self._synchronous
-            and (graph_index := self._layout.in_force(self._counts.time)) != self.graph_index
-            and not last
-        ):
+        graph_index = self._layout.in_force(self.counts.time)
+        if graph_index != self.graph_index and not (self._synchronous or last):
             self.connect(graph_index)
             present = self._read(time, thorough=True)
         if self._synchronous and self._saved is None:
-            self._saved = self._counts.copy()
-        now = self._counts.time
-        close = first or last or (now < self._budget and self._measurements.due(self._looked, now, self._budget))
-        self._looked = now
+            self._saved = self.counts.copy()
+        now = self.counts.time
+        close = first or last or (now < self._budget and self._measurements.due(self._observed_at, now, self._budget))
+        self._observed_at = now
         if not thorough:
-            self._policy.require_progress([p for p in present if p in self._players], self._counts.moves)
-        totals = self._counts.totals
+            self._policy.require_progress({p: self.counts.moves[p] for p in present if p in self._views})
+        totals = self.counts.totals
         return Observation(
             time=now,
             players=[self._view(p) for p in self._game.players],
             **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
             close=close,
-            **(self._questions.measured(first=first, last=last) if close else {}),
-            states=self._questions.answers("state") if last and self._keep_states else {},
+            **(self._measure(first=first, last=last) if close else {}),
+            states=self._answers("state") if last and self._keep_states else {},
             aside=self._policy.causes,
         )
 
@@ -337,7 +312,7 @@ class Supervisor:
         """Takes back an observation that is not yielded, so that the next one tells what its moves have heard."""
         for player, view in zip(self._game.players, observed.players, strict=True):
             if view.heard is not None and len(view.heard):
-                self._heard.setdefault(player, []).insert(0, view.heard)
+                self._move_logs.setdefault(player, []).insert(0, view.heard)
 
     def _read(self, time: float | None, *, thorough: bool) -> list[Hashable]:
         """Polls all actors and advances the time; returns the players that are present and play."""
@@ -346,71 +321,92 @@ class Supervisor:
         present = [p for p in self._game.players if p not in away]
         self._policy.require_players(present)
         if time is None:
-            self._counts.tick(present)
+            self.counts.tick(present)
         else:
-            self._counts.time = time
+            self.counts.time = time
         return present
 
     def _poll(self, *, thorough: bool) -> None:
         """Takes in reports: of all actors, or of those that answer soon. A busy one is not asked again."""
         if thorough:
-            self._take_in(self._patience, thorough=True)  # what was asked before has lower counts
+            self._await_reports(self._patience, thorough=True)  # what was asked before has lower counts
             for index, report in self.call("report").items():
-                self._take(index, report)
+                self._take_report(index, report)
         else:
             for index, handle in self._pool.handles.items():
-                if index not in self._asked:
-                    self._asked[index] = handle.report.remote()
-            self._take_in(_ANSWER_S)
+                if index not in self._pending:
+                    self._pending[index] = handle.report.remote()
+            self._await_reports(_ANSWER_S)
 
-    def _take_in(self, seconds: float, *, thorough: bool = False) -> None:
-        """Takes in reports that were asked for and come in time; only if it is thorough, actors that are away count."""
-        calls = {call: index for index, call in self._asked.items() if index in self._pool.handles}
+    def _await_reports(self, seconds: float, *, thorough: bool = False) -> None:
+        """Takes in the pending reports that come in time; waits for actors that are away only if `thorough`."""
+        calls = {call: index for index, call in self._pending.items() if index in self._pool.handles}
         waited = [call for call, index in calls.items() if thorough or index not in self._policy.away]
         ready_of(waited, len(waited), seconds if waited else 0.0)
         for call in ready_of(calls, len(calls), 0.0):
             index = calls[call]
-            del self._asked[index]
+            del self._pending[index]
             try:
-                self._take(index, self._pool.result(index, call))
+                self._take_report(index, self._pool.result(index, call))
             except Lost as error:
                 self._policy.lost(error)
 
-    def _take(self, index: int, report: Report) -> None:
+    def _take_report(self, index: int, report: Report) -> None:
         if report.failure is not None:
             raise report.failure.error
         if self._synchronous and self._processes.setdefault(index, report.process) != report.process:
             raise Rollback
         self._policy.read(index, report)
-        self._counts.take(index, report)
-        self._players |= {player.name: player for player in report.players}
+        self.counts.take(index, report)
         for player in report.players:
+            self._views[player.name] = player
             if player.heard is not None:
-                self._heard.setdefault(player.name, []).append(player.heard)
+                self._move_logs.setdefault(player.name, []).append(player.heard)
         if report.graph_index != self.graph_index:
             self._pool.handles[index].connect.remote(self.graph_index)
 
     def _view(self, name: Hashable) -> PlayerView:
-        report, moves = self._players.get(name), self._counts.moves[name]
-        if report is None or name in self._layout.absent[self.graph_index]:
-            spent = None if report is None else report.privacy
-            return PlayerView(moves, None, {}, {}, 0.0, privacy=spent, heard=stack_moves(self._heard.pop(name, [])))
-        return replace(
-            report,
-            moves=moves,
-            received=dict(self._counts.received[name]),
-            rejected=dict(self._counts.rejected[name]),
-            heard=stack_moves(self._heard.pop(name, [])),
-        )
+        """The last report of a player, with the counts of the whole run and its moves since the last observation."""
+        view, moves, heard = self._views.get(name), self.counts.moves[name], stack_moves(self._move_logs.pop(name, []))
+        if view is None or name in self._layout.absent[self.graph_index]:
+            return PlayerView(moves, None, {}, {}, 0.0, privacy=None if view is None else view.privacy, heard=heard)
+        received, rejected = dict(self.counts.received[name]), dict(self.counts.rejected[name])
+        return replace(view, moves=moves, received=received, rejected=rejected, heard=heard)
+
+    def _measure(self, *, first: bool, last: bool) -> dict[str, Any]:
+        """Measures all players in their actors; returns fields of an `Observation`, as `observation.measured` does."""
+        measurements, fields = self._measurements, {}
+
+        def test_arguments(index: int) -> tuple[Any, ...]:
+            tests = {p: rows for p, rows in self._tests.items() if self._layout.homes[p] == index}
+            distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
+            return measurements.label, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
+
+        self.collect()
+        if measurements.rows:
+            drawn = self._answers("measure", measurements.rows)
+            fields["samples"] = {
+                p: None if drawn.get(p) is None else self._game.space(p).batch(drawn[p]) for p in self._game.players
+            }
+        if measurements.regret_steps and not first:
+            fields["regret_estimates"] = self._answers("estimate_regret", measurements.regret_steps)
+        if self._tests:
+            by_actor = self.call("score", each=test_arguments)
+            fields["scores"] = {p: score for scores in by_actor.values() for p, score in scores.items()}
+        if last or (measurements.count > 2 and not first):
+            fields["figures"] = self._answers("figures")
+        return fields
+
+    def _answers(self, method: str, *arguments: Any) -> dict[Hashable, Any]:
+        """Player → what a method of its actor returns for it, in the order of the game; players may be missing."""
+        answers = {p: answer for part in self.call(method, *arguments).values() for p, answer in part.items()}
+        return {p: answers[p] for p in self._game.players if p in answers}
 
     def warned(self, warning: str) -> None:
         """Takes a warning of Ray's to the journal, or to the log if there is none."""
         if self._log is None:
             logging.getLogger(__name__).info("Ray: %s", warning)
         self._tell("ray", level="warning", cause=warning)
-
-    def _tell(self, event: str, **fields: Any) -> None:
-        tell(self._log, "laboratory", event, **fields)
 
 
 @final
@@ -423,14 +419,15 @@ class Counts:
 
     Arguments:
         players: all that ever play.
-        before: what the run to go on with had come to, see `Persistence.resume`; empty for a new one.
+        before: the totals of the run that is resumed, see `Persistence.resume`; empty for a new one.
+        absent: players that are absent at the start. What they have sent is in the totals of `before` already.
 
     `moves` is player → moves made. `received` and `rejected` are player → what became of messages to it, as in
     `PlayerView`. `time` is in moves per player. `unreported` are the players that left before the run was resumed and
     have not reported since.
     """
 
-    def __init__(self, players: Iterable[Hashable], before: Mapping[str, Any]) -> None:
+    def __init__(self, players: Iterable[Hashable], before: Mapping[str, Any], absent: Iterable[Hashable] = ()) -> None:
         names = list(players)
         self.moves: dict[Hashable, int] = dict(zip(names, before.get("moves", [0] * len(names)), strict=True))
         self.time: float = before.get("time", 0.0)
@@ -441,12 +438,10 @@ class Counts:
         self._reported: dict[tuple[str, Hashable], int] = {("moves", name): n for name, n in self.moves.items()}
         self.received: dict[Hashable, dict[str, int]] = {name: {} for name in names}
         self.rejected: dict[Hashable, dict[str, int]] = {name: {} for name in names}
-        self._heard: dict[Hashable, Mapping[str, int | None]] = dict(zip(names, before.get("heard", ()), strict=False))
-        self.unreported = set[Hashable]()
-
-    def note_absent(self, players: Iterable[Hashable]) -> None:
-        """Notes the players that are absent at the start. What they have sent is in the totals of `before` already."""
-        self.unreported = {player for player in players if self.moves[player]}
+        self._recorded: dict[Hashable, Mapping[str, int | None]] = dict(
+            zip(names, before.get("heard", ()), strict=False)
+        )
+        self.unreported = {player for player in absent if self.moves[player]}
 
     def begin(self) -> None:
         """Starts the watch: what actors take to start does not count as seconds of play."""
@@ -455,33 +450,33 @@ class Counts:
     def take(self, index: int, report: Report) -> None:
         """Takes in what an actor reports."""
         for player in report.players:
-            self.moves[player.name] += self._risen("moves", player.name, player.moves)
+            self.moves[player.name] += self._increase("moves", player.name, player.moves)
             for counts, reported in ((self.received, player.received), (self.rejected, player.rejected)):
                 mine = counts[player.name]
                 for name, count in reported.items():
-                    mine[name] = mine.get(name, 0) + self._risen(name, player.name, count)
-            self._lift(player.name)
+                    mine[name] = mine.get(name, 0) + self._increase(name, player.name, count)
+            self._raise_to_record(player.name)
             # by player: the sum of an actor falls when one of its players leaves, and jumps when that comes back
             for name, count in (("messages", player.sent), ("bytes", player.bytes or 0)):
-                increase = self._risen(name, player.name, count)
+                increase = self._increase(name, player.name, count)
                 if player.name not in self.unreported:
                     self._sums[name] += increase
             self.unreported.discard(player.name)
-        self._sums["undelivered"] += self._risen("undelivered", index, report.superseded + report.unreachable)
+        self._sums["undelivered"] += self._increase("undelivered", index, report.superseded + report.unreachable)
 
-    def _lift(self, player: Hashable) -> None:
-        """What a player reports first is at least what the run to go on with had on record, without reasons."""
-        heard = {name: count or 0 for name, count in self._heard.pop(player, {}).items()}
+    def _raise_to_record(self, player: Hashable) -> None:
+        """Raises the first counts of a player after a resume to those on record, which has no reasons of rejections."""
+        heard = {name: count or 0 for name, count in self._recorded.pop(player, {}).items()}
         received, rejected = self.received[player], self.rejected[player]
         lacking = heard.pop("rejected", 0) - sum(rejected.values())
         received |= {name: max(count, received.get(name, 0)) for name, count in heard.items()}
         if lacking > 0:
             rejected["any"] = lacking
 
-    def _risen(self, name: str, teller: Hashable, count: int) -> int:
+    def _increase(self, name: str, reporter: Hashable, count: int) -> int:
         """By how much a count has risen since this player or actor reported it last."""
-        before = self._reported.get((name, teller), 0)
-        self._reported[name, teller] = count
+        before = self._reported.get((name, reporter), 0)
+        self._reported[name, reporter] = count
         return max(0, count - before)
 
     def mark(self) -> None:
@@ -492,84 +487,22 @@ class Counts:
         """Counts the time on: the moves per player present since the last `mark`."""
         if present:
             began, moves = self._marked
-            made = sum(self.moves[p] - moves[p] for p in present)
-            self.time = max(self.time, began + made / len(present))
+            new_moves = sum(self.moves[p] - moves[p] for p in present)
+            self.time = max(self.time, began + new_moves / len(present))
 
     @property
     def totals(self) -> dict[str, Any]:
-        """What the run has come to: `time`, `seconds`, `moves` in the order of players, and what was sent."""
+        """For `Persistence.resume`: `time`, `seconds`, `moves` in the order of players, and what was sent."""
         for name, least in self._least.items():  # actors that went back further than the totals of before
             self._sums[name] = max(self._sums[name], least)
         seconds = self._seconds + perf_counter() - self._began
         return {"time": self.time, "seconds": seconds, "moves": list(self.moves.values()), **self._sums}
 
     def copy(self) -> "Counts":
-        """Another one that is where this one is."""
+        """An independent copy."""
         other = copy(self)
-        for name in ("moves", "_sums", "_reported", "_heard", "unreported"):
+        for name in ("moves", "_sums", "_reported", "_recorded", "unreported"):
             setattr(other, name, getattr(self, name).copy())
         for name in ("received", "rejected"):
             setattr(other, name, {player: counts.copy() for player, counts in getattr(self, name).items()})
         return other
-
-
-@final
-class _Questions:
-    """Asks all players, through their actors, what measurements want to know.
-
-    Arguments:
-        measurements: what they are asked.
-        call: calls a method of all actors, with the same arguments or, by `each`, with its own: number → result.
-    """
-
-    def __init__(
-        self, game: Game, layout: Layout, measurements: Measurements, call: Callable[..., Mapping[int, Any]]
-    ) -> None:
-        self._players, self._homes, self._measurements, self._call = game.players, layout.homes, measurements, call
-        self._kept = layout.deployment.persistence.kept
-        self._spaces = {name: game.space(name) for name in game.players}
-        tests = {player: rows for player in game.players if (rows := measurements.test_of(player)) is not None}
-        put = {id(rows): ray.put(rows) for rows in tests.values()}
-        self._tests = {player: put[id(rows)] for player, rows in tests.items()}
-
-    def measured(self, *, first: bool, last: bool) -> dict[str, Any]:
-        """What the players answer, as the fields of an `Observation`; see `observation.measured`."""
-        measurements, found = self._measurements, {}
-        self.collect(self._call)
-        if measurements.rows:
-            drawn = self.answers("measure", measurements.rows)
-            found["samples"] = {
-                p: None if drawn.get(p) is None else self._spaces[p].batch(drawn[p]) for p in self._players
-            }
-        if measurements.regret_steps and not first:
-            found["regret_estimates"] = self.answers("estimate_regret", measurements.regret_steps)
-        if self._tests:
-            found["scores"] = self._scores()
-        if last or (measurements.count > 2 and not first):
-            found["figures"] = self.answers("figures")
-        return found
-
-    def collect(self, call: Callable[..., Mapping[int, Any]], **options: Any) -> None:
-        """Takes over the published batches that actors have kept, where any are kept.
-
-        Arguments:
-            call: calls a method of actors: number → result.
-            options: of that call.
-        """
-        if self._kept is not None:
-            for found in call("published", **options).values():
-                self._kept.merge(found)
-
-    def answers(self, method: str, *arguments: Any) -> dict[Hashable, Any]:
-        """What a method says of each player, in the order of the game; nothing of those who do not answer."""
-        found = {p: a for answer in self._call(method, *arguments).values() for p, a in answer.items()}
-        return {p: found[p] for p in self._players if p in found}
-
-    def _scores(self) -> dict[Hashable, Any]:
-        def own(index: int) -> tuple[Any, ...]:
-            here = [p for p in self._tests if self._homes[p] == index]
-            rows = list({id(self._tests[p]): self._tests[p] for p in here}.values())
-            return (self._measurements.label, {p: rows.index(self._tests[p]) for p in here}, *rows)
-
-        answers = self._call("score", each=own)
-        return {p: s for answer in answers.values() for p, s in answer.items()}

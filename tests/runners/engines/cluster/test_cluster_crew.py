@@ -157,7 +157,7 @@ def test_a_lost_call_is_made_again_unless_the_process_has_died(
         patched.setattr(ray, "get", get)
         with pytest.raises(Lost) as caught:
             pool.result(0, None)
-    policy = FailurePolicy(layout, pool, lambda *event, **fields: None)
+    policy = FailurePolicy(pool, lambda *event, **fields: None)
     if lives:
         assert policy.lost(caught.value)
     else:

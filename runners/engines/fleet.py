@@ -14,7 +14,7 @@ from ...games.fleet.arrays import Blocks, Streams, aligned, edge_noise, law_of
 from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
 from ...topology.old_names import takes_old
-from .fleet_clocks import ROUNDING, Clocks
+from .fleet_clocks import ROUNDING, Clocks, batch_sizes
 from .observation import Measurements, Observation, PlayerArrays
 
 _NOISE, _MEASURE = 0, 4
@@ -114,7 +114,7 @@ def _measured(
     *,
     last: bool,
 ) -> dict[str, Any]:
-    """What players of an ordinary game that is not too large are asked, as the fields of an `Observation`.
+    """Samples and figures of the players of an ordinary game that is not too large, as fields of an `Observation`.
 
     Of `agents.measures` arrays can tell the held-out density alone.
     """
@@ -135,14 +135,10 @@ def _measured(
 
 
 def require_listeners(game: FleetGame, schedule: FleetSchedule) -> None:
-    """Refuses a fan-out that is wider than any player's number of listeners.
-
-    Raises:
-        ValueError: it is.
-    """
-    told = int(np.bincount(game.listening.indices, minlength=1).max(initial=0))
-    if schedule.fan_out is not None and schedule.fan_out > told:
-        raise ValueError(f"fan_out is {schedule.fan_out}, but no player has more than {told} listeners; lower it")
+    """Raises ValueError if the fan-out is wider than any player's number of listeners."""
+    most = int(np.bincount(game.listening.indices, minlength=1).max(initial=0))
+    if schedule.fan_out is not None and schedule.fan_out > most:
+        raise ValueError(f"fan_out is {schedule.fan_out}, but no player has more than {most} listeners; lower it")
 
 
 def fleet_schedule(game: Game | FleetGame) -> FleetSchedule:
@@ -173,7 +169,7 @@ class Rounds:
     """The state of a fleet in rounds: μ, and with broadcast batches the means of what was published last.
 
     A block of players is done in one pass while it is in the cache: m = D μ̂ + W y, μ ← (1 − η)μ + ηm, and the
-    sample means that it publishes for the next round, into an array of their own, since others still read y.
+    sample means that it publishes for the next round.
 
     Arguments:
         seed: of all random streams.
@@ -189,24 +185,22 @@ class Rounds:
         self._listening = game.listening.astype(dtype)
         self._anchored = aligned(self.mean.shape, dtype)
         self._law = law_of(game.family, dtype)
-        self._streams = Streams(seed, _NOISE)
-        self._rngs = self._streams.upto(game.size)
+        self._rngs = Streams(seed, _NOISE).upto(game.size)
         self._fresh = fresh
         self._edge_noise = edge_noise(game.family, game.listening, game.samples, dtype) if fresh else None
-        self._saying, self._said = (aligned(self.mean.shape, dtype) for _ in range(2))
-        self._following = self._said if fresh else self.mean
+        # Listeners read `_current`: y, or μ itself where each draws batches of its own. Blocks write the values of the
+        # next round to `_next`, because other blocks still read; the two arrays then change places.
+        self._current = self.mean if fresh else aligned(self.mean.shape, dtype)
+        self._next = aligned(self.mean.shape, dtype)
         self._blocks.run(game.size, self._open)
-        self._said, self._saying = self._saying, self._said
 
     def play(self, until: float) -> None:
         """Plays up to round `until`."""
         while self.time < until:
+            self._blocks.run(self._game.size, self._move_fresh if self._fresh else self._move)
+            self._current, self._next = self._next, self._current
             if self._fresh:
-                self._blocks.run(self._game.size, self._move_fresh)
-                self.mean, self._following = self._following, self.mean
-            else:
-                self._blocks.run(self._game.size, self._move)
-                self._said, self._saying = self._saying, self._said
+                self.mean = self._current
             self.time += 1
 
     @property
@@ -236,11 +230,11 @@ class Rounds:
         self.mean[rows] = game.start[rows]
         np.multiply(game.self_weights[rows, None], game.anchors[rows], out=self._anchored[rows], casting="same_kind")
         if not self._fresh:
-            self._publish(number, rows)
+            self._publish(number, rows, self._current)
 
     def _move(self, number: int, rows: slice) -> None:
-        self._step(rows, self._listening[rows] @ self._said, self.mean)
-        self._publish(number, rows)
+        self._step(rows, self._listening[rows] @ self._current, self.mean)
+        self._publish(number, rows, self._next)
 
     def _move_fresh(self, number: int, rows: slice) -> None:
         heard = self._listening[rows]
@@ -252,10 +246,11 @@ class Rounds:
             response += noise
         else:
             batches = np.empty((heard.nnz, self.mean.shape[1]), self._dtype)
-            self._law(self.mean[heard.indices], _of(self._game.samples, heard.indices), rng, batches)
-            response = _by_edge(heard) @ batches
-        self._following[rows] = self.mean[rows]  # apart, as other blocks still read μ
-        self._step(rows, response, self._following)
+            self._law(self.mean[heard.indices], batch_sizes(self._game, heard.indices), rng, batches)
+            columns = np.arange(heard.nnz, dtype=heard.indices.dtype)  # one for each edge instead of each speaker
+            response = type(heard)((heard.data, columns, heard.indptr), shape=(heard.shape[0], heard.nnz)) @ batches
+        self._next[rows] = self.mean[rows]
+        self._step(rows, response, self._next)
 
     def _step(self, rows: slice, response: NDArray[Any], mean: NDArray[Any]) -> None:
         """μ ← (1 − η)μ + ηm in place, `response` being W y of these rows."""
@@ -268,15 +263,5 @@ class Rounds:
         response *= eta if eta.ndim == 0 else eta[:, None]
         mean[rows] += response
 
-    def _publish(self, number: int, rows: slice) -> None:
-        self._law(self.mean[rows], _of(self._game.samples, rows), self._rngs[number], self._saying[rows])
-
-
-def _of(samples: int | NDArray[np.int64], rows: Any) -> Any:
-    return samples if np.ndim(samples) == 0 else np.asarray(samples)[rows]
-
-
-def _by_edge(heard: Any) -> Any:
-    """The same weights over a column for each edge instead of one for each speaker: `[rows, edges]`."""
-    columns = np.arange(heard.nnz, dtype=heard.indices.dtype)
-    return type(heard)((heard.data, columns, heard.indptr), shape=(heard.shape[0], heard.nnz))
+    def _publish(self, number: int, rows: slice, out: NDArray[Any]) -> None:
+        self._law(self.mean[rows], batch_sizes(self._game, rows), self._rngs[number], out[rows])

@@ -35,6 +35,7 @@ _SLICE = 0.25
 """
 
 ROUNDING = 1e-6
+"""Tolerance of times, so that the rounding of a multiple of the slice length does not add a slice."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -47,14 +48,14 @@ class Deliveries:
     Arguments:
         channel: `[D]`.
         moment: `[D]`, time since the slice began, rising.
-        event: `[D]`, number of the move in its slice that the publication belongs to, rising.
+        move: `[D]`, number of the move in its slice that the publication belongs to, rising.
         row: `[D]`, where the sample mean stands in `values`.
         values: `[rows, d]`, filled as players move.
     """
 
     channel: Ints
     moment: NDArray[np.float64]
-    event: Ints
+    move: Ints
     row: Ints
     values: NDArray[Any]
 
@@ -77,16 +78,16 @@ class Deliveries:
         place_of = np.full(channels, -1, np.int32)
         place_of[used] = np.arange(len(used), dtype=np.int32)
         place = place_of[channel]
-        found = np.full(len(channel), -1, np.int64)
+        delivery = np.full(len(channel), -1, np.int64)
         left, turn = np.flatnonzero(place >= 0), 0  # readings that may find a newer one
         while len(left):
             left = left[turn < counts[place[left]]]
             candidate = order[starts[place[left]] + turn]
             earlier = self.moment[candidate] < moment[left]
             left = left[earlier]
-            found[left] = candidate[earlier]
+            delivery[left] = candidate[earlier]
             turn += 1
-        return found
+        return delivery
 
 
 @final
@@ -107,27 +108,28 @@ class Clocks:
         self._game, self._dtype, self._blocks, self._schedule = game, dtype, blocks, schedule
         self._lag = int(np.ceil(schedule.delay / _SLICE))  # slices that a message takes
         self._length = schedule.delay / self._lag if self._lag else _SLICE
-        self._number = 0
+        self._slices = 0
         self.messages = 0
         self.moves = np.zeros(game.size, np.int64)
         self._steps = np.zeros(game.size, np.int64)  # moves that had something to learn from
         self.mean = aligned((game.size, game.family.size), dtype)
         self.mean[...] = game.start
         w = game.listening
-        self._weights, self._speakers, self._in = w.data.astype(dtype), w.indices, w.indptr.astype(np.int64)
+        self._weights, self._speakers, self._in_starts = w.data.astype(dtype), w.indices, w.indptr.astype(np.int64)
         self._law = law_of(game.family, dtype)
         self._streams = Streams(seed, _CLOCK_NOISE)
         self._rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_EVENTS,)))
-        self._heard_by = np.bincount(w.indices, minlength=game.size)
+        self._listeners = np.bincount(w.indices, minlength=game.size)
+        # Where all listeners hear the same, one held message for each speaker will do: N rows instead of E.
         self._by_edge = bool(schedule.fresh or schedule.loss or schedule.fan_out is not None)
         if self._by_edge:  # the edges of each speaker, and where they begin
-            self._edges = np.argsort(w.indices, kind="stable")
-            self._out = np.concatenate([[0], np.cumsum(self._heard_by)])
+            self._out_edges = np.argsort(w.indices, kind="stable")
+            self._out_starts = np.concatenate([[0], np.cumsum(self._listeners)])
         channels = game.edges if self._by_edge else game.size
         self._held = aligned((channels, game.family.size), dtype)  # what each channel delivered last
-        self._held[...] = 0
-        self._heard = np.zeros(channels, bool)
-        self._taken = np.zeros(channels, np.int64)
+        self._held[...] = 0  # an empty channel is read with weight 0, which would not cancel a NaN
+        self._arrivals = np.zeros(channels, np.int64)
+        self._heard = np.zeros(channels, bool)  # `_arrivals > 0`, kept because every slice scans it
         self._on_the_way: deque[Deliveries] = deque()  # one entry for each slice
         everyone = np.arange(game.size)
         self._opening: Deliveries | None = self._announce(everyone, np.zeros(game.size))
@@ -136,15 +138,15 @@ class Clocks:
     @property
     def time(self) -> float:
         """Units of the clocks' time so far: moves per player, on average."""
-        return self._number * self._length
+        return self._slices * self._length
 
     @property
     def received(self) -> dict[str, Ints]:
         """What became of messages, name → `[N]`; how many were replaced unread is not followed."""
-        taken = self._taken if self._by_edge else self._taken[self._speakers]
-        sums = np.concatenate([[0], np.cumsum(taken)])
+        arrivals = self._arrivals if self._by_edge else self._arrivals[self._speakers]
+        sums = np.concatenate([[0], np.cumsum(arrivals)])
         none = np.broadcast_to(np.int64(0), self.moves.shape)
-        return {"accepted": sums[self._in[1:]] - sums[self._in[:-1]], "duplicate": none, "outdated": none}
+        return {"accepted": sums[self._in_starts[1:]] - sums[self._in_starts[:-1]], "duplicate": none, "outdated": none}
 
     @property
     def staleness(self) -> float:
@@ -154,80 +156,87 @@ class Clocks:
     def play(self, until: float) -> None:
         """Plays slices up to the first that ends at `until` or later."""
         while self.time < until - ROUNDING:
-            if self._opening is not None and self._number >= self._lag:  # said at time 0, it arrives now
+            if self._opening is not None and self._slices >= self._lag:  # said at time 0, it arrives now
                 self._hold(self._opening)
                 self._opening = None
+            # The N clocks are one clock of rate N: draw its ticks, then whose they are.
             count = int(self._rng.poisson(self._length * self._game.size))
             moment = np.sort(self._rng.random(count)) * self._length
             player = self._rng.integers(0, self._game.size, size=count)
-            made = self._announce(player, moment)
-            self._on_the_way.append(made)
+            published = self._announce(player, moment)
+            self._on_the_way.append(published)
+            # Without delay `arriving` is `published` itself, whose values are filled in while the players move.
             arriving = self._on_the_way.popleft() if len(self._on_the_way) > self._lag else None
-            self._move(player, moment, made, arriving)
-            if arriving is not None:
+            self._move(player, moment, published, arriving)
+            if arriving is not None:  # only now: moves before an arrival had to read the older message
                 self._hold(arriving)
             self.moves += np.bincount(player, minlength=self._game.size)
-            self._number += 1
+            self._slices += 1
 
     def _announce(self, player: Ints, moment: NDArray[np.float64]) -> Deliveries:
         """What moves of these players will publish, and which of it gets through. The values come as players move."""
-        event, channel, schedule = np.arange(len(player)), player, self._schedule
+        move, channel, schedule = np.arange(len(player)), player, self._schedule
         if self._by_edge:
-            places, ends = ranges(self._out[player], self._out[player + 1])
+            places, ends = ranges(self._out_starts[player], self._out_starts[player + 1])
             counts = np.diff(ends)
-            event = np.repeat(event, counts)
+            move = np.repeat(move, counts)
             if schedule.fan_out is not None and (counts > schedule.fan_out).any():
-                shuffled = np.argsort(event + self._rng.random(len(event)))  # the edges of each move among themselves
-                rank = np.arange(len(event)) - np.repeat(ends[:-1], counts)
-                kept = np.sort(shuffled[rank < schedule.fan_out])
-                places, event = places[kept], event[kept]
-            channel = self._edges[places]
+                # A random fraction added to the number of the move shuffles the edges of each move among themselves.
+                # The first `fan_out` of each are then a sample without replacement, for all moves in one sort.
+                shuffled = np.argsort(move + self._rng.random(len(move)))
+                rank = np.arange(len(move)) - np.repeat(ends[:-1], counts)
+                kept = np.sort(shuffled[rank < schedule.fan_out])  # back in the order of publication
+                places, move = places[kept], move[kept]
+            channel = self._out_edges[places]
             if schedule.loss:
-                through = self._rng.random(len(event)) >= schedule.loss
-                channel, event = channel[through], event[through]
-        row = np.arange(len(event)) if schedule.fresh else event
-        values = aligned((len(event) if schedule.fresh else len(player), self.mean.shape[1]), self._dtype)
-        return Deliveries(channel, moment[event], event, row, values)
+                through = self._rng.random(len(move)) >= schedule.loss
+                channel, move = channel[through], move[through]
+        row = np.arange(len(move)) if schedule.fresh else move
+        values = aligned((len(move) if schedule.fresh else len(player), self.mean.shape[1]), self._dtype)
+        return Deliveries(channel, moment[move], move, row, values)
 
-    def _move(self, player: Ints, moment: NDArray[np.float64], made: Deliveries, arriving: Deliveries | None) -> None:
+    def _move(
+        self, player: Ints, moment: NDArray[np.float64], published: Deliveries, arriving: Deliveries | None
+    ) -> None:
         """Makes all moves of a slice, level by level.
 
         Of each neighbour a move reads what has arrived last: in this slice before its moment, or else what was held
         when the slice began.
         """
-        edges, ends = ranges(self._in[player], self._in[player + 1])
+        edges, ends = ranges(self._in_starts[player], self._in_starts[player + 1])
         channel = edges if self._by_edge else self._speakers[edges].astype(np.int64)
-        found = np.full(len(edges), -1, np.int64)
+        delivery = np.full(len(edges), -1, np.int64)
         if arriving is not None:
-            found = arriving.newest(channel, np.repeat(moment, np.diff(ends)), len(self._held))
+            delivery = arriving.newest(channel, np.repeat(moment, np.diff(ends)), len(self._held))
         # Only without delay do moves read what others publish in the same slice.
-        level = _levels(player, found, ends, made if arriving is made else None)
+        level = _levels(player, delivery, ends, published if arriving is published else None)
         order = np.argsort(level, kind="stable")
         bounds = np.searchsorted(level[order], np.arange(level.max(initial=-1) + 2))
         own = self._game.self_weights[player].astype(self._dtype)
         weights = self._weights[edges]
         total = None
         if not self._heard.all():  # a neighbour not heard yet leaves its weight to the others, as with `Player`
-            weights = np.where((found >= 0) | self._heard[channel], weights, 0)
+            weights = np.where((delivery >= 0) | self._heard[channel], weights, 0)
             sums = np.concatenate([[0.0], np.cumsum(weights, dtype=np.float64)])
             total = own + sums[ends[1:]] - sums[ends[:-1]]
-        for low, high in pairwise(bounds):
-            events = order[low:high]
-            picked, starts = ranges(ends[events], ends[events + 1])
-            mean = self._read(weights[picked], channel[picked], found[picked], starts, arriving)
-            self._step(player[events], mean, own[events], None if total is None else total[events])
-            self._publish(made, events, player[events], mean)
+        for low, high in pairwise(bounds):  # a level reads only what lower ones have published
+            moves = order[low:high]
+            picked, starts = ranges(ends[moves], ends[moves + 1])
+            mean = self._read(weights[picked], channel[picked], delivery[picked], starts, arriving)
+            self._step(player[moves], mean, own[moves], None if total is None else total[moves])
+            self._publish(published, moves, player[moves], mean)
 
     def _read(
-        self, weights: NDArray[Any], channel: Ints, found: Ints, starts: Ints, arriving: Deliveries | None
+        self, weights: NDArray[Any], channel: Ints, delivery: Ints, starts: Ints, arriving: Deliveries | None
     ) -> NDArray[Any]:
-        """Σ_j w_ij y_j of the messages read, those held before the slice and those of the slice: `[events, d]`."""
-        new = found >= 0
+        """Σ_j w_ij y_j of the messages read, those held before the slice and those of the slice: `[moves, d]`."""
+        # Two sparse products, so that the messages are never gathered into an array with a row for each reading.
+        new = delivery >= 0
         held = _matrix(np.where(new, 0, weights), channel, starts, len(self._held))
         fresh = None
         if arriving is not None and new.any():
             pointers = np.concatenate([[0], np.cumsum(new)])[starts]
-            fresh = _matrix(weights[new], arriving.row[found[new]], pointers, len(arriving.values))
+            fresh = _matrix(weights[new], arriving.row[delivery[new]], pointers, len(arriving.values))
         out = aligned((len(starts) - 1, self.mean.shape[1]), self._dtype)
 
         def read(_: int, rows: slice) -> None:
@@ -246,38 +255,36 @@ class Clocks:
         game = self._game
 
         def step(_: int, rows: slice) -> None:
-            who, response = players[rows], mean[rows]
-            response += own[rows, None] * game.anchors[who].astype(self._dtype, copy=False)
-            eta = np.asarray(game.step(self._steps[who], who), self._dtype)
+            movers, response = players[rows], mean[rows]
+            response += own[rows, None] * game.anchors[movers].astype(self._dtype, copy=False)
+            eta = np.asarray(game.step(self._steps[movers], movers), self._dtype)
             if total is not None:
                 some = total[rows] > 0
                 response /= np.where(some, total[rows], 1).astype(self._dtype)[:, None]
                 eta = np.where(some, eta, 0).astype(self._dtype)  # a player without sources stays as it is
-            if eta.ndim or eta != 1:
-                before = self.mean[who]
+            if eta.ndim or eta != 1:  # with η = 1 the old μ need not be read
+                before = self.mean[movers]
                 response -= before
                 response *= eta[:, None] if eta.ndim else eta
                 response += before
-            self.mean[who] = response
+            self.mean[movers] = response
 
         self._blocks.run(len(players), step)
         self._steps[players] += 1 if total is None else total > 0
 
-    def _publish(self, made: Deliveries, events: Ints, players: Ints, mean: NDArray[Any]) -> None:
-        """Draws what these events publish, from the law of a sample mean; `mean` `[events, d]` is their players' μ."""
-        where, source = events, np.arange(len(events))
-        if self._schedule.fresh:  # a row for each delivery instead of one for each event
-            where, ends = ranges(*(np.searchsorted(made.event, events, side=side) for side in ("left", "right")))
+    def _publish(self, published: Deliveries, moves: Ints, players: Ints, mean: NDArray[Any]) -> None:
+        """Draws what these moves publish, from the law of a sample mean; `mean` `[moves, d]` is their players' μ."""
+        where, source = moves, np.arange(len(moves))
+        if self._schedule.fresh:  # a row for each delivery instead of one for each move
+            where, ends = ranges(*(np.searchsorted(published.move, moves, side=side) for side in ("left", "right")))
             source = np.repeat(source, np.diff(ends))
-        rngs = self._streams.upto(len(where))
-        samples = self._game.samples
+        rngs = self._streams.upto(len(where))  # one for each block, so that the number of threads changes no draw
 
         def draw(number: int, rows: slice) -> None:
             part = np.empty((rows.stop - rows.start, mean.shape[1]), self._dtype)
             chosen = source[rows]
-            n = samples if np.ndim(samples) == 0 else np.asarray(samples)[players[chosen]]
-            self._law(mean[chosen], n, rngs[number], part)
-            made.values[where[rows]] = part
+            self._law(mean[chosen], batch_sizes(self._game, players[chosen]), rngs[number], part)
+            published.values[where[rows]] = part
 
         self._blocks.run(len(where), draw)
 
@@ -286,8 +293,13 @@ class Clocks:
         order, channel, starts, counts = arriving.by_channel
         self._held[channel] = arriving.values[arriving.row[order[starts + counts - 1]]]
         self._heard[channel] = True
-        self._taken[channel] += counts
-        self.messages += int(counts.sum() if self._by_edge else (counts * self._heard_by[channel]).sum())
+        self._arrivals[channel] += counts
+        self.messages += int(counts.sum() if self._by_edge else (counts * self._listeners[channel]).sum())
+
+
+def batch_sizes(game: FleetGame, players: Any) -> Any:
+    """Rows in a batch of each of these players; one number if it is the same for all."""
+    return game.samples if np.ndim(game.samples) == 0 else np.asarray(game.samples)[players]
 
 
 def ranges(low: Ints, high: Ints) -> tuple[Ints, Ints]:
@@ -301,7 +313,7 @@ def ranges(low: Ints, high: Ints) -> tuple[Ints, Ints]:
     return np.arange(ends[-1]) + np.repeat(low - ends[:-1], high - low), ends
 
 
-def _levels(player: Ints, found: Ints, ends: Ints, made: Deliveries | None) -> Ints:
+def _levels(player: Ints, delivery: Ints, ends: Ints, published: Deliveries | None) -> Ints:
     """When each move of a slice can be made: after the player's last one, and after those whose messages it reads.
 
     A level is one above the highest of these moves: the length of the longest chain that leads to a move. Levels rise
@@ -309,24 +321,24 @@ def _levels(player: Ints, found: Ints, ends: Ints, made: Deliveries | None) -> I
 
     Arguments:
         player: `[M]`, the player of each move.
-        found: `[R]`, the delivery of this slice that each reading takes; −1 for none.
+        delivery: `[R]`, the delivery of this slice that each reading takes; −1 for none.
         ends: `[M + 1]`, where the readings of each move begin and end.
-        made: the deliveries of this slice; None where those read are of an earlier one.
+        published: the deliveries of this slice; None where those read are of an earlier one.
     """
-    order = np.argsort(player, kind="stable")
+    order = np.argsort(player, kind="stable")  # stable, so that the moves of one player stay in the order of time
     again = np.flatnonzero(player[order[1:]] == player[order[:-1]])
     later, earlier = order[again + 1], order[again]
-    reading = np.flatnonzero(found >= 0) if made is not None else np.zeros(0, np.int64)
+    reading = np.flatnonzero(delivery >= 0) if published is not None else np.zeros(0, np.int64)
     reader = np.searchsorted(ends, reading, side="right") - 1
-    source = made.event[found[reading]] if made is not None else reading
-    starts = np.flatnonzero(np.diff(reader, prepend=-1))
+    source = published.move[delivery[reading]] if published is not None else reading
+    starts = np.flatnonzero(np.diff(reader, prepend=-1))  # a move may have many sources, and waits for the highest
     level = np.zeros(len(player), np.int64)
     while True:
         risen = level.copy()
         risen[later] = level[earlier] + 1
         if len(starts):
-            who = reader[starts]
-            risen[who] = np.maximum(risen[who], np.maximum.reduceat(level[source], starts) + 1)
+            movers = reader[starts]
+            risen[movers] = np.maximum(risen[movers], np.maximum.reduceat(level[source], starts) + 1)
         if (risen == level).all():
             return level
         level = risen

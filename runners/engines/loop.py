@@ -71,54 +71,87 @@ class Simulation:
         self._world = World(self.players, edges, seed, network, graphs)
         # Some two moves of each player may wait: they learn, and generate for each listener at most.
         self._calls = DeferredCalls(most=4 * (len(self.players) + len(edges)))
-        if graphs is not None:
-            self._connect(graphs, 0.0)
+        self._connect()
+
+    # --- the loop ---------------------------------------------------------------------------------------------------
+
+    def _run(
+        self,
+        advance: Callable[[float], None],
+        moves: int,
+        every: float,
+        measurements: Measurements | None,
+        resume: Mapping[str, Any] | None,
+        keep_states: bool,
+    ) -> Iterator[Observation]:
+        """Plays up to each observation by `advance`, which leads to `_play`, and looks at the players."""
+        measurements = measurements or Measurements()
+        if resume is None:
+            self.open(every)
+            yield self.observe(self.began, measurements, first=True)
+        else:
+            self.load(resume)
+        while self.time < moves:
+            before = self.observations * self.every
+            advance(min(self.next_observation, float(moves)))
+            due = measurements if measurements.due(before, self.time, moves) else None
+            last = self.time >= moves
+            yield self.observe(self.began, due, last=last, keep_states=keep_states)
 
     def _play(self, events: Iterable[Event]) -> None:
-        """The loop. Calls of models may be deferred until it ends, so that alike models run batched."""
+        """Players learn and say what they have learned, and the world delivers it, event by event."""
         players, world, delivered, size = self.players, self._world, 0, 0
-        with self._calls:
-            for what, data in events:
-                if what in ("open", "move"):
-                    for name, move in self._learn_and_say(data, first=what == "open"):
+        with self._calls:  # calls of models may be deferred until the block ends, so that alike models run batched
+            for kind, data in events:
+                if kind in ("open", "move"):
+                    movers, first = [players[name] for name in data], kind == "open"
+                    self._learn(movers, first)
+                    for name, move in self._say(movers, first):
                         world.send(name, (*move.messages.items(), *move.more))
                         world.request(name, move.requests)
-                elif what == "request":
+                elif kind == "request":
                     for asker, neighbour in data:
-                        answer = players[neighbour].answer(asker)
-                        if answer is not None:
+                        if (answer := players[neighbour].answer(asker)) is not None:
                             world.send(neighbour, [(asker, answer)])
-                elif what == "deliver":
+                elif kind == "deliver":
                     for sender, listener, message in data:
                         players[listener].receive(message)
                         if self.on_delivery is not None:
                             self.on_delivery(sender, listener, message)
                         size += message.nbytes
                     delivered += len(data)
-                elif self._graphs is not None:
-                    self._connect(self._graphs, data)
+                elif kind == "graph":
+                    self._connect()
         world.counts.update(delivered=delivered, bytes=size)
 
-    def _learn_and_say(self, names: Sequence[Hashable], *, first: bool) -> list[tuple[Hashable, Move]]:
-        """Players of one moment learn from what they have heard, then generate for their listeners.
+    def _learn(self, movers: Sequence[Player], first: bool) -> None:
+        """All players of a moment learn before any of them generates, so that alike models do both batched."""
+        list(self._each(lambda player: player.learn(0 if first else player.moves + 1, alone=self._alone), movers))
 
-        All learn before any player generates, so that models of one kind do both at once. Players with an attack
-        generate last: an attack may read its rows, which flushes all deferred calls.
-        """
+    def _say(self, movers: Sequence[Player], first: bool) -> list[tuple[Hashable, Move]]:
+        """Players generate rows for their listeners; returns name and move of each, in the order of `movers`."""
 
-        def learn(player: Player) -> None:
-            player.learn(0 if first else player.moves + 1, alone=self._alone)
+        def say(player: Player) -> tuple[Hashable, Move]:
+            return player.name, player.publish(0 if first else player.moves + 1)
 
-        def say(player: Player) -> Move:
-            return player.publish(0 if first else player.moves + 1)
+        if len(movers) == 1:  # the common case on clocks
+            return [say(movers[0])]
+        # Attackers come last: an attack may read its rows, which flushes all deferred calls.
+        moves = dict(self._each(say, sorted(movers, key=lambda player: player.spec.conduct is not None)))
+        return [(player.name, moves[player.name]) for player in movers]
 
-        players = [self.players[name] for name in names]
-        list(self._each(learn, players))
-        if len(players) == 1:  # the common case on clocks
-            return [(names[0], say(players[0]))]
-        players.sort(key=lambda player: player.spec.conduct is not None)
-        said = {player.name: move for player, move in zip(players, self._each(say, players), strict=True)}
-        return [(name, said[name]) for name in names]
+    def _connect(self) -> None:
+        """Gives all players their places in the graph in force."""
+        graphs, at = self._graphs, self._world.graph_at
+        if graphs is None:
+            return
+        absent = graphs.absent_at(at)
+        for blueprint in blueprints(present_game(self._game, graphs.at(at), absent), self._seed):
+            blueprint.place(self.players[blueprint.name], graphs.number_at(at))
+        for player in absent:
+            self.players[player].connect(1.0, {}, {}, graphs.number_at(at))
+
+    # --- step by step -----------------------------------------------------------------------------------------------
 
     @property
     def time(self) -> float:
@@ -177,7 +210,7 @@ class Simulation:
         """
         absent = frozenset[Hashable]() if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
         here = {name: p for name, p in self.players.items() if name not in absent}
-        found = measured(here, measurements, first=first, last=last) if measurements is not None else {}
+        answers = measured(here, measurements, first=first, last=last) if measurements is not None else {}
         return Observation(
             time=self.time,
             seconds=wall.perf_counter() - began,
@@ -187,7 +220,7 @@ class Simulation:
             undelivered=self.counts["lost"] + self.counts["missed"],
             close=measurements is not None,
             states={name: p.state() for name, p in self.players.items()} if last and keep_states else {},
-            **found,
+            **answers,
         )
 
     def state(self) -> dict[str, Any]:
@@ -208,12 +241,13 @@ class Simulation:
             CheckpointError: it is no such state.
         """
         try:
-            if "number" in state:
-                state = self._of_round(state)
+            if "number" in state:  # saved in `rounds` by an earlier version: all have been heard, and move next
+                queue = [[state["number"], MOVE, k, "move", [k, 0]] for k in range(len(self.players))]
+                time, counts = state["number"] - 1.0, {"delivered": state["sent"], "bytes": state["size"]}
+                state = {**self._world.state(), **state, "time": time, "queue": queue, "counts": counts}
             self.every, self.began = state["every"], wall.perf_counter() - state.get("seconds", 0.0)
             self._world.load(state)
-            if self._graphs is not None:
-                self._connect(self._graphs, self._world.graph_at)
+            self._connect()
             for player, saved in zip(self.players.values(), state["players"], strict=True):
                 player.load(saved)
             for player, heard in zip(self.players.values(), state.get("heard", ()), strict=False):
@@ -223,21 +257,6 @@ class Simulation:
                 f"the state is not one of this game ({type(error).__name__}: {error!s:.200}); remove the checkpoint to "
                 "go on from the one before"
             ) from error
-
-    def _of_round(self, state: Mapping[str, Any]) -> dict[str, Any]:
-        """The state that earlier versions saved in `rounds`: all have been heard, and move next."""
-        number = state["number"]
-        moves = [[number, MOVE, k, "move", [k, 0]] for k in range(len(self.players))]
-        counts = {"delivered": state["sent"], "bytes": state["size"]}
-        return {**self._world.state(), **state, "time": number - 1.0, "queue": moves, "counts": counts}
-
-    def _connect(self, graphs: GraphSequence, at: float) -> None:
-        """Gives all players their places in the graph of a time."""
-        absent = graphs.absent_at(at)
-        for blueprint in blueprints(present_game(self._game, graphs.at(at), absent), self._seed):
-            blueprint.place(self.players[blueprint.name], graphs.number_at(at))
-        for player in absent:
-            self.players[player].connect(1.0, {}, {}, graphs.number_at(at))
 
 
 @takes_old(looks="measurements")
@@ -290,7 +309,7 @@ def virtual(
         raise ValueError(f"every is {every}, expected a finite number of units of time above 0")
     simulation = Simulation(game, seed, network or Network(), graphs)
     simulation.on_delivery = on_delivery
-    for observation in _observed(simulation, simulation.advance, moves, every, measurements, resume, keep_states):
+    for observation in simulation._run(simulation.advance, moves, every, measurements, resume, keep_states):
         yield observation
         if on_observation is not None:
             on_observation(simulation)
@@ -334,56 +353,32 @@ def rounds(
         ValueError: `moves`, `every` or `workers` is not a whole number of at least 1.
     """
     require_whole(moves=moves, every=every, workers=workers)
-    pool = ThreadPoolExecutor(workers)
+    pool = ThreadPoolExecutor(workers)  # starts no thread before it is used
+
+    def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
+        # limited here too: some libraries count threads by process, so that the first to end would lift the limit
+        with limited_threads(min((player.threads or 1 for player in players), default=1)):
+            return list(pool.map(function, players))
+
+    averaging = exchange != "data"
+    simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map, alone=averaging)
+    simulation.on_delivery = on_delivery
+    if averaging:
+        parameters_of(simulation.players)  # refuses models that cannot be averaged before any player learns
+        for player in simulation.players.values():
+            player.speaker.connect({})  # no rows are sent
+
+    def advance(until: float) -> None:
+        for number in range(simulation.number, int(until) + 1):
+            if on_round is not None:
+                simulation.hear()
+                on_round(simulation)
+            simulation.advance(number)
+            if averaging:
+                simulation.counts.update(average_parameters(simulation.players, exchange, number, on_delivery))
+
+    state = None if resume is None else {**resume, "every": every}
     try:
-
-        def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
-            # limited here too: some libraries count threads by process, so that the first to end would lift the limit
-            with limited_threads(min((player.threads or 1 for player in players), default=1)):
-                return list(pool.map(function, players))
-
-        each = side_by_side if workers > 1 else map
-        simulation = Simulation(game, seed, Network(), each=each, alone=exchange != "data")
-        simulation.on_delivery = on_delivery
-        if exchange != "data":
-            parameters_of(simulation.players)  # refuses models that cannot be averaged before any player learns
-            for player in simulation.players.values():
-                player.speaker.connect({})  # no rows are sent
-
-        def advance(until: float) -> None:
-            for number in range(simulation.number, int(until) + 1):
-                if on_round is not None:
-                    simulation.hear()
-                    on_round(simulation)
-                simulation.advance(number)
-                if exchange != "data":
-                    simulation.counts.update(average_parameters(simulation.players, exchange, number, on_delivery))
-
-        state = None if resume is None else {**resume, "every": every}
-        yield from _observed(simulation, advance, moves, every, measurements, state, keep_states)
+        yield from simulation._run(advance, moves, every, measurements, state, keep_states)
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # an interrupted run does not wait for models that learn
-
-
-def _observed(
-    simulation: Simulation,
-    advance: Callable[[float], None],
-    moves: int,
-    every: float,
-    measurements: Measurements | None,
-    resume: Mapping[str, Any] | None,
-    keep_states: bool,
-) -> Iterator[Observation]:
-    """Plays up to each observation that is due, and looks at the players."""
-    measurements = measurements or Measurements()
-    if resume is None:
-        simulation.open(every)
-        yield simulation.observe(simulation.began, measurements, first=True)
-    else:
-        simulation.load(resume)
-    while simulation.time < moves:
-        before = simulation.observations * simulation.every
-        advance(min(simulation.next_observation, float(moves)))
-        close = measurements if measurements.due(before, simulation.time, moves) else None
-        last = simulation.time >= moves
-        yield simulation.observe(simulation.began, close, last=last, keep_states=keep_states)

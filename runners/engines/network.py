@@ -192,9 +192,9 @@ class Network:
     def __post_init__(self) -> None:
         if not self.compute.average > 0:
             raise ValueError("compute times of moves are 0, expected a mean above 0")
-        slow = [player for player, factor in self.speed.items() if not (factor > 0 and math.isfinite(factor))]
-        if slow:
-            raise ValueError(f"speed of player {slow[0]} is {self.speed[slow[0]]}, expected a finite factor above 0")
+        for player, factor in self.speed.items():
+            if not (factor > 0 and math.isfinite(factor)):
+                raise ValueError(f"speed of player {player} is {factor}, expected a finite factor above 0")
         for time, player, what in self.events:
             if not (math.isfinite(time) and time >= 0):
                 raise ValueError(f"an event of player {player} is at time {time}, expected a finite time of at least 0")
@@ -207,18 +207,17 @@ class Network:
         Raises:
             ValueError: one is not.
         """
-        known = set(players)
         named = [
             *self.speed,
             *(p for _, p, _ in self.events),
             *(p for part in self.partitions for g in part.groups for p in g),
         ]
-        strangers = sorted({str(p) for p in named if p not in known})
+        strangers = sorted({str(p) for p in set(named) - set(players)})
         if strangers:
             raise ValueError(f"the network names players that are not in the game: {', '.join(strangers[:10])}")
-        odd = [f"{a}→{b}" for a, b in self.links if (a, b) not in edges]
-        if odd:
-            raise ValueError(f"the network names edges that are not in the graph: {', '.join(odd[:10])}")
+        missing = [f"{a}→{b}" for a, b in self.links if (a, b) not in edges]
+        if missing:
+            raise ValueError(f"the network names edges that are not in the graph: {', '.join(missing[:10])}")
 
 
 def edges_of(game: Game, graphs: GraphSequence | None) -> set[tuple[Hashable, Hashable]]:

@@ -1,6 +1,6 @@
 """The published batches that a run keeps for its audit: the newest of every sender, in one bounded file."""
 
-from collections.abc import Callable, Container, Hashable, Iterable, Mapping
+from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, final
@@ -52,6 +52,7 @@ class PublishedBatches:
     def __init__(self, spaces: Mapping[Hashable, Space], limit: int, stride: int = 1) -> None:
         self._spaces, self.limit, self._stride = dict(spaces), limit, stride
         self._order = {player: k for k, player in enumerate(self._spaces)}
+        # sender → (number, variables) → rows and listeners; listeners may get different variables of one publication
         self._held: dict[Hashable, dict[tuple[int, tuple[str, ...]], tuple[Batch, set[Hashable]]]] = {}
 
     @staticmethod
@@ -60,7 +61,7 @@ class PublishedBatches:
         return PublishedBatches({player: game.space(player) for player in game.players}, limit, stride)
 
     def among(self, players: Container[Hashable]) -> "Callable[[], PublishedBatches]":
-        """Makes others, empty and for some of the players only."""
+        """A factory of empty archives with the same limits, for some of the players only."""
         spaces = {player: space for player, space in self._spaces.items() if player in players}
         return partial(PublishedBatches, spaces, self.limit, self._stride)
 
@@ -69,13 +70,20 @@ class PublishedBatches:
         if message.sequence % self._stride:
             return
         content = message.content  # plain arrays, of a message that was on its way when a checkpoint was saved
-        batch = content if isinstance(content, Batch) else _over(self._spaces[sender], content)
-        self._keep(PublishedBatch(sender, message.sequence, (listener,), batch))
+        batch = content if isinstance(content, Batch) else _as_batch(self._spaces[sender], content)
+        self.merge([PublishedBatch(sender, message.sequence, (listener,), batch)])
 
     def merge(self, batches: Iterable[PublishedBatch]) -> None:
         """Takes in what others have kept of the same run, or an earlier part of it; twice the same changes nothing."""
         for kept in batches:
-            self._keep(kept)
+            held = self._held.setdefault(kept.sender, {})
+            _, listeners = held.setdefault((kept.sequence, kept.batch.space.names), (kept.batch, set()))
+            listeners.update(kept.listeners)
+            numbers = {number for number, _ in held}
+            if len(numbers) > self.limit:
+                oldest = min(numbers)
+                for key in [key for key in held if key[0] == oldest]:
+                    del held[key]
 
     @property
     def batches(self) -> list[PublishedBatch]:
@@ -84,7 +92,7 @@ class PublishedBatches:
             PublishedBatch(sender, number, tuple(sorted(listeners, key=self._order.__getitem__)), batch)
             for sender in self._order
             for (number, _), (batch, listeners) in sorted(self._held.get(sender, {}).items(), key=lambda item: item[0])
-            if _exists(batch)
+            if _was_generated(batch)
         ]
 
     def state(self) -> list[dict[str, Any]]:
@@ -100,18 +108,9 @@ class PublishedBatches:
         ]
 
     def load(self, state: Iterable[Mapping[str, Any]]) -> None:
-        """Keeps what the one kept whose `state()` this is, for the same players, and nothing else."""
+        """Replaces all batches by those of a `state()` of the same players."""
         self._held = {}
-        self.merge(_kept(self._spaces, item) for item in state)
-
-    def _keep(self, kept: PublishedBatch) -> None:
-        held = self._held.setdefault(kept.sender, {})
-        held.setdefault((kept.sequence, kept.batch.space.names), (kept.batch, set()))[1].update(kept.listeners)
-        numbers = {number for number, _ in held}
-        if len(numbers) > self.limit:
-            oldest = min(numbers)
-            for key in [key for key in held if key[0] == oldest]:
-                del held[key]
+        self.merge(_restored(self._spaces, state))
 
     def save(self, directory: RunPath) -> None:
         """Writes what is kept to `directory/published`, as checkpoints are written: whole, and without pickle."""
@@ -141,17 +140,17 @@ def read_published(directory: RunPath, game: Game) -> list[PublishedBatch]:
     spaces = {player: game.space(player) for player in game.players}
     if tree["players"] != list(map(str, spaces)):
         raise NoBatchesError(f"{directory / _FOLDER} holds no batches of the players of this run; play it again")
-    return [_kept(spaces, item) for item in tree["batches"]]
+    return list(_restored(spaces, tree["batches"]))
 
 
-def _kept(spaces: Mapping[Hashable, Space], item: Mapping[str, Any]) -> PublishedBatch:
+def _restored(spaces: Mapping[Hashable, Space], state: Iterable[Mapping[str, Any]]) -> Iterator[PublishedBatch]:
     players = list(spaces)
-    sender = players[item["sender"]]
-    listeners = tuple(players[k] for k in item["listeners"])
-    return PublishedBatch(sender, int(item["sequence"]), listeners, _over(spaces[sender], item["arrays"]))
+    for item in state:
+        sender, listeners = players[item["sender"]], tuple(players[k] for k in item["listeners"])
+        yield PublishedBatch(sender, int(item["sequence"]), listeners, _as_batch(spaces[sender], item["arrays"]))
 
 
-def _exists(batch: Batch) -> bool:
+def _was_generated(batch: Batch) -> bool:
     try:
         batch.made()
     except ModelError:
@@ -159,6 +158,6 @@ def _exists(batch: Batch) -> bool:
     return True
 
 
-def _over(space: Space, arrays: Mapping[str, Any]) -> Batch:
+def _as_batch(space: Space, arrays: Mapping[str, Any]) -> Batch:
     """A batch of those variables of a space that there are arrays of."""
     return Space(tuple(space[name] for name in arrays)).batch(arrays)

@@ -2,7 +2,7 @@
 
 import heapq
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from operator import itemgetter
 from typing import Any, TypeAlias, final
@@ -19,7 +19,7 @@ Event: TypeAlias = tuple[str, Any]
 """What happens to players at one moment, and to which.
 
 `open`, `move`: players. `request`: pairs (asker, neighbour). `deliver`: triples (sender, listener, message).
-`graph`: the time whose graph is in force from now on.
+`graph`: nothing; the graph of the time `World.graph_at` is in force from now on.
 """
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver"}
@@ -64,12 +64,6 @@ class World:
         self._wire = cache(lambda player: stream(seed, order[player], "network"))
         self._moments: list[tuple[float, int]] = []  # a heap of the keys of `_events`
         self._events: dict[tuple[float, int], list[tuple[Any, ...]]] = {}
-        self._changes: dict[str, Callable[..., Iterable[Event]]] = {
-            "event": self._take_event,
-            "churn": self._flip_player,
-            "link": self._flip_link,
-            "graph": self._change_graph,
-        }
         self._away: dict[Hashable, set[str]] = {
             player: {"absent"} for _, player, what in network.events if what == "join"
         }
@@ -94,10 +88,10 @@ class World:
             self._at(at / self._unit, CHANGE).append(("graph", at))
         if network.churn is not None:
             for player in self._order:
-                self._at(self._later(network.churn.up, player), CHANGE).append(("churn", player))
+                self._flip_later(network.churn.up, "churn", player)
         if network.link_churn is not None:
             for sender, listener in self._edges:
-                self._at(self._later(network.link_churn.up, sender), CHANGE).append(("link", sender, listener))
+                self._flip_later(network.link_churn.up, "link", sender, listener)
         yield from self._come([player for player in self._order if player not in self._away])
 
     def until(self, time: float, priority: int) -> Iterator[Event]:
@@ -107,7 +101,7 @@ class World:
             events = self._events.pop(moment)
             if what == CHANGE:
                 for kind, *data in events:
-                    yield from self._changes[kind](*data)
+                    yield from self._change(kind, data)
             elif what == MOVE:
                 movers = [player for player, epoch in events if epoch == self._epoch[player]]
                 for player in movers:
@@ -158,12 +152,8 @@ class World:
             heapq.heappush(self._moments, moment)
         return events
 
-    def _later(self, mean: float, player: Hashable) -> float:
-        """A time that is later by an exponential one of this mean, drawn from the stream of a player's wire."""
-        return self.time + mean / self._unit * self._wire(player).standard_exponential()
-
     def _not_missed(self, what: int, events: list[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
-        """What arrives, but for players who are away, and for messages of a sender that the graph no longer has."""
+        """Drops and counts arrivals at players that are away, and messages of senders that have left the graph."""
 
         def is_missed(sender: Hashable, receiver: Hashable) -> bool:
             return receiver in self._away or (what == DELIVER and "membership" in self._away.get(sender, ()))
@@ -192,55 +182,53 @@ class World:
         self._away.setdefault(player, set()).add(why)
         self._epoch[player] += 1
 
-    def _come_back(self, player: Hashable, why: str) -> Iterable[Event]:
+    def _come_back(self, player: Hashable, why: str) -> Iterator[Event]:
         """A reason to be away ends. A player is here again when all its reasons have ended.
 
         So churn does not bring back a player that an event took down, nor the other way round.
         """
         reasons = self._away.get(player, set())
-        if why not in reasons:
-            return ()
-        reasons.remove(why)
-        if reasons:
-            return ()
-        del self._away[player]
-        return self._come([player])
-
-    def _take_event(self, player: Hashable, what: str) -> Iterable[Event]:
-        if what in ("up", "join"):
-            return self._come_back(player, "event" if what == "up" else "absent")
-        self._go(player, "event" if what == "down" else "gone")
-        return ()
-
-    def _flip_player(self, player: Hashable) -> Iterator[Event]:
-        churn = self._network.churn
-        if churn is None:
-            return
-        was_down = "churn" in self._away.get(player, ())
-        if was_down:
-            yield from self._come_back(player, "churn")
+        if reasons == {why}:
+            del self._away[player]
+            yield from self._come([player])
         else:
-            self._go(player, "churn")
-        self._at(self._later(churn.up if was_down else churn.down, player), CHANGE).append(("churn", player))
+            reasons.discard(why)
 
-    def _flip_link(self, sender: Hashable, listener: Hashable) -> Iterable[Event]:
-        churn, edge = self._network.link_churn, (sender, listener)
-        if churn is not None:
+    def _change(self, kind: str, data: Sequence[Any]) -> Iterator[Event]:
+        """Applies a planned event, a step of the churn of a player or a link, or the next graph."""
+        if kind == "event":
+            player, what = data
+            if what in ("up", "join"):
+                yield from self._come_back(player, "event" if what == "up" else "absent")
+            else:
+                self._go(player, "event" if what == "down" else "gone")
+        elif kind == "churn" and (churn := self._network.churn) is not None:
+            (player,) = data
+            if "churn" in self._away.get(player, ()):
+                yield from self._come_back(player, "churn")
+                self._flip_later(churn.up, "churn", player)
+            else:
+                self._go(player, "churn")
+                self._flip_later(churn.down, "churn", player)
+        elif kind == "link" and (churn := self._network.link_churn) is not None:
+            edge = tuple(data)
             self._cut ^= {edge}
-            self._at(self._later(churn.down if edge in self._cut else churn.up, sender), CHANGE).append(("link", *edge))
-        return ()
+            self._flip_later(churn.down if edge in self._cut else churn.up, "link", *edge)
+        elif kind == "graph" and self._graphs is not None:
+            before = self._graphs.absent_at(self.graph_at)
+            (self.graph_at,) = data
+            absent = self._graphs.absent_at(self.graph_at)
+            # Players leave before the graph changes and join after it, so that they publish to their new listeners.
+            for player in sorted(absent - before, key=self._order.__getitem__):
+                self._go(player, "membership")
+            yield "graph", None
+            for player in sorted(before - absent, key=self._order.__getitem__):
+                yield from self._come_back(player, "membership")
 
-    def _change_graph(self, at: float) -> Iterator[Event]:
-        """Players leave before the graph changes and join after it, so that they publish to their new listeners."""
-        if self._graphs is None:
-            return
-        before, now = self._graphs.absent_at(self.graph_at), self._graphs.absent_at(at)
-        self.graph_at = at
-        for player in sorted(now - before, key=self._order.__getitem__):
-            self._go(player, "membership")
-        yield "graph", at
-        for player in sorted(before - now, key=self._order.__getitem__):
-            yield from self._come_back(player, "membership")
+    def _flip_later(self, mean: float, kind: str, *players: Hashable) -> None:
+        """Schedules the next step of churn after an exponential time, drawn from the wire of the first player."""
+        at = self.time + mean / self._unit * self._wire(players[0]).standard_exponential()
+        self._at(at, CHANGE).append((kind, *players))
 
     # --- what is saved ------------------------------------------------------------------------------------------
 
@@ -248,12 +236,19 @@ class World:
         """Everything that the rest of the run depends on, messages on their way included; players by position."""
         order = self._order
         away = {why: [order[player] for player, reasons in self._away.items() if why in reasons] for why in _REASONS}
-        events = [(*moment, data) for moment in sorted(self._events) for data in self._events[moment]]
+        queue: list[list[Any]] = []
+        for at, priority in sorted(self._events):
+            for event in self._events[at, priority]:
+                kind, *data = event if priority == CHANGE else (_KINDS[priority], *event)
+                data[: _PLAYERS_IN[kind]] = [order[player] for player in data[: _PLAYERS_IN[kind]]]
+                if kind == "deliver":
+                    data[2:] = data[2].wire()[1:]  # number and arrays
+                queue.append([at, priority, len(queue), kind, data])
         return {
             "time": self.time,
             "graph_at": self.graph_at,
             "counts": dict(self.counts),
-            "queue": [[at, what, number, *self._packed(what, data)] for number, (at, what, data) in enumerate(events)],
+            "queue": queue,
             "presence": {
                 **away,
                 "started": [order[player] for player in order if player in self._opened],
@@ -272,8 +267,11 @@ class World:
         names, presence = list(self._order), state["presence"]
         self.time, self.graph_at, self.counts = state["time"], state["graph_at"], Counter(state["counts"])
         self._events = {}
-        for at, what, _, kind, data in sorted(state["queue"], key=itemgetter(0, 1, 2)):
-            self._events.setdefault((at, what), []).append(self._unpacked(kind, data))
+        for at, priority, _, kind, saved in sorted(state["queue"], key=itemgetter(0, 1, 2)):
+            data = [*(names[k] for k in saved[: _PLAYERS_IN[kind]]), *saved[_PLAYERS_IN[kind] :]]
+            if kind == "deliver":
+                data[2:] = [Message.received(data[0], *data[2:])]
+            self._events.setdefault((at, priority), []).append((kind, *data) if priority == CHANGE else tuple(data))
         self._moments = sorted(self._events)  # which is a heap
         self._away = {}
         away = {**presence, **presence.get("down", {})}  # earlier versions kept some reasons under `down`
@@ -289,19 +287,3 @@ class World:
         self._turn = Counter(dict(zip(names, state["turn"], strict=True)))
         self._link_turn = Counter({(names[a], names[b]): count for a, b, count in state["link_turn"]})
         self._last_arrival = {(names[a], names[b]): at for a, b, at in state["last_arrival"]}
-
-    def _packed(self, what: int, data: tuple[Any, ...]) -> tuple[str, list[Any]]:
-        """The kind of an event, and its data as plain values."""
-        kind, *rest = data if what == CHANGE else (_KINDS[what], *data)
-        players = _PLAYERS_IN[kind]
-        rest[:players] = [self._order[player] for player in rest[:players]]
-        if kind == "deliver":
-            rest[2:] = rest[2].wire()[1:]  # number and arrays
-        return kind, rest
-
-    def _unpacked(self, kind: str, data: Sequence[Any]) -> tuple[Any, ...]:
-        names, players = list(self._order), _PLAYERS_IN[kind]
-        found = [*(names[k] for k in data[:players]), *data[players:]]
-        if kind == "deliver":
-            found[2:] = [Message.received(found[0], *found[2:])]
-        return tuple(found) if kind in _KINDS.values() else (kind, *found)

@@ -126,6 +126,8 @@ class Simulation:
 
     def _learn(self, movers: Sequence[Player], first: bool) -> None:
         """All players of a moment learn before any of them generates, so that alike models do both batched."""
+        if self._each is not map:
+            self._calls.flush()  # other threads defer nothing: a model would learn before it has answered requests
         list(self._each(lambda player: player.learn(0 if first else player.moves + 1, alone=self._alone), movers))
 
     def _say(self, movers: Sequence[Player], first: bool) -> list[tuple[Hashable, Move]]:

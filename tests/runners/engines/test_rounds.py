@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from nashgossip.agents import Message, Player, Source, State, blueprints
 from nashgossip.agents.evaluation import mean_parameters
-from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space, Variable, equilibrium
+from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, StepSize, Variable, equilibrium
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import Measurements, Observation, play, rounds
 from nashgossip.topology import attach_alpha, generate_graph
@@ -196,3 +196,16 @@ def test_messages_refused_in_a_run_are_counted_in_its_outcome() -> None:
 def test_states_come_with_the_last_observation_alone() -> None:
     seen = rounds(gaussian_ring(), seed=0, moves=3, keep_states=True)
     assert [bool(observed.states) for observed in seen] == [False, False, False, True]
+
+
+def test_workers_change_no_result_where_players_answer_requests() -> None:
+    graph, family = attach_alpha(generate_graph("ring", n=9), 0.3), Gaussian((3,))
+    data = {k: family.sample(np.full(3, float(k)), 20, np.random.default_rng(k)) for k in graph}
+    # Player 0 asks rarely: it often learns without reading an answer, which would run the deferred calls.
+    gossip = {k: Gossip(style="pull", every=1 if k else 5) for k in graph}
+    game = Game(
+        graph,
+        {k: PlayerSpec(family=family, data=data[k], samples=5, step=StepSize(0.5), gossip=gossip[k]) for k in graph},
+    )
+    alone, threaded = ([o.means for o in rounds(game, seed=1, moves=30, workers=workers)] for workers in (1, 3))
+    np.testing.assert_array_equal(alone, threaded)

@@ -55,7 +55,17 @@ class Blueprint:
         Raises:
             GameError: the rows are not here, or those that the source reads are not those of the summary.
         """
-        spec = self._whole()
+        spec = self.spec if self.source is None else self.source()
+        if spec.summary is not None:
+            raise GameError(
+                f"player {self.name} has a summary of its rows and no rows, expected rows where it is built; give its "
+                "blueprint a source that reads them"
+            )
+        if spec.rows != self.spec.rows:
+            raise GameError(
+                f"the source of player {self.name} read {spec.rows} rows, expected the {self.spec.rows} that the game "
+                "was made for; start anew, or give back the data that were there"
+            )
         model = model_of(spec)
         if spec.space is not None and model.space != spec.space:
             raise GameError(
@@ -72,21 +82,6 @@ class Blueprint:
     def place(self, player: Player, graph: int = 0) -> None:
         """Gives a player the place of this blueprint, in the graph of a number."""
         player.connect(self.self_weight, self.neighbours, self.listeners, graph)
-
-    def _whole(self) -> PlayerSpec:
-        """What the player brings, with its rows."""
-        spec = self.spec if self.source is None else self.source()
-        if spec.summary is not None:
-            raise GameError(
-                f"player {self.name} has a summary of its rows and no rows, expected rows where it is built; give its "
-                "blueprint a source that reads them"
-            )
-        if spec.rows != self.spec.rows:
-            raise GameError(
-                f"the source of player {self.name} read {spec.rows} rows, expected the {self.spec.rows} that the game "
-                "was made for; start anew, or give back the data that were there"
-            )
-        return spec
 
 
 @cache
@@ -122,13 +117,13 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
     """
     graph = game.graph
     position = {player: index for index, player in enumerate(graph)}
-    made = []
-    known: dict[Space, Space] = {}
+    result = []
+    spaces: dict[Space, Space] = {}
 
     def travels(sender: Hashable, listener: Hashable) -> Space:
         """The variables on an edge, one object for all that are equal, so that one message serves all listeners."""
         space = game.edge_space(sender, listener)
-        return known.setdefault(space, space)
+        return spaces.setdefault(space, space)
 
     for index, player in enumerate(graph):
         weight, heard = heard_by(graph, player, game.specs[player].gossip)
@@ -141,8 +136,8 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
             for listener in sorted(graph.succ[player], key=position.__getitem__)
             if listener != player and graph.edges[player, listener]["alpha"] > 0
         }
-        spec, reads = game.specs[player], None if source is None else source(player)
-        if reads is not None:
+        spec, reader = game.specs[player], None if source is None else source(player)
+        if reader is not None:
             spec = without_rows(spec)
-        made.append(Blueprint(player, index, seed, spec, float(weight), neighbours, listeners, reads, len(graph)))
-    return made
+        result.append(Blueprint(player, index, seed, spec, float(weight), neighbours, listeners, reader, len(graph)))
+    return result

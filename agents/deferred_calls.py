@@ -17,7 +17,7 @@ import threading
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from operator import itemgetter
-from typing import Any, NamedTuple, TypeVar, final
+from typing import Any, TypeVar, final
 
 from ..games import Batch
 from ..games.space import Promise
@@ -55,14 +55,14 @@ def run_batched(functions: Mapping[Hashable, Callable[[], Result]]) -> dict[Hash
     >>> run_batched({"a": lambda: 1, "b": lambda: 2})
     {'a': 1, 'b': 2}
     """
-    found: dict[Hashable, Result | ModelError] = {}
+    results: dict[Hashable, Result | ModelError] = {}
     with (calls := DeferredCalls(raises=False)):
         for player, function in functions.items():
             try:
-                found[player] = function()
+                results[player] = function()
             except ModelError as error:
-                found[player] = error
-    return found | calls.failures
+                results[player] = error
+    return results | calls.failures
 
 
 @final
@@ -121,17 +121,17 @@ class DeferredCalls:
             stage = self._next_stage.get(id(request.model), 0)
             if request.method == "learn":
                 for batch, _, _ in request.what:
-                    rows = batch.promise
-                    if isinstance(rows, _Rows) and rows.calls is self and rows.error is None:
-                        stage = max(stage, rows.ready_at)
+                    origin = batch.promise
+                    if isinstance(origin, _Call) and origin.calls is self and origin.error is None:
+                        stage = max(stage, origin.stage + 1)
             if stage == len(self._stages):
                 self._stages.append([])
-            promised = _Rows(self, stage + 1) if request.method == "generate" else None
-            self._stages[stage].append(_Call(request, self._added, promised))
+            call = _Call(request, self, self._added, stage)
+            self._stages[stage].append(call)
             self._next_stage[id(request.model)] = stage + 1
             self._added += 1
             self._waiting += 1
-            return None if promised is None else promised.batch(request.model.space, request.what)
+            return call.batch(request.model.space, request.what) if request.method == "generate" else None
 
     def flush(self) -> None:
         """Runs all calls that wait.
@@ -161,7 +161,7 @@ class DeferredCalls:
         for call in stage:
             player, _, model, method, *_ = call.request
             if player in self.failures:
-                call.fail(self.failures[player])
+                call.error = self.failures[player]
                 continue
             kind = None if method in getattr(model, "alone", ()) else kind_of(model)
             groups.setdefault((method, id(call) if kind is None else kind), []).append(call)
@@ -170,25 +170,24 @@ class DeferredCalls:
             answers: Sequence[tuple[Any] | None] = [None] * len(calls)
             if len(calls) > 1:
                 first, models = requests[0], [request.model for request in requests]
-                asked = [(one.what, one.rng) for one in requests]
+                arguments = [(one.what, one.rng) for one in requests]
                 with WaitingFor(partial(_players, requests)):
-                    answers = first.model.at_once(first.method, models, asked)
+                    answers = first.model.at_once(first.method, models, arguments)
             for call, request, answer in zip(calls, requests, answers, strict=True):
                 try:
-                    given = request.answer() if answer is None else request.checked(answer[0])
+                    rows = request.answer() if answer is None else request.checked(answer[0])
                 except ModelError as error:
-                    call.fail(error)
-                    self.failures[request.player] = error
+                    call.error = self.failures[request.player] = error
                     self._failed.append((call.number, error))
                 else:
-                    if call.rows is not None:
-                        call.rows.keep(given)
+                    if request.method == "generate":
+                        call.keep(rows)
 
     def _cancel(self, stages: "Sequence[Sequence[_Call]]") -> None:
         """Fails the promised rows of calls that will never run."""
         for stage in stages:
             for call in stage:
-                call.fail(ModelError(str(call.request.player), call.request.move, "play was interrupted"))
+                call.error = ModelError(str(call.request.player), call.request.move, "play was interrupted")
 
 
 def _players(requests: Sequence[Request]) -> list[Hashable]:
@@ -196,34 +195,16 @@ def _players(requests: Sequence[Request]) -> list[Hashable]:
 
 
 @final
-class _Rows(Promise):
-    """Rows that a model will generate.
+class _Call(Promise):
+    """A call that waits in a stage of `calls`, numbered in the order of calls. One of `generate` promises its rows."""
 
-    Arguments:
-        calls: where the call waits.
-        ready_at: the first stage that can learn from them.
-    """
-
-    def __init__(self, calls: DeferredCalls, ready_at: int) -> None:
+    def __init__(self, request: Request, calls: DeferredCalls, number: int, stage: int) -> None:
         super().__init__()
-        self.calls, self.ready_at = calls, ready_at
-        self.error: ModelError | None = None
+        self.request, self.calls, self.number, self.stage = request, calls, number, stage
+        self.error: ModelError | None = None  # raised when the promised rows are read
 
     def make(self) -> None:
         if self.error is None:
             self.calls.flush()
         if self.error is not None:
             raise self.error
-
-
-class _Call(NamedTuple):
-    """A call that waits, its number in the order of calls, and the rows that it will give."""
-
-    request: Request
-    number: int
-    rows: _Rows | None
-
-    def fail(self, error: ModelError) -> None:
-        """Makes the promised rows raise this error when they are read."""
-        if self.rows is not None:
-            self.rows.error = error

@@ -1,7 +1,7 @@
 """Defence against bad neighbours: a listener compares what it hears with its own rows."""
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Protocol, final
 
 import numpy as np
@@ -13,7 +13,7 @@ from ..games.adversaries import clipped
 from ..games.families.base import Array
 from ..topology.old_names import takes_old
 from .messages import Received
-from .streams import PURPOSES
+from .streams import PURPOSES, keyed_stream
 
 _ONE_THREAD = 2**18
 """Multiplications up to which OpenBLAS computes a product in the thread that asks for it."""
@@ -21,7 +21,7 @@ _ONE_THREAD = 2**18
 
 @dataclass(frozen=True, slots=True)
 class EnergyTest:
-    """What the comparison of two samples gave.
+    """The result of `energy_test`.
 
     Arguments:
         coefficient: H = (2 E|X−Y| − E|X−X'| − E|Y−Y'|) / (2 E|X−Y|), in [0, 1]; 0 for equal distributions.
@@ -66,8 +66,8 @@ def energy_test(
     pooled = np.concatenate([x, y])
     distances = cdist(pooled, pooled)
     between = float(distances[:n, n:].mean())
-    found = 2 * between - float(distances[:n, :n].mean()) - float(distances[n:, n:].mean())
-    coefficient = max(found / (2 * between), 0.0) if between > 0 else 0.0
+    energy = 2 * between - float(distances[:n, :n].mean()) - float(distances[n:, n:].mean())
+    coefficient = max(energy / (2 * between), 0.0) if between > 0 else 0.0
     if not permutations or rng is None or coefficient <= above:
         return EnergyTest(coefficient, None)
     mine = np.zeros((permutations, n + m))
@@ -78,8 +78,8 @@ def energy_test(
     inside, total = np.einsum("bi,bi->b", reach, mine), reach.sum(axis=1)
     outside = total - inside  # the sum over pairs of which the first is mine and the second is not
     rest = distances.sum() - inside - 2 * outside
-    drawn = 2 * outside / (n * m) - inside / n**2 - rest / m**2
-    return EnergyTest(coefficient, float((1 + (drawn >= found - 1e-9 * abs(found)).sum()) / (permutations + 1)))
+    permuted = 2 * outside / (n * m) - inside / n**2 - rest / m**2
+    return EnergyTest(coefficient, float((1 + (permuted >= energy - 1e-9 * abs(energy)).sum()) / (permutations + 1)))
 
 
 def features(batch: Batch, space: Space) -> Array:
@@ -161,12 +161,10 @@ class Guard(Defence):
 
     def __init__(self, settings: games.Defence, data: Sequence[Batch], *, seed: int, index: int) -> None:
         self._settings, self._data = settings, data
-        self._key = seed, (index, PURPOSES.index("screen"))
-        self._trust: dict[Hashable, float] = {}
-        self._judged: dict[Hashable, int] = {}
+        self._key = seed, index, PURPOSES.index("screen")
+        self._records: dict[Hashable, _Record] = {}
         self._shares: dict[Hashable, float] = {}
-        self._found: dict[Hashable, dict[int, EnergyTest]] = {}
-        self._own: dict[Space, tuple[Space, Any, Any]] = {}
+        self._references: dict[Space, tuple[Space, Array, Array]] = {}
 
     @property
     def shares(self) -> Mapping[Hashable, float]:
@@ -177,56 +175,54 @@ class Guard(Defence):
 
         If a move follows, trust follows the messages that are new.
         """
-        kept: dict[Hashable, list[Received]] = {}
+        adapt = self._settings.trust
+        kept: dict[Hashable, list[Received]] = {sender: [] for sender in weights.heard}
         trusted: dict[Hashable, float] = {}
-        trust, judged, refused = dict(self._trust), dict(self._judged), 0
+        refused = 0
         for sender, (alpha, received) in weights.heard.items():
-            kept[sender] = []
-            for message, test in reversed(list(zip(received, self._judge(sender, received), strict=True))):
-                new, out = message.sequence > judged[sender], self._is_screened_out(test)
-                refused += new and out
-                if new and test is not None:
-                    trust[sender] = self._trusted(trust[sender], test)
-                judged[sender] = max(judged[sender], message.sequence)
-                if not out:
+            record = self._records[sender]
+            if self._settings.compares:
+                record.tests = {one.sequence: record.tests.get(one.sequence) or self._compare(one) for one in received}
+            trust, judged = record.trust, record.judged
+            for message in reversed(received):  # oldest first, as trust is a moving average
+                test, new = record.tests.get(message.sequence), message.sequence > judged
+                judged = max(judged, message.sequence)
+                if adapt and test and new:
+                    trust = float((1 - adapt.rate) * trust + adapt.rate * np.exp(-test.coefficient / adapt.scale))
+                if self._is_screened_out(test):
+                    refused += new
+                else:
                     kept[sender].insert(0, message)
-            trusted[sender] = alpha * trust[sender] if kept[sender] else 0.0
-        own, shares = self._shared(weights.own if self._data else 0.0, trusted)
+            trusted[sender] = alpha * trust if kept[sender] else 0.0
+            if commit:
+                record.trust, record.judged = trust, judged
+        own, shares = self._normalized(weights.own if self._data else 0.0, trusted)
         if commit:
-            self._trust, self._judged = trust, judged
-            self._shares = {sender: shares.get(sender, 0.0) for sender in self._trust}
+            self._shares = {sender: shares.get(sender, 0.0) for sender in self._records}
         return Weights(own, {sender: (share, kept[sender]) for sender, share in shares.items() if share > 0}, refused)
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        self._trust = {sender: self._trust.get(sender, 1.0) for sender in neighbours}
-        self._judged = {sender: self._judged.get(sender, -1) for sender in self._trust}
-        self._shares = {sender: self._shares.get(sender, 0.0) for sender in self._trust}
-        self._found = {sender: self._found[sender] for sender in self._trust if sender in self._found}
+        self._records = {sender: self._records.get(sender, _Record()) for sender in neighbours}
+        self._shares = {sender: self._shares.get(sender, 0.0) for sender in self._records}
 
     def state(self) -> dict[str, Any]:
         """See `Defence`; neighbours by position."""
+        records = self._records.values()
         return {
-            "trust": list(self._trust.values()),
-            "judged": list(self._judged.values()),
+            "trust": [record.trust for record in records],
+            "judged": [record.judged for record in records],
             "shares": list(self._shares.values()),
-            "found": [
-                [[number, test.coefficient, test.p_value] for number, test in self._found.get(sender, {}).items()]
-                for sender in self._trust
-            ],
+            "found": [[[k, test.coefficient, test.p_value] for k, test in record.tests.items()] for record in records],
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        self._trust = dict(zip(self._trust, map(float, state["trust"]), strict=True))
-        self._judged = dict(zip(self._trust, map(int, state["judged"]), strict=True))
-        self._shares = dict(zip(self._trust, map(float, state["shares"]), strict=True))
-        self._found = {
-            sender: {
-                int(number): EnergyTest(float(found), None if p is None else float(p)) for number, found, p in tests
-            }
-            for sender, tests in zip(self._trust, state.get("found") or [[]] * len(self._trust), strict=True)
-        }
+        self._shares = dict(zip(self._records, map(float, state["shares"]), strict=True))
+        saved = state["trust"], state["judged"], state.get("found") or [[]] * len(self._records)
+        for record, trust, judged, tests in zip(self._records.values(), *saved, strict=True):
+            record.trust, record.judged = float(trust), int(judged)
+            record.tests = {int(k): EnergyTest(float(h), None if p is None else float(p)) for k, h, p in tests}
 
-    def _shared(self, own: float, weights: Mapping[Hashable, float]) -> tuple[float, dict[Hashable, float]]:
+    def _normalized(self, own: float, weights: Mapping[Hashable, float]) -> tuple[float, dict[Hashable, float]]:
         """The weights, rescaled to sum to 1 and bounded."""
         total = own + sum(weights.values())
         if total == 0:
@@ -238,30 +234,14 @@ class Guard(Defence):
             own, shares[heard] = clipped(own, shares[heard], self._settings.clip)
         return float(own), dict(zip(weights, shares.tolist(), strict=True))
 
-    def _trusted(self, before: float, test: EnergyTest) -> float:
-        trust = self._settings.trust
-        if trust is None:
-            return before
-        return float((1 - trust.rate) * before + trust.rate * np.exp(-test.coefficient / trust.scale))
-
     def _is_screened_out(self, test: EnergyTest | None) -> bool:
         screen = self._settings.screen
         if screen is None or test is None or test.p_value is None:
             return False
         return test.p_value <= screen.level and test.coefficient > screen.limit
 
-    def _judge(self, sender: Hashable, received: Sequence[Received]) -> list[EnergyTest | None]:
-        """The comparison of each message with the own rows, remembered as long as the message is there."""
-        if not self._settings.compares:
-            return [None] * len(received)
-        known = self._found.get(sender, {})
-        found = {one.sequence: known.get(one.sequence) or self._compare(one) for one in received}
-        self._found[sender] = found
-        return [found[one.sequence] for one in received]
-
     def _compare(self, message: Received) -> EnergyTest:
-        seed, key = self._key
-        rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(*key, message.sequence)))
+        rng = keyed_stream(*self._key, message.sequence)
         space, own, scale = self._reference(message.batch.space)
         rows = features(message.batch, space) / scale
         chosen = rng.permutation(len(rows))[: self._settings.rows]  # a liar does not know which
@@ -270,19 +250,26 @@ class Guard(Defence):
         above = 0.0 if screen is None else screen.limit
         return energy_test(own, rows[chosen], permutations=permutations, rng=rng, above=above)
 
-    def _reference(self, heard: Space) -> tuple[Space, Any, Any]:
-        """The own rows that a batch is compared with, over what both hold; numbers by their standard deviation."""
-        if heard not in self._own:
-            common = [(part, [name for name in part.space.names if name in heard]) for part in self._data]
-            shared = [(len(names), len(part), part, names) for part, names in common if names]
-            _, _, part, names = max(shared, key=lambda one: one[:2])
-            space = Space(tuple(part.space[name] for name in names))
+    def _reference(self, heard: Space) -> tuple[Space, Array, Array]:
+        """The variables in common with a message, scaled own rows over them, and the scale: standard deviations."""
+        if heard not in self._references:
+            overlapping = [part for part in self._data if any(v.name in heard for v in part.space)]
+            part = max(overlapping, key=lambda part: (sum(v.name in heard for v in part.space), len(part)))
+            space = Space(tuple(v for v in part.space if v.name in heard))
             rows = features(part, space)
-            seed, key = self._key
-            chosen = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=key)).permutation(len(rows))
+            chosen = keyed_stream(*self._key).permutation(len(rows))[: self._settings.rows]
             scale = rows.std(axis=0)
             widths = [v.size * (v.categories or 1) for v in space]
             indicators = np.repeat([v.kind in ("binary", "categorical") for v in space], widths)
             scale[(scale == 0) | indicators] = 1.0
-            self._own[heard] = space, rows[chosen[: self._settings.rows]] / scale, scale
-        return self._own[heard]
+            self._references[heard] = space, rows[chosen] / scale, scale
+        return self._references[heard]
+
+
+@dataclass(slots=True)
+class _Record:
+    """What a guard knows of one neighbour."""
+
+    trust: float = 1.0
+    judged: int = -1  # highest sequence number that a move has judged
+    tests: dict[int, EnergyTest] = field(default_factory=dict)  # by sequence number, as long as the message is held

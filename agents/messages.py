@@ -1,10 +1,14 @@
-"""Messages: what travels between players, how a player sends it, and what it keeps."""
+"""Messages: what travels between players, how a player sends it, and what it keeps.
+
+`Speaker.publish` wraps generated rows in a `Message` for each listener, and an engine carries it there.
+`Player.receive` checks it and puts it into the listener's `Mailbox`, which the next move reads.
+"""
 
 import threading
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import index
-from typing import Any, NamedTuple, TypeAlias, final
+from typing import Any, NamedTuple, final
 from zlib import crc32
 
 import numpy as np
@@ -16,6 +20,7 @@ from ..games.player_spec import ORDERS
 from ..topology import named
 from ..topology.old_names import takes_old
 from .models.protocol import ModelError
+from .streams import keyed_stream
 
 _MADE = object()
 
@@ -99,11 +104,11 @@ def _plain(content: Any, space: Space, max_rows: int) -> dict[str, Any]:
         raise BatchError("type", f"{type(content).__name__} came, expected arrays by name")
     try:
         arrays = dict(content)
-        known = all(type(name) is str for name in arrays) and arrays.keys() == set(space.names)
-        plain = not known or all(map(_is_plain, arrays.values()))
+        same_names = all(type(name) is str for name in arrays) and arrays.keys() == set(space.names)
+        plain = not same_names or all(map(_is_plain, arrays.values()))
     except Exception as error:
         raise BatchError("type", f"a mapping came that cannot be read: {type(error).__name__}") from None
-    if not known:
+    if not same_names:
         raise BatchError("space", f"other variables came than {', '.join(space.names)}")
     if not plain:
         raise BatchError("type", "something came that is no array")
@@ -139,6 +144,23 @@ class Received(NamedTuple):
         """The same message with some of its rows, `[n]`."""
         return self._replace(batch=self.batch.select(kept), keys=None if self.keys is None else self.keys[kept])
 
+    def state(self) -> dict[str, Any]:
+        """Plain values and arrays, for a checkpoint."""
+        return {
+            "sequence": self.sequence,
+            "arrived": self.arrived,
+            "arrays": {n: a.copy() for n, a in self.batch.arrays.items()},
+            **({} if self.keys is None else {"keys": self.keys.copy()}),
+            **({"verified": True} if self.verified else {}),
+        }
+
+    @staticmethod
+    def from_state(state: Mapping[str, Any], space: Space) -> "Received":
+        """Restores `state()`."""
+        keys = None if state.get("keys") is None else np.array(state["keys"], np.float64)
+        batch = space.batch(state["arrays"])
+        return Received(index(state["sequence"]), batch, index(state["arrived"]), keys, bool(state.get("verified")))
+
 
 @takes_old(keep="memory")
 @final
@@ -168,7 +190,7 @@ class Mailbox:
         self._received: dict[Hashable, tuple[Received, ...]] = dict.fromkeys(neighbours, ())
         self.memory, self._key = Memory.of(memory), key
         self._read_up_to: dict[Hashable, int] = dict.fromkeys(self._received, -1)
-        self._came: dict[Hashable, list[int]] = {}
+        self._unread: dict[Hashable, list[int]] = {}
         self.news: Mapping[Hashable, Sequence[int]] = {}
         self._lock = threading.Lock()
         self.counts = {"accepted": 0, "duplicate": 0, "outdated": 0, "replaced": 0}
@@ -182,7 +204,9 @@ class Mailbox:
             if held and message.sequence <= held[0].sequence and message.sequence in [one.sequence for one in held]:
                 self.counts["duplicate"] += 1
                 return False
-            if len(held) == self.memory.window:
+            if self.memory.window is None:
+                self._unread.setdefault(sender, []).append(message.sequence)
+            elif len(held) == self.memory.window:  # full: the oldest message makes room
                 oldest = held[-1].sequence
                 if message.sequence < oldest:
                     self.counts["outdated"] += 1
@@ -190,12 +214,8 @@ class Mailbox:
                 self.counts["replaced"] += oldest > self._read_up_to[sender]
                 held = held[:-1]
             self.counts["accepted"] += 1
-            if self.memory.window is None:
-                self._came.setdefault(sender, []).append(message.sequence)
             if self.memory.budget is not None:
-                seed, *place = self._key
-                place += [crc32(str(sender).encode()), message.sequence]
-                rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=place))
+                rng = keyed_stream(*self._key, crc32(str(sender).encode()), message.sequence)
                 message = message._replace(keys=rng.random(len(message.batch)))
             held = tuple(sorted((message, *held), key=lambda one: -one.sequence)) if held else (message,)
             self._received[sender] = held if self.memory.budget is None else _thinned(held, self.memory.budget)
@@ -203,7 +223,7 @@ class Mailbox:
 
     def verified(
         self, passes: Callable[[Batch], NDArray[np.bool_]], *, commit: bool
-    ) -> tuple[dict[Hashable, tuple[Received, ...]], int]:
+    ) -> tuple[dict[Hashable, list[Received]], int]:
         """As `read`, less the rows that do not pass, and without messages of which no row is left.
 
         Arguments:
@@ -213,21 +233,18 @@ class Mailbox:
         Returns:
             The messages, and how many have just lost all of their rows.
         """
-        found, emptied = dict[Hashable, tuple[Received, ...]](), 0
+        passed: dict[Hashable, list[Received]] = {}
+        emptied = 0
         for sender, received in self.read(commit=commit).items():
-            sifted = []
-            for one in received:
-                if not one.verified:
-                    kept = passes(one.batch)
-                    new = one.select(kept)._replace(verified=True)
-                    emptied += not kept.any()
+            for message in received:
+                if not message.verified:  # without the lock: a verifier may be slow, and messages keep arriving
+                    whole, message = message, message.select(passes(message.batch))._replace(verified=True)
+                    emptied += not message.batch
                     if commit:
-                        self._settle(sender, one, new)
-                    one = new
-                sifted += [one] if one.batch else []
-            if sifted:
-                found[sender] = tuple(sifted)
-        return found, emptied
+                        self._settle(sender, whole, message)
+                if message.batch:
+                    passed.setdefault(sender, []).append(message)
+        return passed, emptied
 
     def _settle(self, sender: Hashable, old: Received, new: Received) -> None:
         """Holds a verified message in place of what came, if that is still there."""
@@ -250,7 +267,7 @@ class Mailbox:
                 rows = {sender: tuple(one for one in received if one.batch) for sender, received in held.items()}
                 held = {sender: received for sender, received in rows.items() if received}
             if commit:
-                self.news, self._came = self._came, {}
+                self.news, self._unread = self._unread, {}
                 self._read_up_to |= {sender: received[0].sequence for sender, received in held.items()}
             return held
 
@@ -271,20 +288,8 @@ class Mailbox:
             return {
                 "counts": dict(self.counts),
                 "read_up_to": list(self._read_up_to.values()),
-                **({} if not self._came else {"came": [self._came.get(sender, []) for sender in self._received]}),
-                "received": [
-                    [
-                        {
-                            "sequence": message.sequence,
-                            "arrived": message.arrived,
-                            "arrays": {n: a.copy() for n, a in message.batch.arrays.items()},
-                            **({} if message.keys is None else {"keys": message.keys.copy()}),
-                            **({"verified": True} if message.verified else {}),
-                        }
-                        for message in received
-                    ]
-                    for received in self._received.values()
-                ],
+                **({"came": [self._unread.get(sender, []) for sender in self._received]} if self._unread else {}),
+                "received": [[message.state() for message in received] for received in self._received.values()],
             }
 
     def load(self, state: Mapping[str, Any], spaces: Iterable[Space]) -> None:
@@ -293,16 +298,9 @@ class Mailbox:
             self.counts = {name: index(count) for name, count in ({**self.counts, **state["counts"]}).items()}
             self._read_up_to = dict(zip(self._received, map(index, state["read_up_to"]), strict=True))
             came = state.get("came") or [[]] * len(self._received)
-            self._came = {s: list(map(index, new)) for s, new in zip(self._received, came, strict=True) if len(new)}
+            self._unread = {s: list(map(index, new)) for s, new in zip(self._received, came, strict=True) if len(new)}
             for sender, held, space in zip(list(self._received), state["received"], spaces, strict=True):
-                self._received[sender] = tuple(_received(one, space) for one in held)
-
-
-def _received(saved: Mapping[str, Any], space: Space) -> Received:
-    """A message as `Mailbox.state` has it."""
-    keys = None if saved.get("keys") is None else np.array(saved["keys"], np.float64)
-    batch = space.batch(saved["arrays"])
-    return Received(index(saved["sequence"]), batch, index(saved["arrived"]), keys, bool(saved.get("verified")))
+                self._received[sender] = tuple(Received.from_state(one, space) for one in held)
 
 
 def _thinned(held: tuple[Received, ...], budget: int) -> tuple[Received, ...]:
@@ -314,9 +312,6 @@ def _thinned(held: tuple[Received, ...], budget: int) -> tuple[Received, ...]:
     kept = [(one, one.keys <= limit) for one in held if one.keys is not None]
     empty = [one.sequence for one, rows in kept if not rows.any()][:_MOST_EMPTY]
     return tuple(one if rows.all() else one.select(rows) for one, rows in kept if rows.any() or one.sequence in empty)
-
-
-Rows: TypeAlias = Callable[[int], Batch]
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -344,12 +339,11 @@ class Speaker:
         name: what messages call the player.
         space: of its model.
         spec: its gossip, the rows of a message, and its attack.
-        mailbox: what it has heard, which an attack may use.
+        mailbox: what it has heard, which an attack may use; its echo goes there too.
         streams: the player's random streams by purpose; those of `gossip` and `conduct` are drawn from here.
 
     Attributes:
         sequence: number of the next publication. Numbers of those that a model failed to generate may be left out.
-        said: the last publication, its number and rows; None before the first.
     """
 
     def __init__(
@@ -367,17 +361,9 @@ class Speaker:
         self._turns = {"listeners": 0, "neighbours": 0}
         self._first: Batch | None = None
         self.sequence = 0
-        self.said: tuple[int, Batch] | None = None
 
     def connect(self, listeners: Mapping[Hashable, Space]) -> None:
-        """Sets the listeners.
-
-        Arguments:
-            listeners: players that listen → variables that travel to them.
-
-        Raises:
-            SpaceError: a listener is to be sent a variable that the model lacks, or that may not be published.
-        """
+        """Sets the listeners; see `Player.connect`."""
         published = self._space.publishable()
         for listener, asked in listeners.items():
             kept_back = [n for n in asked.names if published is None or n not in published]
@@ -388,41 +374,52 @@ class Speaker:
                 )
         self._listeners = dict(listeners)
 
-    def publish(self, number: int, neighbours: Sequence[Hashable], rows: Rows | None) -> Move:
-        """What a move leaves for others.
+    def publish(self, number: int, neighbours: Iterable[Hashable], generate: Callable[[int], Batch] | None) -> Move:
+        """The messages and requests of a move.
 
         Arguments:
             number: the player's number of moves.
-            neighbours: the players that it may ask, in order.
-            rows: makes n rows by the model; None while that knows nothing.
+            neighbours: players listened to, in order; with an echo the player itself is among them.
+            generate: makes n rows by the model; None while that knows nothing.
         """
         gossip = self._gossip
         due = number == 0 if gossip.every is None else number % gossip.every == 0
         if not due:
             return Move(number, {})
-        requests = self._chosen("neighbours", neighbours) if gossip.pulls else ()
-        told = tuple[Hashable, ...]()
-        if rows is not None and gossip.pushes and self._listeners:
-            told = self._chosen("listeners", list(self._listeners))
-        if rows is None or not (told or gossip.echo):
+        if gossip.echo:
+            neighbours = [other for other in neighbours if other != self._name]
+        requests = self._choose("neighbours", tuple(neighbours)) if gossip.pulls else ()
+        if generate is None:
             return Move(number, {}, requests)
+
+        # An audience hears the same rows. An empty one has rows generated for the echo alone.
+        listeners = self._choose("listeners", tuple(self._listeners)) if gossip.pushes else ()
+        audiences: list[tuple[Hashable, ...]]
+        audiences = [(listener,) for listener in listeners] if gossip.fresh or not listeners else [listeners]
+        if gossip.echo and (gossip.fresh or not listeners):
+            audiences.append(())
+
         messages: dict[Hashable, Message] = {}
         more: list[tuple[Hashable, Message]] = []
-        groups: list[tuple[Hashable, ...]] = [(listener,) for listener in told] if gossip.fresh else [told] * bool(told)
-        if gossip.echo and (gossip.fresh or not told):
-            groups.append(())  # rows for the echo alone
-        for group in groups:  # each hears the same rows
-            for repeated, addressed in enumerate(self._say(group, number, rows)):
-                if repeated:
-                    more += addressed.items()
-                else:
-                    messages |= addressed
+        last = None
+        for audience in audiences:
+            if (speech := self._speak(number, generate)) is None:
+                continue
+            last = speech
+            if speech.messages > 0:
+                messages |= self._address(speech.batch, audience, speech.sequence)
+            for k in range(1, speech.messages):  # an attack may repeat its rows under rising numbers
+                more += self._address(speech.batch, audience, speech.sequence + k).items()
+        if gossip.echo and last is not None:
+            self._mailbox.put(self._name, Received(last.sequence + last.messages - 1, last.batch, number))
         return Move(number, messages, requests, tuple(more))
 
-    def answer(self, listener: Hashable, number: int, rows: Rows) -> Message | None:
+    def answer(self, listener: Hashable, number: int, generate: Callable[[int], Batch]) -> Message | None:
         """A fresh message for a listener that asks; None for a stranger, and where an attack is to say nothing."""
-        said = self._say((listener,), number, rows) if listener in self._listeners else []
-        return said[0][listener] if said else None
+        speech = self._speak(number, generate) if listener in self._listeners else None
+        if speech is None or speech.messages < 1:
+            return None
+        return self._address(speech.batch, [listener], speech.sequence)[listener]
 
     def state(self) -> dict[str, Any]:
         """What the next message depends on besides the streams; `first` only if an attack may come back to it."""
@@ -438,53 +435,45 @@ class Speaker:
         self._turns = {side: index(state["turns"][side]) for side in self._turns}
         self._first = self._space.batch(state["first"]) if "first" in state else None
 
-    def _say(self, listeners: Sequence[Hashable], number: int, rows: Rows) -> list[dict[Hashable, Message]]:
-        """The same rows for all these listeners, listener → message, as many times as they are said.
-
-        Once by an honest player; an attack may say them several times under rising numbers, or not at all.
-        """
-        speech = self._speech(number, rows)
-        if speech is None:
-            return []
-        self.sequence += speech.messages
-        self.said = speech.sequence + speech.messages - 1, speech.batch
-        return [self._addressed(speech.batch, listeners, speech.sequence + k) for k in range(speech.messages)]
-
-    def _speech(self, number: int, rows: Rows) -> Speech | None:
-        """What the model generates, or what the player's attack makes of it; None for nothing."""
+    def _speak(self, number: int, generate: Callable[[int], Batch]) -> Speech | None:
+        """Generates and numbers the next publication; None if the player's attack is to say nothing."""
         if self._attack is None:
-            return Speech(rows(self._samples), self.sequence)
+            honest = Speech(generate(self._samples), self.sequence)
+            self.sequence += 1
+            return honest
         heard = [received[0].batch for received in self._mailbox.read().values()]
         rng = self._streams["conduct"]
-        occasion = Occasion(rows, self._samples, self._space, number, self.sequence, heard, self._first, rng)
+        occasion = Occasion(generate, self._samples, self._space, number, self.sequence, heard, self._first, rng)
         try:
-            speech = self._attack(occasion)
-            if speech is not None and speech.batch.space != self._space:
+            if (speech := self._attack(occasion)) is None:
+                return None
+            if speech.batch.space != self._space:
                 raise ValueError(f"rows over {speech.batch.space.names}, expected over {self._space.names}")
         except ModelError:
             raise
         except Exception as error:
             raise ModelError.of(self._name, number, "conduct", error) from error
-        if speech is not None and self._first is None:
+        if self._first is None:
             self._first = speech.batch.made()  # it is part of the speaker's state from now on
+        self.sequence += speech.messages
         return speech
 
-    def _addressed(self, said: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
+    def _address(self, batch: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
         """A message for each listener; one object for listeners of the same variables."""
         by_space: dict[int, Message] = {}
-        found = {}
+        messages = {}
         for listener in listeners:
             space = self._listeners[listener]
             if id(space) not in by_space:
-                by_space[id(space)] = Message.of(said.restrict(space), sender=self._name, sequence=sequence)
-            found[listener] = by_space[id(space)]
-        return found
+                by_space[id(space)] = Message.of(batch.restrict(space), sender=self._name, sequence=sequence)
+            messages[listener] = by_space[id(space)]
+        return messages
 
-    def _chosen(self, side: str, others: Sequence[Hashable]) -> tuple[Hashable, ...]:
+    def _choose(self, side: str, others: tuple[Hashable, ...]) -> tuple[Hashable, ...]:
         """All of `others`, or as many as the fan-out says, in the gossip's order."""
         count = self._gossip.fan_out
         if count is None or count >= len(others):
-            return tuple(others)
+            return others
         positions = self._order(len(others), count, self._turns[side], self._streams["gossip"])
         self._turns[side] = (self._turns[side] + count) % len(others)
         return tuple(others[k] for k in positions)

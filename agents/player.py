@@ -5,7 +5,7 @@ from collections import Counter, deque
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Literal, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,7 +17,7 @@ from .deferred_calls import call_model, flush, run_batched
 from .guard import Defence, Weights
 from .messages import Mailbox, Message, Move, Received, Speaker
 from .models.protocol import GenerativeModel, ModelError, Request, Source, State
-from .streams import PURPOSES, stream
+from .streams import PURPOSES, keyed_stream, stream
 
 _MOST_LOGGED = 10_000
 """Most moves that the log holds between two observations."""
@@ -139,7 +139,7 @@ class Player:
         sources = self.mixture(commit=True) if number and not alone else self._own_sources(1.0)
         self._taught = bool(sources) and (number > 0 or not self.ready)
         if self._taught:
-            self._call(number, "learn", [*sources])
+            call_model(Request(self.name, number, self.model, "learn", [*sources], self.streams["learn"], self.threads))
 
     def publish(self, number: int) -> Move:
         """Generates for the listeners, as the second half of a move. The player has made that many moves from now on.
@@ -148,14 +148,7 @@ class Player:
             ModelError: the model failed.
         """
         self.moves, self.ready = number, self.ready or self._taught
-        rows, others = self._rows if self.ready else None, list(self.neighbours)
-        if not self.spec.gossip.echo:
-            return self.speaker.publish(number, others, rows)
-        before = self.speaker.said
-        move = self.speaker.publish(number, [other for other in others if other != self.name], rows)
-        if self.speaker.said is not None and self.speaker.said is not before:
-            self.mailbox.put(self.name, Received(*self.speaker.said, number))
-        return move
+        return self.speaker.publish(number, self.neighbours, self._generate if self.ready else None)
 
     def mixture(self, *, commit: bool = False) -> list[Source]:
         """What a move learns from: α_ii of the private rows, and α_ij of what each neighbour j said last.
@@ -168,29 +161,31 @@ class Player:
         """
         heard = self._heard(commit=commit)
         if commit:
-            self._note(heard)
-        if self.defence is None:
-            own, weighted = self.self_weight, [(self.neighbours[j].alpha, received) for j, received in heard.items()]
-            if self.spec.gossip.weights == "rows":
-                own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
-                weighted = [(float(sum(len(one.batch) for one in received)), received) for _, received in weighted]
-        else:
-            alpha = {j: (self.neighbours[j].alpha, received) for j, received in heard.items()}
-            defended = self.defence.weigh(Weights(self.self_weight, alpha), commit=commit)
+            self._log_move(heard)
+
+        own = self.self_weight
+        weighted: Mapping[Hashable, tuple[float, Sequence[Received]]]
+        weighted = {j: (self.neighbours[j].alpha, received) for j, received in heard.items()}
+        if self.defence is not None:
+            defended = self.defence.weigh(Weights(own, weighted), commit=commit)
+            own, weighted = defended.own, defended.heard
             if commit and defended.refused:
                 self.rejected["screened"] += defended.refused
-            own, weighted = defended.own, list(defended.heard.values())
+        elif self.spec.gossip.weights == "rows":
+            own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
+            weighted = {j: (float(sum(len(one.batch) for one in received)), received) for j, received in heard.items()}
+
         sources: list[tuple[Batch, float, bool]]
         if self.spec.stream is None or not commit:
             sources = [*self._own_sources(own)]
         else:
             sources = [*own_sources(new_rows(self.data, self.spec.stream, *self._place, self.moves + 1), own)]
-        for alpha_ij, received in weighted:
-            if len(received) == 1:
+        for alpha_ij, received in weighted.values():
+            if len(received) == 1:  # the usual case, which needs no count of rows
                 sources.append((received[0].batch, alpha_ij, False))
-                continue
-            rows = sum([len(message.batch) for message in received])  # every row of a neighbour counts alike
-            sources += [(message.batch, alpha_ij * (len(message.batch) / rows), False) for message in received]
+            else:  # every row of a neighbour counts alike
+                rows = sum([len(message.batch) for message in received])
+                sources += [(message.batch, alpha_ij * (len(message.batch) / rows), False) for message in received]
         total = sum([weight for _, weight, _ in sources])
         return [Source(batch, weight / total, own) for batch, weight, own in sources] if total > 0 else []
 
@@ -225,7 +220,7 @@ class Player:
 
         None for a stranger, while the model knows nothing, and from a player whose attack is to say nothing.
         """
-        return self.speaker.answer(listener, self.moves, self._rows) if self.ready else None
+        return self.speaker.answer(listener, self.moves, self._generate) if self.ready else None
 
     def connect(
         self,
@@ -297,7 +292,7 @@ class Player:
             self._own = weight, own_sources(self.data, weight)
         return self._own[1]
 
-    def _note(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
+    def _log_move(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
         """Adds a row to the log: number of the move, graph, messages written before, and those that it learns from.
 
         With a memory without window, the row says of each neighbour how many messages are new, and which.
@@ -329,12 +324,10 @@ class Player:
     def logged(self, rows: NDArray[np.int32]) -> None:
         self.log = deque(map(tuple, np.asarray(rows).tolist()), _MOST_LOGGED)
 
-    def _rows(self, n: int) -> Batch:
-        rows: Batch = self._call(self.moves, "generate", n)
+    def _generate(self, n: int) -> Batch:
+        rng = self.streams["generate"]
+        rows: Batch = call_model(Request(self.name, self.moves, self.model, "generate", n, rng, self.threads))
         return rows
-
-    def _call(self, number: int, method: Literal["learn", "generate"], what: Any) -> Any:
-        return call_model(Request(self.name, number, self.model, method, what, self.streams[method], self.threads))
 
 
 def move_together(players: Mapping[Hashable, Player], *, first: bool = False) -> dict[Hashable, Move | ModelError]:
@@ -365,16 +358,13 @@ def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move:
         index: position of the player in the graph's order.
         move: its number.
     """
-    place = (0 if drawn.shared else index + 1, PURPOSES.index("rows"), move)
-    chosen = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=place)).integers(
-        sum(map(len, parts)), size=drawn.rows
-    )
-    ends = np.cumsum([0, *map(len, parts)])
-    found = [
-        part.select(chosen[(chosen >= begin) & (chosen < end)] - begin)
-        for part, begin, end in zip(parts, ends, ends[1:], strict=False)
-    ]
-    return [part for part in found if part]
+    rng = keyed_stream(seed, 0 if drawn.shared else index + 1, PURPOSES.index("rows"), move)
+    chosen = rng.integers(sum(map(len, parts)), size=drawn.rows)
+    batches = []
+    for part in parts:
+        batches.append(part.select(chosen[(chosen >= 0) & (chosen < len(part))]))
+        chosen = chosen - len(part)  # positions now count from the start of the next part
+    return [batch for batch in batches if batch]
 
 
 def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:

@@ -56,8 +56,8 @@ class OwnAccountant:
 
     def spent(self) -> PrivacySpent:
         """See `Accountant`."""
-        found: PrivacySpent = self._model.privacy_spent()
-        return found
+        spent: PrivacySpent = self._model.privacy_spent()
+        return spent
 
     def state(self) -> State:
         """See `Accountant`."""
@@ -144,9 +144,9 @@ def player(
         space=model.space,
     )
     init(name, model, spec, seed=seed, index=index, defence=guard)
-    made: Player = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
-    made.max_rows = max_rows
-    made.connect(self_weight, neighbours, listeners)
+    instance: Player = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
+    instance.max_rows = max_rows
+    instance.connect(self_weight, neighbours, listeners)
 
 
 def guard(
@@ -160,8 +160,8 @@ def guard(
 ) -> None:
     """Tell the guard its neighbours by `resize`."""
     init(settings, data, seed=seed, index=index)
-    made: Guard = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
-    made.resize(neighbours)
+    instance: Guard = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
+    instance.resize(neighbours)
 
 
 def judge(call: Callable[..., Any], *arguments: Any, folder: object = None, **options: Any) -> Any:

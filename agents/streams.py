@@ -1,7 +1,7 @@
 """Random streams: one for each player and purpose, all from one seed; and those of several players as one."""
 
 from collections.abc import Sequence
-from typing import Any, final
+from typing import final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -36,7 +36,12 @@ def stream(seed: int, player: int, purpose: str) -> np.random.Generator:
     """
     if purpose not in PURPOSES:
         raise ValueError(f"purpose is {purpose!r}, expected one of {', '.join(PURPOSES)}")
-    return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(player, PURPOSES.index(purpose))))
+    return keyed_stream(seed, player, PURPOSES.index(purpose))
+
+
+def keyed_stream(seed: int, *key: int) -> np.random.Generator:
+    """The stream spawned by any key, such as that of one message: it does not depend on earlier draws."""
+    return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=key))
 
 
 @final
@@ -54,7 +59,7 @@ class Streams:
         self._streams = streams
 
     def random(self, shape: tuple[int, ...]) -> NDArray[np.float64]:
-        """See `numpy.random.Generator.random`, and so for the next."""
+        """Uniform numbers in [0, 1)."""
         return self._filled("random", shape)
 
     def standard_normal(self, shape: tuple[int, ...]) -> NDArray[np.float64]:
@@ -64,6 +69,5 @@ class Streams:
     def _filled(self, method: str, shape: tuple[int, ...]) -> NDArray[np.float64]:
         drawn = np.empty(shape)
         for rng, part in zip(self._streams, drawn, strict=True):
-            fill: Any = getattr(rng, method)
-            fill(out=part)
+            getattr(rng, method)(out=part)
         return drawn

@@ -123,8 +123,14 @@ class Variable:
             raise BatchError(
                 "shape", f"variable {self.name!r} came with shape {array.shape}, expected (n, *{self.shape})"
             )
-        if array.size:
-            self._check_range(array)
+        if array.dtype.kind == "f" and not np.isfinite(array).all():
+            raise BatchError("finite", f"variable {self.name!r} holds NaN or an infinity")
+        low, high = self.bounds
+        unsigned = array.dtype.kind in "bu"  # spares a pass over bits and bytes
+        if array.size and low > -math.inf and not (low == 0 and unsigned) and array.min() < low:
+            raise BatchError("range", f"variable {self.name!r} ({self.kind}) holds {array.min()}, below {low}")
+        if array.size and high < math.inf and array.max() > high:
+            raise BatchError("range", f"variable {self.name!r} ({self.kind}) holds {array.max()}, above {high}")
         if array.dtype == self.dtype:
             checked = np.ascontiguousarray(array)
         else:
@@ -136,16 +142,6 @@ class Variable:
             checked = array.copy()
         checked.flags.writeable = False
         return checked
-
-    def _check_range(self, array: NDArray[Any]) -> None:
-        if array.dtype.kind == "f" and not np.isfinite(array).all():
-            raise BatchError("finite", f"variable {self.name!r} holds NaN or an infinity")
-        low, high = self.bounds
-        unsigned = array.dtype.kind in "bu"
-        if low > -math.inf and not (low == 0 and unsigned) and array.min() < low:
-            raise BatchError("range", f"variable {self.name!r} ({self.kind}) holds {array.min()}, below {low}")
-        if high < math.inf and array.max() > high:
-            raise BatchError("range", f"variable {self.name!r} ({self.kind}) holds {array.max()}, above {high}")
 
 
 def _immutable(array: NDArray[Any]) -> bool:
@@ -275,7 +271,7 @@ class Batch:
     """What the rows wait for; None once they are there."""
 
     def __repr__(self) -> str:
-        return f"<Batch of {len(self):,} rows over {told_variables(self.space)}>"
+        return f"<Batch of {len(self):,} rows over {describe_variables(self.space)}>"
 
     def __init__(self, *_: Any, **__: Any) -> None:
         raise TypeError("batches are made by Space.batch(arrays), which checks them")
@@ -348,12 +344,12 @@ class Batch:
 
     def digest(self) -> bytes:
         """32 bytes that tell these rows from all others, by names, types, shapes and values."""
-        found = blake2b(digest_size=32)
+        checksum = blake2b(digest_size=32)
         for name in sorted(self.arrays):
             values = np.ascontiguousarray(self.arrays[name])
-            found.update(repr((name, values.dtype.str, values.shape)).encode())
-            found.update(values.tobytes())
-        return found.digest()
+            checksum.update(repr((name, values.dtype.str, values.shape)).encode())
+            checksum.update(values.tobytes())
+        return checksum.digest()
 
     def select(self, rows: NDArray[Any] | Sequence[int] | int | slice) -> "Batch":
         """The rows at these positions."""
@@ -403,10 +399,10 @@ class Batch:
         return batches[0]._derive(space, {n: np.concatenate([b[n] for b in batches]) for n in space.names})
 
 
-def told_variables(space: Space, most: int = 6) -> str:
+def describe_variables(space: Space, most: int = 6) -> str:
     """The names of variables in a few words, with the shapes of those that hold several values a row.
 
-    >>> told_variables(Space((Variable("x", "binary", (8, 8)), Variable("c", "categorical", categories=3))))
+    >>> describe_variables(Space((Variable("x", "binary", (8, 8)), Variable("c", "categorical", categories=3))))
     'x (8×8), c'
     """
     named = [f"{v.name} ({'×'.join(map(str, v.shape))})" if v.shape else v.name for v in space.variables[:most]]
@@ -463,9 +459,9 @@ def require_real(space: Space, model: str) -> None:
     Raises:
         SpaceError: a variable that is not real, or that has bounds.
     """
-    odd = [f"{v.name} ({v.kind})" for v in space if v.kind != "real"]
-    if odd:
-        raise SpaceError(f"{model} is over real variables, the space has {', '.join(odd)}")
+    discrete = [f"{v.name} ({v.kind})" for v in space if v.kind != "real"]
+    if discrete:
+        raise SpaceError(f"{model} is over real variables, the space has {', '.join(discrete)}")
     bounded = [v.name for v in space if v.low is not None or v.high is not None]
     if bounded:
         raise SpaceError(

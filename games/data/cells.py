@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology import require_name
 from .errors import DatasetCorrupt
 
 
@@ -34,6 +35,14 @@ class Table:
     notes: tuple[str, ...] = ()
     units: Mapping[str, str] = field(default_factory=dict)
     codes: frozenset[str] = frozenset()
+
+    def find(self, name: str) -> str:
+        """The column that a user means, whatever the letter case, blanks at the ends and form of accents."""
+        if str(name) in self.frame.columns:
+            return str(name)
+        names = [str(column) for column in self.frame.columns]
+        matches = [column for column in names if key_of(column) == key_of(str(name))]
+        return matches[0] if len(matches) == 1 else require_name(f"column of {self.name},", str(name), names)
 
     def place(self, row: int) -> str:
         """Where a row is found, for errors."""
@@ -124,8 +133,8 @@ def clean(text: str) -> str:
     """
     if text.isascii() and text.isprintable():
         return text.strip()
-    found = unicodedata.normalize("NFC", text).translate(_INVISIBLE)
-    return re.sub(r"[^\S\r\n]", " ", found).strip()
+    visible = unicodedata.normalize("NFC", text).translate(_INVISIBLE)
+    return re.sub(r"[^\S\r\n]", " ", visible).strip()
 
 
 def are_codes(texts: Iterable[str]) -> bool:
@@ -153,11 +162,11 @@ def alike(words: Sequence[str]) -> str:
     >>> alike(["flu", "cold", "Flu."])
     "; 'flu' and 'Flu.' are two of them"
     """
-    known: dict[str, str] = {}
+    spellings: dict[str, str] = {}
     for word in words:
         key = re.sub(r"[\W_]", "", key_of(word)) or word
-        if known.setdefault(key, word) != word and not re.search(r"\d", word):
-            return f"; {known[key]!r} and {word!r} are two of them"
+        if spellings.setdefault(key, word) != word and not re.search(r"\d", word):
+            return f"; {spellings[key]!r} and {word!r} are two of them"
     return ""
 
 
@@ -179,16 +188,16 @@ def number_in(text: str) -> Spelled | None:
     >>> number_in("1,234.5 kg")[:1], number_in("1.2.3")
     ((1234.5,), None)
     """
-    found = _SPELLED.fullmatch(re.sub(r"\s", " ", text.translate(_TYPED)))
-    if found is None or bool(found["open"]) != bool(found["close"]):
+    match = _SPELLED.fullmatch(re.sub(r"\s", " ", text.translate(_TYPED)))
+    if match is None or bool(match["open"]) != bool(match["close"]):
         return None
-    digits = _digits(found["number"])
+    digits = _digits(match["number"])
     if digits is None:
         return None
     number, decimal, uncertain = digits
-    negative = found["sign"] == "-" or found["minus"] or found["open"]
-    value = float(f"{'-' if negative else ''}{number}{found['exponent'] or ''}")
-    before, after = found["before"] or found["money"] or "", found["after"] or ""
+    negative = match["sign"] == "-" or match["minus"] or match["open"]
+    value = float(f"{'-' if negative else ''}{number}{match['exponent'] or ''}")
+    before, after = match["before"] or match["money"] or "", match["after"] or ""
     pattern = "{}".join(sign.replace("{", "{{").replace("}", "}}") for sign in (before, after))
     return Spelled(value, value * 1000 if uncertain else None, decimal, (before + after).strip(), pattern)
 
@@ -224,94 +233,64 @@ class Cells:
         kinds = pd.api.types
         if kinds.is_bool_dtype(column) or isinstance(column.dtype, pd.CategoricalDtype):
             column = column.astype(object)
-        self.column, self.count, self._place, self._told_decimal = column, len(column), place, decimal
-        self.uncertain = np.zeros(self.count, bool)  # numbers such as 1.234
-        self.signs: Counter[str] = Counter()  # before decimals, where it is certain
-        self.date: str | None = None
-        self.values = np.full(self.count, np.nan)
+        self.column, self._place = column, place
+
+        # First the plain numbers, as programs write them, all at once.
+        self._uncertain = np.zeros(len(column), bool)  # numbers such as 1.234
+        self._date: str | None = None
+        marks: set[str] = set()  # before decimals, where that is certain
         if kinds.is_datetime64_any_dtype(column):
             stamps = column.dt.tz_localize(None)  # as its clocks show it
-            self.values = ((stamps - pd.Timestamp(0)) / pd.Timedelta(days=1)).to_numpy(np.float64)
-            whole = (self.values[~np.isnan(self.values)] % 1 == 0).all()
-            self.date = "%Y-%m-%d" if whole else "%Y-%m-%d %H:%M:%S"
+            self._plain = ((stamps - pd.Timestamp(0)) / pd.Timedelta(days=1)).to_numpy(np.float64)
+            self._date = "%Y-%m-%d %H:%M:%S" if (self._plain % 1 > 0).any() else "%Y-%m-%d"
         elif kinds.is_timedelta64_dtype(column):
-            self.values = (column / pd.Timedelta(days=1)).to_numpy(np.float64)
+            self._plain = (column / pd.Timedelta(days=1)).to_numpy(np.float64)
         elif kinds.is_numeric_dtype(column):
-            self.values = column.to_numpy(np.float64, na_value=np.nan)
+            self._plain = column.to_numpy(np.float64, na_value=np.nan)
         else:
-            self._take_texts()
-        self.plain = ~np.isnan(self.values)  # numbers as programs write them
-        self.others = np.flatnonzero(self.column.notna().to_numpy() & ~self.plain)
-        self.codes, self.texts = _different(self.column.iloc[self.others])
-        self.counts = np.bincount(self.codes, minlength=len(self.texts))
+            self._plain, self._uncertain, marks = _plain_numbers(column)
+        self._plain_count = int((~np.isnan(self._plain)).sum())
+
+        # Then the other cells, text by text, unless a sample shows that they are words.
+        self._others = np.flatnonzero(column.notna().to_numpy() & np.isnan(self._plain))
+        self._codes, self.texts = _different(column.iloc[self._others])
+        self._counts = np.bincount(self._codes, minlength=len(self.texts))
         sample = self.texts[:: max(len(self.texts) // _SAMPLE, 1)]
         wordy = sum(_number(text) is not None or is_gap(text) for text in sample) < len(sample) / 2
-        self.spelled = [None] * len(self.texts) if wordy else [_number(text) for text in self.texts]
-        for found, count in zip(self.spelled, self.counts.tolist(), strict=True):
-            if found is not None and found.decimal and found.thousands is None:
-                self.signs[found.decimal] += count
+        self._spelled = {} if wordy else {k: number for k, text in enumerate(self.texts) if (number := _number(text))}
+        units: Counter[str] = Counter()
+        for k, number in self._spelled.items():
+            if number.unit:
+                units[number.unit] += int(self._counts[k])
+            if number.decimal and number.thousands is None:
+                marks.add(number.decimal)
+        self._units = [unit for unit, _ in units.most_common()] or [""]
+        self._decimal = decimal or _only(marks)
+        self._is_number = np.zeros(len(self.texts), bool)  # of each text; in a rarer unit it is a word
+        self._is_number[[k for k, number in self._spelled.items() if number.unit in ("", self._units[0])]] = True
 
-    def _take_texts(self) -> None:
-        """Reads numbers as programs write them, all at once."""
-        import pyarrow as pa
-        import pyarrow.compute as pc
-
-        try:
-            cells = pa.array(self.column, pa.string(), from_pandas=True)
-        except (pa.ArrowInvalid, pa.ArrowTypeError, TypeError):  # other things among the texts
-            return
-        cells = cells.combine_chunks() if isinstance(cells, pa.ChunkedArray) else cells
-        plain = pc.match_substring_regex(cells, _PLAIN)
-        numbers = pc.if_else(plain, cells, None)
-        self.values = pc.cast(numbers, pa.float64()).to_numpy(zero_copy_only=False).astype(np.float64)
-        self.signs["."] = pc.sum(pc.match_substring_regex(numbers, _CERTAIN_POINT)).as_py() or 0
-        uncertain = pc.match_substring_regex(numbers, _UNCERTAIN_POINT)
-        self.uncertain = pc.fill_null(uncertain, False).to_numpy(zero_copy_only=False)
-
-    @property
-    def _decimal(self) -> str | None:
-        """The sign before decimals, if the user says it or the cells agree."""
-        signs = [sign for sign, count in self.signs.items() if count]
-        return self._told_decimal or (signs[0] if len(signs) == 1 else None)
-
-    def says(self) -> Conventions:
-        """What the column tells of the table's conventions; nothing if it is one of words."""
+    def conventions(self) -> Conventions:
+        """What the column shows of the table's conventions; nothing if it is one of words."""
         if self._share >= _NEARLY_ALL:
             return Conventions(self._decimal)
-        found = self._dates
-        days = len(found) == 1 and any(found[0][0].startswith(form) for pair in _DAYS for form in pair)
-        return Conventions(None, found[0][0].startswith("%d") if days else None)
+        form = _only(self._dates) or ""
+        return Conventions(None, form.startswith("%d") if any(map(form.startswith, _DAYS)) else None)
 
     @cached_property
     def _share(self) -> float:
         """The share of numbers among the cells that are numbers or words; 0 for codes such as 0303."""
-        if any(isinstance(text, str) and _CODE.fullmatch(text) for text in self.texts):
+        numbers = self._plain_count + int(self._counts[self._is_number].sum())
+        if not numbers or any(isinstance(text, str) and _CODE.fullmatch(text) for text in self.texts):
             return 0.0
-        if not self.plain.any() and not any(self.spelled):
-            return 0.0
-        units = self._units()
-        numbers, words = int(self.plain.sum()), 0
-        for text, found, count in zip(self.texts, self.spelled, self.counts.tolist(), strict=True):
-            if found is not None and found.unit in ("", units[0]):
-                numbers += count
-            elif not is_gap(text):
-                words += count
-        return numbers / max(numbers + words, 1)
-
-    def _units(self) -> list[str]:
-        """The units beside the numbers, the most common one first; one that is empty for none."""
-        counts: Counter[str] = Counter()
-        for found, count in zip(self.spelled, self.counts.tolist(), strict=True):
-            if found is not None and found.unit:
-                counts[found.unit] += count
-        return [unit for unit, _ in counts.most_common()] or [""]
+        words = sum(int(self._counts[k]) for k in np.flatnonzero(~self._is_number) if not is_gap(self.texts[k]))
+        return numbers / (numbers + words)
 
     @cached_property
-    def _dates(self) -> list[tuple[str, NDArray[np.float64]]]:
-        if self.plain.any():
-            return []
-        told = np.array([0 if is_gap(text) else 1 for text in self.texts], np.int64) * self.counts
-        return _dates(self.texts, told) if told.any() else []
+    def _dates(self) -> dict[str, NDArray[np.float64]]:
+        if self._plain_count:
+            return {}
+        counts = np.where([is_gap(text) for text in self.texts], 0, self._counts)
+        return _parse_dates(self.texts, counts) if counts.any() else {}
 
     def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
         """The column as numbers, if nearly all of its cells are; None for one of words.
@@ -325,39 +304,38 @@ class Cells:
         """
         if self._share < _NEARLY_ALL:
             if self._dates:
-                return self._as_dates(self._dates, table.day_first)
+                return self._as_dates(table.day_first)
             self._require_one_unit()
             if not asked or self._share == 0:
                 return None
-        if self.date is not None:
-            return Numbers(self.values, 0, date=self.date)
-        decimal = self._decimal or table.decimal
-        values, unit = self.values.copy(), self._units()[0]
-        if self.uncertain.any() and decimal != ".":
+        if self._date is not None:
+            return Numbers(self._plain, 0, date=self._date)
+        decimal, values = self._decimal or table.decimal, self._plain.copy()
+        if self._uncertain.any() and decimal != ".":
             if decimal is None:
-                raise self._unclear_decimals(int(np.flatnonzero(self.uncertain)[0]))
-            values[self.uncertain] = np.round(values[self.uncertain] * 1000)
-        read, strange = np.full(len(self.texts), np.nan), {}
-        for k, found in enumerate(self.spelled):
-            if found is None or found.unit not in ("", unit):
-                if self.texts[k] != "":
-                    strange[str(self.texts[k])] = int(self.counts[k])
-            elif found.thousands is None or found.decimal == decimal:
-                read[k] = found.value
+                raise self._unclear_decimals(int(self._uncertain.argmax()))
+            values[self._uncertain] = np.round(values[self._uncertain] * 1000)
+        parsed, patterns = np.full(len(self.texts), np.nan), Counter({"{}": self._plain_count})
+        for k in np.flatnonzero(self._is_number).tolist():
+            number = self._spelled[k]
+            patterns[number.pattern] += int(self._counts[k])
+            if number.thousands is None or number.decimal == decimal:
+                parsed[k] = number.value
             elif decimal is None:
                 raise self._unclear_decimals(self._row_with(k))
             else:
-                read[k] = round(found.thousands)
-        values[self.others] = read[self.codes]
-        patterns = Counter({"{}": int(self.plain.sum())})
-        for found, count in zip(self.spelled, self.counts.tolist(), strict=True):
-            if found is not None and found.unit in ("", unit):
-                patterns[found.pattern] += count
-        return Numbers(values, _decimals(values), strange, unit, patterns.most_common(1)[0][0])
+                parsed[k] = round(number.thousands)
+        values[self._others] = parsed[self._codes]
+        return Numbers(values, _decimals(values), self._strange(parsed), self._units[0], patterns.most_common(1)[0][0])
+
+    def _strange(self, parsed: NDArray[np.float64]) -> dict[str, int]:
+        """The texts that were parsed as NaN → how many cells have them."""
+        failed = np.flatnonzero(np.isnan(parsed))
+        return {str(self.texts[k]): int(self._counts[k]) for k in failed if self.texts[k] != ""}
 
     def _row_with(self, text: int) -> int:
         """The first row that has a text, by its number."""
-        return int(self.others[np.flatnonzero(self.codes == text)[0]])
+        return int(self._others[self._codes == text][0])
 
     def _unclear(self, row: int, why: str) -> DatasetCorrupt:
         return DatasetCorrupt(f"{self._place(row)}: {self.column.name} is {self.column.iloc[row]!r}, and {why}")
@@ -370,32 +348,26 @@ class Cells:
             "'.' or ','",
         )
 
-    def _as_dates(self, found: list[tuple[str, NDArray[np.float64]]], day_first: bool | None) -> Numbers:
-        if len(found) > 1 and not np.array_equal(found[0][1], found[1][1], equal_nan=True):
-            if day_first is None:
+    def _as_dates(self, day_first: bool | None) -> Numbers:
+        (form, days), *month_first = self._dates.items()
+        if month_first and not np.array_equal(days, month_first[0][1], equal_nan=True):
+            if day_first not in (True, False):
                 raise self._unclear(
-                    self._row_with(int((found[0][1] != found[1][1]).argmax())),
+                    self._row_with(int((days != month_first[0][1]).argmax())),
                     "nothing says whether the day or the month comes first; set the option day_first to true or false",
                 )
-            found = [one for one in found if one[0].startswith("%d") == day_first]
-        form, days = found[0]
-        values = np.full(self.count, np.nan)
-        values[self.others] = days[self.codes]
-        strange = {
-            str(text): int(count)
-            for text, count, day in zip(self.texts, self.counts, days, strict=True)
-            if np.isnan(day) and text != ""
-        }
-        return Numbers(values, 0, strange, date=form)
+            if not day_first:
+                form, days = month_first[0]
+        values = np.full(len(self.column), np.nan)
+        values[self._others] = days[self._codes]
+        return Numbers(values, 0, self._strange(days), date=form)
 
     def _require_one_unit(self) -> None:
         """Refuses many numbers with different units, as 180 cm and 1.8 m, which would be taken for words."""
-        spelled = [found for found in self.spelled if found is not None and " " in found.pattern]
-        units = self._units()
-        if len(spelled) > _FEW and len(spelled) >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < len(spelled) / 4:
-            other = next(k for k, found in enumerate(self.spelled) if found is not None and found.unit == units[1])
+        units, with_unit = self._units, sum(" " in number.pattern for number in self._spelled.values())
+        if with_unit > _FEW and with_unit >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < with_unit / 4:
             raise self._unclear(
-                self._row_with(other),
+                self._row_with(next(k for k, number in self._spelled.items() if number.unit == units[1])),
                 f"other cells are in {units[0]}; write all in one unit, or leave the column out with the option drop",
             )
 
@@ -411,7 +383,7 @@ class Cells:
                 decimals = _decimals(np.array(sorted(numbers)))
         ordered = sorted({word for word in words if word}, key=float if decimals is not None else str)
         numbered = {word: k for k, word in enumerate(ordered)}
-        rows = np.full(self.count, -1, np.int64)
+        rows = np.full(len(self.column), -1, np.int64)
         rows[self.column.notna().to_numpy()] = np.array([numbered.get(word, -1) for word in words], np.int64)[codes]
         return Words(rows, tuple(ordered), decimals)
 
@@ -420,15 +392,32 @@ _FEW = 10
 _CODE = re.compile(r"0\d+")
 
 
+def _plain_numbers(column: Any) -> tuple[NDArray[np.float64], NDArray[np.bool_], set[str]]:
+    """The plain numbers among texts, NaN elsewhere; which of them are uncertain; the decimal marks that they prove."""
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    try:
+        cells = pa.array(column, pa.string(), from_pandas=True)
+    except (pa.ArrowInvalid, pa.ArrowTypeError, TypeError):  # other things among the texts
+        return np.full(len(column), np.nan), np.zeros(len(column), bool), set()
+    cells = cells.combine_chunks() if isinstance(cells, pa.ChunkedArray) else cells
+    numbers = pc.if_else(pc.match_substring_regex(cells, _PLAIN), cells, None)
+    values = pc.cast(numbers, pa.float64()).to_numpy(zero_copy_only=False).astype(np.float64)
+    uncertain = pc.fill_null(pc.match_substring_regex(numbers, _UNCERTAIN_POINT), False)
+    proven = pc.any(pc.match_substring_regex(numbers, _CERTAIN_POINT)).as_py()
+    return values, uncertain.to_numpy(zero_copy_only=False), {"."} if proven else set()
+
+
 def _different(column: Any) -> tuple[NDArray[np.int64], list[Any]]:
     """The number of each cell's text, and the different texts, cleaned."""
     import pandas as pd
 
     try:
-        codes, found = pd.factorize(column.astype(object))
+        codes, texts = pd.factorize(column.astype(object))
     except TypeError:  # lists and dictionaries
-        codes, found = pd.factorize(column.map(str))
-    return codes, [clean(text) if isinstance(text, str) else text for text in found]
+        codes, texts = pd.factorize(column.map(str))
+    return codes, [clean(text) if isinstance(text, str) else text for text in texts]
 
 
 def word_of(value: Any) -> str:
@@ -448,8 +437,8 @@ def is_gap(text: Any) -> bool:
 
 def _decimals(numbers: NDArray[np.float64]) -> int:
     """Digits after the point that the numbers have, at most 16."""
-    there = numbers[np.isfinite(numbers)]
-    return next((k for k in range(16) if np.allclose(there, there.round(k), 1e-15, 0)), 16)
+    finite = numbers[np.isfinite(numbers)]
+    return next((k for k in range(16) if np.allclose(finite, finite.round(k), 1e-15, 0)), 16)
 
 
 def _number(cell: Any) -> Spelled | None:
@@ -479,10 +468,10 @@ _ISO = re.compile(r"\d{4}-\d\d?-\d\d?(?:([T ])\d\d:\d\d(:\d\d(?:[.,]\d+)?)?\s?(Z
 _SAMPLE = 200
 
 
-def _dates(texts: Sequence[Any], counts: NDArray[np.int64]) -> list[tuple[str, NDArray[np.float64]]]:
-    """The format that nearly all texts have, with their days since 1970; NaN where a text has another.
+def _parse_dates(texts: Sequence[Any], counts: NDArray[np.int64]) -> dict[str, NDArray[np.float64]]:
+    """The format that nearly all texts have → their days since 1970; NaN where a text has another.
 
-    Two are found where days and months can be taken for each other.
+    Where days and months can be taken for each other there are two formats: day first, then month first.
     """
     import pandas as pd
 
@@ -490,26 +479,26 @@ def _dates(texts: Sequence[Any], counts: NDArray[np.int64]) -> list[tuple[str, N
         [text.isoformat() if hasattr(text, "isoformat") else text if isinstance(text, str) else None for text in texts],
         dtype=object,
     )
-    there = words[(counts > 0) & words.notna().to_numpy()]
-    sample = there.iloc[:: max(len(there) // _SAMPLE, 1)]
+    filled = words[(counts > 0) & words.notna().to_numpy()]
+    sample = filled.iloc[:: max(len(filled) // _SAMPLE, 1)]
     if sample.map(lambda word: re.search(r"\d\D", word) is not None).sum() <= len(sample) / 2:
-        return []
+        return {}
 
-    def share(found: NDArray[np.float64]) -> float:
-        return float(counts[np.isfinite(found)].sum() / counts.sum())
+    def share(days: NDArray[np.float64]) -> float:
+        return float(counts[np.isfinite(days)].sum() / counts.sum())
 
     iso = next((match for word in sample if (match := _ISO.fullmatch(word))), None)
     if iso is not None:
         clock = "" if iso[1] is None else f"{iso[1]}%H:%M{':%S' if iso[2] else ''}{'Z' if iso[3] else ''}"
-        found = _days(words, "ISO8601")
-        return [(f"%Y-%m-%d{clock}", found)] if share(found) >= _NEARLY_ALL else []
+        days = _days(words, "ISO8601")
+        return {f"%Y-%m-%d{clock}": days} if share(days) >= _NEARLY_ALL else {}
     for forms in _FORMS:
         if any(np.isfinite(_days(sample, form)).mean() > 1 / 4 for form in forms):
-            read = [(form, _days(words, form)) for form in forms]
-            best = max(share(found) for _, found in read)
+            readings = [(form, _days(words, form)) for form in forms]
+            best = max(share(days) for _, days in readings)
             if best >= _NEARLY_ALL:
-                return [(form, found) for form, found in read if share(found) == best]
-    return []
+                return {form: days for form, days in readings if share(days) == best}
+    return {}
 
 
 def _days(words: Any, form: str) -> NDArray[np.float64]:
@@ -520,13 +509,19 @@ def _days(words: Any, form: str) -> NDArray[np.float64]:
     stamps = pd.to_datetime(words, format=form, errors="coerce", utc=iso)
     stamps = stamps.dt.tz_localize(None) if iso else stamps
     origin = pd.Timestamp("1900-01-01" if form in _CLOCKS else "1970-01-01")
-    found: NDArray[np.float64] = ((stamps - origin) / pd.Timedelta(days=1)).to_numpy(np.float64)
-    return found
+    days: NDArray[np.float64] = ((stamps - origin) / pd.Timedelta(days=1)).to_numpy(np.float64)
+    return days
 
 
-def conventions_of(columns: Iterable[Cells]) -> Conventions:
-    """What the columns of a table say of its conventions, where they agree."""
-    said = [column.says() for column in columns]
-    signs = {found.decimal for found in said} - {None}
-    days = {found.day_first for found in said} - {None}
-    return Conventions(signs.pop() if len(signs) == 1 else None, days.pop() if len(days) == 1 else None)
+def conventions_of(columns: Iterable[Cells], day_first: bool | None) -> Conventions:
+    """The conventions on which the columns of a table agree; the user's `day_first` overrides them."""
+    shown = [column.conventions() for column in columns]
+    if day_first is None:
+        day_first = _only(one.day_first for one in shown)
+    return Conventions(_only(one.decimal for one in shown), day_first)
+
+
+def _only(values: Iterable[Any]) -> Any:
+    """The one value besides None; None if there are several, or none."""
+    different = set(values) - {None}
+    return different.pop() if len(different) == 1 else None

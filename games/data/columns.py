@@ -8,11 +8,13 @@ from typing import Any
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from ..space import Batch, Space, SpaceError, Variable
+from ..space import Batch, Space, SpaceError
 
 _EPOCH = datetime(1970, 1, 1)
 _MOST_DAYS = (datetime.max - _EPOCH).days
 _LEAST_DAYS = (datetime.min - _EPOCH).days + 1
+_LARGEST_LOGARITHM = 700.0  # of numbers that float64 holds
+_MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
 
 
 @dataclass(frozen=True)
@@ -60,12 +62,12 @@ class Column:
 
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Values of a variable that is no category as numbers of the table, `[n]`, with the column's digits."""
-        found = np.asarray(values, np.float64)
+        numbers = np.asarray(values, np.float64)
         if self.kind == "real":
-            found = self._unscaled(found)
+            numbers = self._unscaled(numbers)
         if self.least is not None:
-            found = np.maximum(found, self.least)
-        return found if self.decimals is None or self.date is not None else found.round(self.decimals)
+            numbers = np.maximum(numbers, self.least)
+        return numbers if self.decimals is None or self.date is not None else numbers.round(self.decimals)
 
     def too_low(self, values: ArrayLike) -> float:
         """The share of values that stand for numbers below `least`, which then become that."""
@@ -74,8 +76,8 @@ class Column:
         return float((self._unscaled(np.asarray(values, np.float64)) < self.least).mean())
 
     def _unscaled(self, values: NDArray[np.float64]) -> NDArray[np.float64]:
-        found = values * self.deviation + self.mean
-        return found if self.offset is None else np.exp(np.minimum(found, _LARGEST_LOGARITHM)) - self.offset
+        numbers = values * self.deviation + self.mean
+        return numbers if self.offset is None else np.exp(np.minimum(numbers, _LARGEST_LOGARITHM)) - self.offset
 
     def cells(self, values: ArrayLike, missing: ArrayLike | None = None) -> list[Any]:
         """Values of the variable as the table writes them.
@@ -87,14 +89,14 @@ class Column:
         Returns:
             Words, whole numbers, numbers with the column's digits, or texts with its unit or date.
         """
-        numbers = np.asarray(values)
-        lacking = np.zeros(len(numbers), bool) if missing is None else np.asarray(missing, bool)
+        values = np.asarray(values)
+        gaps = [False] * len(values) if missing is None else np.asarray(missing, bool).tolist()
         if self.kind == "categorical":
-            known = [self._cell(float(word)) if self.decimals is not None else word for word in self.words]
-            known += [None] * 2  # a single category is one of two
-            return [None if gap else known[k] for k, gap in zip(numbers.tolist(), lacking.tolist(), strict=True)]
-        found = (self.numbers(numbers) if self.kind == "real" else numbers).tolist()
-        return [None if gap else self._cell(number) for number, gap in zip(found, lacking.tolist(), strict=True)]
+            words = [self._cell(float(word)) if self.decimals is not None else word for word in self.words]
+            words += [None] * 2  # a single category is one of two
+            return [None if gap else words[k] for k, gap in zip(values.tolist(), gaps, strict=True)]
+        numbers = (self.numbers(values) if self.kind == "real" else values).tolist()
+        return [None if gap else self._cell(number) for number, gap in zip(numbers, gaps, strict=True)]
 
     def _cell(self, number: float) -> Any:
         if self.date is not None:
@@ -115,10 +117,6 @@ class Column:
         return cls(**{**stored, "words": tuple(stored["words"])})
 
 
-_LARGEST_LOGARITHM = 700.0
-"""Of numbers that a computer can hold."""
-
-
 def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None) -> Any:
     """The rows of a batch as a pandas frame, in the columns and words of a user's table.
 
@@ -133,18 +131,18 @@ def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | 
     import pandas as pd
 
     names = batch.space.names
-    known = {column.variable for column in columns}
+    in_table = {column.variable for column in columns}
     for variable in batch.space:
-        if variable.name not in known and variable.shape:
+        if variable.name not in in_table and variable.shape:
             raise SpaceError(f"variable {variable.name!r} has shape {variable.shape}, expected one value a row")
     lacking = {name: None if gaps is None else gaps[:, k] for k, name in enumerate(names)}
-    found = {
+    cells = {
         column.name: column.cells(batch[column.variable], lacking[column.variable])
         for column in columns
         if column.variable in names
     }
-    found |= {name: batch[name].tolist() for name in names if name not in known}
-    return pd.DataFrame(found)
+    cells |= {name: batch[name].tolist() for name in names if name not in in_table}
+    return pd.DataFrame(cells)
 
 
 @dataclass(frozen=True)
@@ -171,28 +169,15 @@ def column_views(columns: Sequence[Column], space: Space, notes: Sequence[str] =
 
     One of `notes` that begins with the name of a variable is about it.
     """
-    known = {column.variable for column in columns}
-    found = [
-        ColumnView(
-            column=column.name,
-            kind=column.kind if column.date is None else "date",
-            unit=column.unit,
-            gaps=column.gaps,
-            meaning=column.note.removeprefix(f"{column.name}: "),
-        )
-        for column in columns
+    views = [
+        ColumnView(c.name, "date" if c.date else c.kind, c.unit, c.gaps, c.note.removeprefix(f"{c.name}: "))
+        for c in columns
     ]
-    told = {name: text for name, colon, text in (note.partition(": ") for note in notes) if colon}
-    rest = [v for v in space if v.name not in known]
-    return found + [ColumnView(v.name, v.kind, "", 0, told.get(v.name) or _meaning(v)) for v in rest]
-
-
-def _meaning(variable: Variable) -> str:
-    kinds = {
-        "categorical": f"{variable.categories} categories",
-        "binary": "0 or 1",
-        "count": "counts",
-        "real": "real values",
-    }
-    each = f", {'×'.join(map(str, variable.shape))} a row" if variable.shape else ""
-    return kinds[variable.kind] + each
+    in_table = {column.variable for column in columns}
+    meanings = {name: text for name, colon, text in (note.partition(": ") for note in notes) if colon}
+    for v in space:
+        if v.name not in in_table:
+            values = f"{v.categories} categories" if v.kind == "categorical" else _MEANINGS[v.kind]
+            each = f", {'×'.join(map(str, v.shape))} a row" if v.shape else ""
+            views.append(ColumnView(v.name, v.kind, "", 0, meanings.get(v.name) or values + each))
+    return views

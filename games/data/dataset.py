@@ -3,21 +3,22 @@
 import os
 import re
 import warnings
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from html import escape
 from pathlib import Path
 from tempfile import TemporaryFile
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
-from ..space import Batch, Space, Variable, told_variables
+from ..space import Batch, Space, Variable, describe_variables
 from .cells import Cells, Conventions, Numbers, Table, Words, alike, conventions_of, is_gap, key_of, word_of
 from .columns import Column, ColumnView, column_views, table_of
-from .errors import DatasetCorrupt, DatasetOptionError
+from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
 
 
 @dataclass(frozen=True)
@@ -52,7 +53,7 @@ class Dataset:
 
     def __repr__(self) -> str:
         label = "" if self.label is None else f", label {self.label}"
-        return f"<Dataset {self.name}: {len(self):,} rows over {told_variables(self.batch.space)}{label}>"
+        return f"<Dataset {self.name}: {len(self):,} rows over {describe_variables(self.batch.space)}{label}>"
 
     def overview(self) -> Any:
         """How the data set was understood, as a pandas frame: a row a column.
@@ -74,7 +75,7 @@ class Dataset:
 
     def select(self, rows: NDArray[Any]) -> "Dataset":
         """Some of the rows, by their numbers."""
-        gaps, owners = (None if found is None else found[rows] for found in (self.gaps, self.owners))
+        gaps, owners = (None if array is None else array[rows] for array in (self.gaps, self.owners))
         return replace(self, batch=self.batch.select(rows), gaps=gaps, owners=owners)
 
     def table(self, batch: Batch | None = None) -> Any:
@@ -135,7 +136,7 @@ def with_same_words(datasets: Sequence[Dataset]) -> list[Dataset]:
     words: dict[str, set[str]] = {}
     for column in (column for dataset in datasets for column in dataset.columns if column.words):
         words.setdefault(str(column.variable), set()).update(column.words)
-    return [_with_words(dataset, {name: sorted(known) for name, known in words.items()}) for dataset in datasets]
+    return [_with_words(dataset, {name: sorted(union) for name, union in words.items()}) for dataset in datasets]
 
 
 def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset:
@@ -161,7 +162,7 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
 
 def numbered(words: Sequence[str]) -> str:
     """The first categories with their numbers: `0 cold, 1 flu`."""
-    return ", ".join(f"{k} {word}" for k, word in enumerate(words[:_SHOWN])) + ", …" * (len(words) > _SHOWN)
+    return abridged([f"{k} {word}" for k, word in enumerate(words)], 6)
 
 
 def label_column(words: Sequence[str], called: str) -> Column:
@@ -211,8 +212,6 @@ _STEADY = 2.0
 _MOST_CATEGORIES = 1000
 
 _MOST_COLUMNS = 5000
-
-_SHOWN = 6
 
 
 def dataset_of(
@@ -268,50 +267,56 @@ def dataset_of(
         frame = frame.to_pandas() if hasattr(frame, "to_pandas") else pd.DataFrame(frame)
         table = Table(name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1))
     names = [str(column) for column in table.frame.columns]
-    if decimal not in (None, ".", ","):
-        raise DatasetOptionError(f"decimal is {decimal!r}, expected '.' or ','")
+
+    # The options, in the table's own spelling of its columns.
+    require_option("decimal", decimal, decimal in (None, ".", ","), "'.' or ','")
     for kind in (kinds or {}).values():
         require_name("kind of column", kind, _KINDS)
-    kinds = {find_column(table.name, column, names): kind for column, kind in (kinds or {}).items()}
-    label, player = (None if c is None else find_column(table.name, c, names) for c in (label, player))
-    wanted = None if columns is None else {find_column(table.name, column, names) for column in columns}
-    dropped = {find_column(table.name, column, names) for column in drop}
-    if dropped & {label, player}:
-        raise DatasetOptionError(f"drop names {', '.join(map(repr, dropped & {label, player}))}, which is needed")
-    needed = {label, player, *kinds}
-    left = [c for c in names if c not in dropped and (wanted is None or c in wanted or c in needed)]
-    require_few_columns(table.name, len(left))
+    kinds = {table.find(column): kind for column, kind in (kinds or {}).items()}
+    label, player = (None if column is None else table.find(column) for column in (label, player))
     if label is not None:
         kinds[label] = "categorical"
-    read = {
-        column: Cells(table.frame.iloc[:, names.index(column)].rename(column), table.place, decimal) for column in left
-    }
-    owners, merged = (None, []) if player is None else _owners(table, read.pop(player))
-    conventions = conventions_of(read.values())
-    if day_first is not None:
-        conventions = replace(conventions, day_first=day_first)
-    described: dict[str, Column] = {c: Column(c, None, "dropped", note=f"{c}: left out, as you say") for c in names}
+    asked = {player, *kinds, *map(table.find, () if columns is None else columns)}
+    dropped = set(map(table.find, drop))
+    if needed := dropped & {label, player}:
+        raise DatasetOptionError(f"drop names {', '.join(map(repr, needed))}, which is needed")
+    kept = {c: k for k, c in enumerate(names) if c not in dropped and (columns is None or c in asked)}
+    require_few_columns(table.name, len(kept))
+
+    cells = {c: Cells(table.frame.iloc[:, k].rename(c), table.place, decimal) for c, k in kept.items()}
+    described = {c: Column(c, None, "dropped", note=f"{c}: left out, as you say") for c in names}
+    owners, merged = None, list[str]()
     if player is not None:
+        owners, merged = _owners(table, cells.pop(player))
         described[player] = Column(player, None, "player", note="; ".join([f"{player}: whose row it is", *merged]))
-    found = []
-    for column, cells in read.items():
-        asked = column in kinds or column in (wanted or ())
-        known = kinds.get(column) or ("categorical" if column in table.codes else None)
-        variable, values, missing, described[column] = _understood(
-            table, cells, conventions, known, asked=asked, first=column == names[0]
-        )
-        if variable is not None:
-            found.append((variable, values, missing))
-    if not found:
-        why = "; ".join(described[column].note for column in read) or "there is none besides that of the players"
+    conventions = conventions_of(cells.values(), day_first)
+    kinds = dict.fromkeys(table.codes, "categorical") | kinds
+    variables = []
+    for c in cells:
+        described[c], data = _convert(table, cells[c], conventions, kinds.get(c), asked=c in asked)
+        if data is not None:
+            variables.append(data)
+    notes = [described[c].note for c in cells]
+    if not variables:
+        why = "; ".join(notes) or "there is none besides that of the players"
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {why}")
-    space = Space(tuple(variable for variable, *_ in found))
-    gaps = np.stack([missing for *_, missing in found], axis=1)
-    batch = space.batch({variable.name: values for variable, values, _ in found})
-    notes = (*(described[column].note for column in read), *merged, *table.notes)
-    return Dataset(
-        table.name, batch, label, gaps if gaps.any() else None, owners, notes, tuple(described[c] for c in names)
-    )
+    batch, gaps = batch_with_gaps(variables)
+    return Dataset(table.name, batch, label, gaps, owners, (*notes, *merged, *table.notes), tuple(described.values()))
+
+
+class Values(NamedTuple):
+    """A variable, its values `[n, *shape]` with 0 in the gaps, and which rows lack it, `[n]`."""
+
+    variable: Variable
+    values: NDArray[Any]
+    missing: NDArray[np.bool_]
+
+
+def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] | None]:
+    """`Dataset.batch` and `Dataset.gaps` of these variables."""
+    batch = Space(tuple(part.variable for part in parts)).batch({part.variable.name: part.values for part in parts})
+    gaps = np.stack([part.missing for part in parts], axis=1)
+    return batch, gaps if gaps.any() else None
 
 
 def distinct(names: Sequence[str]) -> list[str]:
@@ -320,21 +325,14 @@ def distinct(names: Sequence[str]) -> list[str]:
     >>> distinct(["level", "level", "ill"])
     ['level', 'level.1', 'ill']
     """
-    found: dict[str, None] = {}
+    unique: dict[str, None] = {}
     given = set(names)
     for name in names:
-        again = (f"{name}.{k}" for k in range(1, len(names) + 1))
-        found[name if name not in found else next(other for other in again if other not in given | found.keys())] = None
-    return list(found)
-
-
-def find_column(table: str, name: str, names: Sequence[str]) -> str:
-    """The column that a user means, whatever the letter case, blanks at the ends and form of accents."""
-    alike = [] if str(name) in names else [column for column in names if key_of(column) == key_of(str(name))]
-    if len(alike) == 1:
-        return alike[0]
-    require_name(f"column of {table},", str(name), names)
-    return str(name)
+        if name in unique:
+            candidates = (f"{name}.{k}" for k in range(1, len(names) + 1))
+            name = next(other for other in candidates if other not in given and other not in unique)
+        unique[name] = None
+    return list(unique)
 
 
 def require_few_columns(table: str, count: int) -> None:
@@ -361,55 +359,47 @@ def _owners(table: Table, cells: Cells) -> tuple[NDArray[np.str_], list[str]]:
     return np.array(named)[words.rows], merged
 
 
-_Read = tuple[Variable | None, NDArray[Any], NDArray[np.bool_], Column]
-"""A variable, its values with something in the gaps, where these are, and what was made of the column."""
-
-
-def _understood(
-    table: Table, cells: Cells, conventions: Conventions, kind: str | None, *, asked: bool, first: bool
-) -> _Read:
-    """The variable that a column becomes, by the rules of `dataset_of`.
+def _convert(
+    table: Table, cells: Cells, conventions: Conventions, kind: str | None, *, asked: bool
+) -> tuple[Column, Values | None]:
+    """The variable that a column becomes, by the rules of `dataset_of`; None if it is left out.
 
     Arguments:
         kind: as the user gave it; None to infer it.
         asked: whether the user names the column, so that it stays.
-        first: whether it is the first one of the table.
     """
     name = str(cells.column.name)
     numbers = None if kind == "categorical" else cells.numbers(conventions, asked=kind is not None)
     if numbers is None and kind not in (None, "categorical"):
-        some = next((text for text in cells.texts if text != ""), None)
-        raise DatasetCorrupt(f"column {name!r} of {table.name} holds {some!r}, expected numbers for kind {kind}")
+        example = next((text for text in cells.texts if text != ""), None)
+        raise DatasetCorrupt(f"column {name!r} of {table.name} holds {example!r}, expected numbers for kind {kind}")
     if numbers is not None:
-        there = numbers.values[~np.isnan(numbers.values)]
-        if np.isinf(there).any():
+        numbers = replace(numbers, unit=numbers.unit or table.units.get(name, ""))
+        present = numbers.values[~np.isnan(numbers.values)]
+        if np.isinf(present).any():
             raise DatasetCorrupt(f"column {name!r} of {table.name} holds an infinite number")
-        if not asked and numbers.date is None and (why := _numbering(name, there, first)):
-            return _left_out(name, "identifier", why)
-        if kind is None:
-            kind = "real" if numbers.date else _kind(there)
-            if kind == "count" and (numbers.unit or name in table.units):  # counts have no unit
-                kind = "real"
-        if kind != "categorical":
-            return _as_numbers(table, name, kind, numbers)
-        if all(map(is_gap, numbers.strange)):
-            found, rows = np.unique(there, return_inverse=True)
-            codes = np.full(len(numbers.values), -1)
-            codes[~np.isnan(numbers.values)] = rows
-            return _as_words(table, name, Words(codes, tuple(map(word_of, found.tolist())), 0), numbers.strange)
+        if kind is not None or numbers.date or (present != np.round(present)).any():
+            return _as_numbers(table, name, kind or "real", numbers)
+        # Whole numbers may be identifiers, counts, real values or categories.
+        different = np.unique(present)
+        if not asked and (why := _numbering(name, present, len(different), name == str(table.frame.columns[0]))):
+            return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
+        if len(different) > _FEW:
+            poisson = present.min() >= 0 and 1 / _STEADY <= present.var() / present.mean() <= _STEADY
+            has_unit = numbers.unit or name in table.units
+            return _as_numbers(table, name, "count" if poisson and not has_unit else "real", numbers)
+        if all(map(is_gap, numbers.strange)):  # else the words among them are categories too
+            rows = np.where(np.isnan(numbers.values), -1, np.searchsorted(different, numbers.values))
+            return _as_words(table, name, Words(rows, tuple(map(word_of, different.tolist())), 0), numbers.strange)
     words = cells.words()
     if not words.words:
-        return _left_out(name, "empty", "it is empty")
+        return Column(name, None, "empty", note=f"{name}: left out, as it is empty"), None
     if not asked and (why := _naming(name, words)):
-        return _left_out(name, "identifier", why)
+        return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
     return _as_words(table, name, words, {})
 
 
-def _left_out(name: str, kind: str, why: str) -> _Read:
-    return None, np.empty(0), np.empty(0, bool), Column(name, None, kind, note=f"{name}: left out, as {why}")
-
-
-def _as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) -> _Read:
+def _as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) -> tuple[Column, Values]:
     count = len(words.words)
     if count > _MOST_CATEGORIES:
         raise DatasetCorrupt(
@@ -417,68 +407,47 @@ def _as_words(table: Table, name: str, words: Words, strange: Mapping[str, int])
             f"{_MOST_CATEGORIES:,} categories; leave it out with the option drop if it only names the rows"
         )
     missing = words.rows < 0
-    note = f"{name}: {count} categories ({numbered(words.words)}){_lack(missing, strange)}{alike(words.words)}"
     gaps = int(missing.sum())
+    note = f"{name}: {count} categories ({numbered(words.words)}){_gap_note(gaps, strange)}{alike(words.words)}"
     column = Column(name, name, "categorical", words.words, decimals=words.decimals, gaps=gaps, note=note)
     variable = Variable(name, "categorical", categories=max(count, 2))
-    return variable, np.where(missing, 0, words.rows).astype(np.int32), missing, column
+    return column, Values(variable, np.where(missing, 0, words.rows).astype(np.int32), missing)
 
 
-def _as_numbers(table: Table, name: str, kind: str, numbers: Numbers) -> _Read:
-    missing = np.isnan(numbers.values)
-    there, lack = numbers.values[~missing], _lack(missing, numbers.strange)
-    unit = numbers.unit or table.units.get(name, "")
-    column = Column(
-        *(name, name, kind),
-        unit=unit,
-        decimals=numbers.decimals,
-        date=numbers.date,
-        gaps=int(missing.sum()),
-        pattern=numbers.pattern,
-    )
-    if kind in ("real", "log"):
-        least = 0.0 if numbers.date is None and there.min() >= 0 else None
-        told = f"real values, {there.mean():.4g} ± {there.std() or 1.0:.3g}{unit and f' {unit}'}"
-        values, offset = numbers.values, None
+def _as_numbers(table: Table, name: str, kind: str, numbers: Numbers) -> tuple[Column, Values]:
+    values, missing = numbers.values, np.isnan(numbers.values)
+    present, unit = values[~missing], numbers.unit and f" {numbers.unit}"
+    misfit = f"column {name!r} of {table.name} holds other numbers than kind {kind!r} has"
+    column = Column(name, name, kind, unit=numbers.unit, decimals=0, date=numbers.date, pattern=numbers.pattern)
+    if kind in ("binary", "count"):
+        if (present < 0).any() or (present != np.round(present)).any() or (kind == "binary" and (present > 1).any()):
+            raise DatasetCorrupt(misfit)
+        meaning = "0 or 1" if kind == "binary" else f"counts up to {int(present.max())}{unit}"
+    else:
+        least = 0.0 if numbers.date is None and present.min() >= 0 else None
+        column = replace(column, kind="real", decimals=numbers.decimals, least=least)
+        meaning = f"real values, {present.mean():.4g} ± {present.std() or 1.0:.3g}{unit}"
+        offset = None
         if kind == "log":
-            if least is None or not there.any():
-                raise DatasetCorrupt(f"column {name!r} of {table.name} holds other numbers than kind 'log' has")
-            offset = 0.0 if there.min() > 0 else float(there.mean()) / _FAR_BELOW_THE_MEAN
-            values, there = np.log(values + offset), np.log(there + offset)
-            told += ", of which the logarithm is learned"
-        mean, deviation = float(there.mean()), float(there.std()) or 1.0
-        scaled = np.where(missing, 0.0, (values - mean) / deviation)
-        column = replace(column, kind="real", mean=mean, deviation=deviation, least=least, offset=offset)
+            if least is None or not present.any():
+                raise DatasetCorrupt(misfit)
+            offset = 0.0 if present.min() > 0 else float(present.mean()) / _FAR_BELOW_THE_MEAN
+            values, present = np.log(values + offset), np.log(present + offset)
+            meaning += ", of which the logarithm is learned"
+        column = replace(column, mean=float(present.mean()), deviation=float(present.std()) or 1.0, offset=offset)
+        values = (values - column.mean) / column.deviation
         if numbers.date is not None:
-            told = f"dates and times as real values, {column.cells([0.0])[0]} ± {deviation:.3g} days"
-        return Variable(name, "real"), scaled, missing, replace(column, note=f"{name}: {told}{lack}")
-    whole = np.where(missing, 0.0, numbers.values)
-    if (whole < 0).any() or (whole != np.round(whole)).any() or (kind == "binary" and (whole > 1).any()):
-        raise DatasetCorrupt(f"column {name!r} of {table.name} holds other numbers than kind {kind!r} has")
-    told = "0 or 1" if kind == "binary" else f"counts up to {int(whole.max())}{unit and f' {unit}'}"
-    values = whole.astype(np.uint8 if kind == "binary" else np.int64)
-    column = replace(column, decimals=0, note=f"{name}: {told}{lack}")
-    return Variable(name, kind), values, missing, column  # type: ignore[arg-type]
+            meaning = f"dates and times as real values, {column.cells([0.0])[0]} ± {column.deviation:.3g} days"
+    gaps = int(missing.sum())
+    column = replace(column, gaps=gaps, note=f"{name}: {meaning}{_gap_note(gaps, numbers.strange)}")
+    variable = Variable(name, column.kind)  # type: ignore[arg-type]
+    return column, Values(variable, np.where(missing, 0.0, values).astype(variable.dtype, copy=False), missing)
 
 
-def _lack(missing: NDArray[np.bool_], strange: Mapping[str, int]) -> str:
+def _gap_note(gaps: int, strange: Mapping[str, int]) -> str:
     """How many gaps a column has, and which of its cells are taken for some."""
-    if not missing.any():
-        return ""
-    most = sorted(strange, key=lambda cell: -strange[cell])
-    shown = ", ".join(f"{strange[cell]} with {cell[:20]!r}" for cell in most[:3]) + ", …" * (len(most) > 3)
-    count = int(missing.sum())
-    return f", {count} gap{'s' * (count > 1)}{shown and f' ({shown})'}"
-
-
-def _kind(numbers: NDArray[np.float64]) -> str:
-    """What numbers are, by the rule of `dataset_of`."""
-    if (numbers != np.round(numbers)).any():
-        return "real"
-    if len(np.unique(numbers)) <= _FEW:
-        return "categorical"
-    scatter = numbers.var() / numbers.mean() if numbers.min() >= 0 else 0.0
-    return "count" if 1 / _STEADY <= scatter <= _STEADY else "real"
+    cells = abridged([f"{count} with {cell[:20]!r}" for cell, count in Counter(strange).most_common()], 3)
+    return f", {gaps} gap{'s' * (gaps > 1)}{cells and f' ({cells})'}" if gaps else ""
 
 
 _NAMELESS = re.compile(
@@ -489,11 +458,9 @@ _ROWS_OF_ONE = 20
 """Rows on average below which a column called `…_id` names people rather than groups of them."""
 
 
-def _numbering(name: str, numbers: NDArray[np.float64], first: bool) -> str:
-    """Why whole numbers only number the rows; empty if they are data."""
-    if not len(numbers) or (numbers != np.round(numbers)).any():
-        return ""
-    different, low, high = len(np.unique(numbers)), numbers.min(), numbers.max()
+def _numbering(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:
+    """Why whole numbers only number the rows; empty if they are data. `first` is whether their column comes first."""
+    low, high = numbers.min(), numbers.max()
     years = low >= 1800 and high <= 2100
     running = different == len(numbers) == high - low + 1 and len(numbers) > 1
     # Some rows of a numbered table may have been left out: what is left is dense, in order, and never repeats.

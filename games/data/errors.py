@@ -1,4 +1,8 @@
-"""Errors of data sets."""
+"""Errors of data sets, and the checks and phrases that all loaders share."""
+
+import math
+from collections.abc import Sequence
+from pathlib import Path
 
 
 class DatasetError(ValueError):
@@ -28,3 +32,24 @@ class DatasetCorrupt(DatasetError):
 
     Not `DatasetNotFound`: the file is there.
     """
+
+
+def require_option(name: str, value: object, valid: bool, expected: str) -> None:
+    """Raises `DatasetOptionError` unless the value of an option is valid."""
+    if not valid:
+        raise DatasetOptionError(f"{name} is {value!r}, expected {expected}")
+
+
+def is_whole(value: object, low: float = -math.inf, high: float = math.inf) -> bool:
+    """Whether a value is a whole number from `low` to `high`; True and False are none."""
+    return isinstance(value, int) and not isinstance(value, bool) and low <= value <= high
+
+
+def unreadable(path: Path, error: Exception) -> DatasetNotFound:
+    """The error for a file that cannot be opened."""
+    return DatasetNotFound(f"{path} cannot be read: {getattr(error, 'strerror', None) or error}")
+
+
+def abridged(items: Sequence[str], most: int) -> str:
+    """The first items of a list: `a, b, …`."""
+    return ", ".join(items[:most]) + ", …" * (len(items) > most)

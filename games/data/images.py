@@ -2,6 +2,7 @@
 
 import mimetypes
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -10,14 +11,13 @@ from numpy.typing import NDArray
 
 from ..space import Space, Variable
 from .dataset import Dataset, label_column
-from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
+from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, require_option
 
 
 def check_binarize(binarize: float | None) -> None:
     """Refuses what is no threshold in [0, 1]."""
-    number = isinstance(binarize, int | float) and not isinstance(binarize, bool)
-    if binarize is not None and not (number and 0 <= binarize <= 1):
-        raise DatasetOptionError(f"binarize is {binarize!r}, expected a threshold between 0 and 1, or None")
+    valid = binarize is None or is_whole(binarize, 0, 1) or (isinstance(binarize, float) and 0 <= binarize <= 1)
+    require_option("binarize", binarize, valid, "a threshold between 0 and 1, or None")
 
 
 def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[Any]:
@@ -28,30 +28,20 @@ def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[
 
 
 def image_dataset(
-    name: str,
-    pixels: NDArray[Any],
-    labels: Any,
-    classes: int = 10,
-    *,
-    image: str = "x",
-    label: str = "label",
-    **more: Any,
+    name: str, pixels: NDArray[Any], labels: Any, classes: int = 10, *, image: str = "x", label: str = "label"
 ) -> Dataset:
-    """A data set of images with a class each.
+    """A data set of images with a class each, in variables called `image` and `label`.
 
     Arguments:
         pixels: `[n, rows, columns]`, or with colours behind; bytes for bits, floats for intensities in [0, 1].
-        labels: `[n]`.
-        classes: how many there are.
-        image, label: what the variables are called.
-        more: of `Dataset`, such as notes.
+        labels: `[n]`, below `classes`.
     """
     shape = pixels.shape[1:]
     bits = pixels.dtype == np.uint8
     variable = Variable(image, "binary", shape) if bits else Variable(image, "real", shape, low=0.0, high=1.0)
     pixels.flags.writeable = False  # spares the batch a copy
     space = Space((Variable(label, "categorical", categories=classes), variable))
-    return Dataset(name, space.batch({label: labels, image: pixels}), label, **more)
+    return Dataset(name, space.batch({label: labels, image: pixels}), label)
 
 
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")
@@ -79,41 +69,39 @@ def load_images(file: str | Path, *, size: int | None = None, binarize: float | 
         DatasetOptionError: a size or threshold that is none.
     """
     check_binarize(binarize)
-    if size is not None and (isinstance(size, bool) or not isinstance(size, int) or not 1 <= size <= 1024):
-        raise DatasetOptionError(f"size is {size!r}, expected rows and columns of each picture, from 1 to 1024")
+    if size is not None:
+        require_option("size", size, is_whole(size, 1, 1024), "rows and columns of each picture, from 1 to 1024")
     where = Path(file)
     if not where.is_dir():
         raise DatasetNotFound(f"{where} is no folder, expected one that holds a folder for each class")
-    there = _visible(where)
-    classes = [folder for folder in there if folder.is_dir()]
+    entries = _visible(where)
+    classes = [folder for folder in entries if folder.is_dir()]
     if not classes:
         raise DatasetCorrupt(f"{where} holds no folders, expected one for each class")
-    other = [path for path in there if not path.is_dir()]
-    check_media(other, "pictures")
-    found: list[tuple[int, Path]] = []
+    others = [path for path in entries if not path.is_dir()]
+    check_media(others, "pictures")
+    labels: dict[Path, int] = {}
     for number, folder in enumerate(classes):
         inside = _visible(folder)
         check_media(inside, "pictures")
-        pictures = [path for path in inside if _is_picture(path)]
-        rest = sorted(set(inside) - set(pictures))
-        if not pictures:
-            names = f", but {told([path.name for path in rest])}" if rest else ""
+        labels |= {path: number for path in inside if _is_picture(path)}
+        rest = [path for path in inside if path not in labels]
+        if rest == inside:
+            names = f", but {name_files(rest, folder)}" if rest else ""
             raise DatasetCorrupt(f"{folder} holds no picture{names}; each folder in {where} is a class")
-        found += [(number, path) for path in pictures]
-        other += rest
-    pixels, films = _read([path for _, path in found], size, binarize)
+        others += rest
+    pixels, films = _read(list(labels), size, binarize)
     label = label_column([folder.name for folder in classes], "classes")
     notes = [label.note]
     if pixels.min() == pixels.max():
         remedy = "" if binarize is None else "; choose another options.binarize"
         notes.append(f"x: every pixel is {pixels.max():g}{remedy}")
     if films:
-        notes.append(f"x: only the first frame of {told([path.relative_to(where).as_posix() for path in films])}")
-    if other:
-        left_out = [path.relative_to(where).as_posix() for path in other]
-        notes.append(f"left out, as no picture in the folder of a class: {told(left_out)}")
-    labels, number = [k for k, _ in found], max(len(classes), 2)
-    return image_dataset(where.name, pixels, labels, number, notes=tuple(notes), columns=(label,))
+        notes.append(f"x: only the first frame of {name_files(films, where)}")
+    if others:
+        notes.append(f"left out, as no picture in the folder of a class: {name_files(others, where)}")
+    dataset = image_dataset(where.name, pixels, list(labels.values()), max(len(classes), 2))
+    return replace(dataset, notes=tuple(notes), columns=(label,))
 
 
 def _visible(folder: Path) -> list[Path]:
@@ -149,23 +137,20 @@ def _read(files: Sequence[Path], size: int | None, binarize: float | None) -> tu
     from PIL import Image
 
     formats, films = _formats(), []
-    pixels: NDArray[Any] | None = None
     for k, path in enumerate(files):
         try:
             with Image.open(path, formats=formats) as picture:
                 if getattr(picture, "is_animated", False) and picture.format != "MPO":  # a photograph and its preview
                     films.append(path)
                 columns, rows = picture.size if size is None else (size, size)
-                if pixels is None and len(files) * rows * columns > _MOST_VALUES:
+                if k == 0 and len(files) * rows * columns > _MOST_VALUES:
                     raise DatasetCorrupt(
                         f"{len(files):,} pictures of {rows} x {columns} pixels are more than {_MOST_VALUES:,} pixels; "
                         "give a smaller options.size, rows and columns that each is scaled to"
                     )
-                grey = _grey(picture, size)
+                grey = _grey(path, picture, size)
         except DatasetCorrupt:
             raise
-        except _Unclear as error:
-            raise DatasetCorrupt(f"{path} {error}; save it as PNG with 8 or 16 bits") from None
         except Image.DecompressionBombError as error:
             raise DatasetCorrupt(f"{path} is too large a picture; make it smaller ({error})") from None
         except Exception as error:  # Pillow's readers of damaged files raise whatever their steps do
@@ -173,51 +158,40 @@ def _read(files: Sequence[Path], size: int | None, binarize: float | None) -> tu
                 f"{path} is no picture that can be read, or is damaged ({type(error).__name__}: {error!s:.200}); "
                 "save it as PNG, or take it out of the folder"
             ) from error
-        if pixels is None:
+        if k == 0:
             pixels = np.empty((len(files), *grey.shape), np.float64 if binarize is None else np.uint8)
         if grey.shape != pixels.shape[1:]:
             raise DatasetCorrupt(
-                f"{path} has {_sides(grey)} pixels, the first picture {_sides(pixels[0])}; give options.size, rows and "
-                "columns that each is scaled to"
+                f"{path} has {grey.shape[0]} x {grey.shape[1]} pixels, the first picture {pixels.shape[1]} x "
+                f"{pixels.shape[2]}; give options.size, rows and columns that each is scaled to"
             )
         pixels[k] = grey if binarize is None else grey > binarize
-    assert pixels is not None
     return pixels, films
-
-
-def _sides(pixels: NDArray[Any]) -> str:
-    return " x ".join(map(str, pixels.shape))
-
-
-class _Unclear(ValueError):
-    """Numbers of a picture that do not say which is white."""
-
-
-def _grey(picture: Any, size: int | None) -> NDArray[np.float64]:
-    """The intensities of a picture as a viewer shows it, from 0 (black) to 1 (white)."""
-    from PIL import Image, ImageOps
-
-    shown = ImageOps.exif_transpose(picture)
-    if shown.mode[0] in "IF":
-        return _fine(picture, shown.convert("F"), size)
-    if shown.has_transparency_data:
-        shown = shown.convert("RGBA")
-        shown = Image.alpha_composite(Image.new("RGBA", shown.size, "white"), shown)
-    shown = shown.convert("L")
-    return np.asarray(shown if size is None else shown.resize((size, size))) / 255
 
 
 _BITS, _PHOTOMETRIC = 258, 262
 """Tags of TIFF: bits of a pixel, and whether 0 is white (0) or black (1)."""
 
 
-def _fine(picture: Any, shown: Any, size: int | None) -> NDArray[np.float64]:
-    """The intensities of a picture with more than 8 bits a pixel, which Pillow's own grey would cut off at 255."""
+def _grey(path: Path, picture: Any, size: int | None) -> NDArray[np.float64]:
+    """The intensities of a picture as a viewer shows it, from 0 (black) to 1 (white)."""
+    from PIL import Image, ImageOps
+
+    shown: Any = ImageOps.exif_transpose(picture)
+    if shown.mode[0] not in "IF":
+        if shown.has_transparency_data:
+            shown = Image.alpha_composite(Image.new("RGBA", shown.size, "white"), shown.convert("RGBA"))
+        shown = shown.convert("L")
+        return np.asarray(shown if size is None else shown.resize((size, size))) / 255
+    shown = shown.convert("F")  # more than 8 bits a pixel, which Pillow's own grey would cut off at 255
     tags = picture.tag_v2 if picture.format == "TIFF" else {}
     white = 1.0 if picture.mode == "F" else 2.0 ** tags.get(_BITS, (16,))[0] - 1
     low, high = shown.getextrema()
     if not 0 <= low <= high <= white or white > 2**16:
-        raise _Unclear(f"holds numbers from {low:.4g} to {high:.4g}, which do not say what is white")
+        raise DatasetCorrupt(
+            f"{path} holds numbers from {low:.4g} to {high:.4g}, which do not say what is white; save it as PNG with 8 "
+            "or 16 bits"
+        )
     grey = np.asarray(shown if size is None else shown.resize((size, size)), np.float64) / white
     grey = np.clip(grey, 0.0, 1.0)  # smooth scaling goes a little beyond
     return 1.0 - grey if tags.get(_PHOTOMETRIC) == 0 else grey
@@ -236,7 +210,7 @@ _OTHERS = {
 def held_by(file: Path) -> str:
     """`image`, `audio`, `video`, `text`, `application` or empty, by the end of a file's name."""
     suffix = file.suffix.lower()
-    return next((kind for kind, known in _OTHERS.items() if suffix in known), _TYPES.get(suffix, "").partition("/")[0])
+    return next((kind for kind, ends in _OTHERS.items() if suffix in ends), _TYPES.get(suffix, "").partition("/")[0])
 
 
 def check_media(files: Sequence[Path], expected: str) -> None:
@@ -246,15 +220,11 @@ def check_media(files: Sequence[Path], expected: str) -> None:
             raise DatasetCorrupt(f"{file} is {kind}, which no model learns; keep only {expected} in this folder")
 
 
-_SHOWN = 3
+def name_files(files: Sequence[Path], folder: Path) -> str:
+    """How many files these are, and the names of the first within a folder.
 
-
-def told(names: Sequence[str]) -> str:
-    """How many files these are, and the names of the first.
-
-    >>> told(["a.txt"]), told(["a", "b", "c", "d"])
+    >>> name_files([Path("texts/a.txt")], Path("texts")), name_files([Path(name) for name in "abcd"], Path())
     ('a.txt', '4 files (a, b, c, …)')
     """
-    if len(names) == 1:
-        return names[0]
-    return f"{len(names):,} files ({', '.join(names[:_SHOWN])}{', …' * (len(names) > _SHOWN)})"
+    names = [file.relative_to(folder).as_posix() for file in files]
+    return names[0] if len(names) == 1 else f"{len(names):,} files ({abridged(names, 3)})"

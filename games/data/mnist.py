@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from .dataset import Dataset, own_folders
-from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
+from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_binarize, image_dataset, shades
 from .npz import read_archive
 
@@ -121,14 +121,13 @@ def read_mnist_format(
 
 def _reduced(images: NDArray[np.uint8], crop: int, size: int | None) -> NDArray[np.uint8]:
     """Images without their margins, each pixel the mean of an area."""
-    smallest = min(images.shape[1:])
-    if type(crop) is not int or not 0 <= 2 * crop < smallest:
-        raise DatasetOptionError(f"crop is {crop!r}, expected pixels from 0 to {(smallest - 1) // 2}")
+    widest = (min(images.shape[1:]) - 1) // 2
+    require_option("crop", crop, is_whole(crop, 0, widest), f"pixels from 0 to {widest}")
     images = images[:, crop : images.shape[1] - crop, crop : images.shape[2] - crop]
     if size is None:
         return images
-    if type(size) is not int or not 0 < size <= min(images.shape[1:]):
-        raise DatasetOptionError(f"size is {size!r}, expected rows and columns from 1 to {min(images.shape[1:])}")
+    side = min(images.shape[1:])
+    require_option("size", size, is_whole(size, 1, side), f"rows and columns from 1 to {side}")
     down, across = (_areas(length, size) for length in images.shape[1:])
     parts = [np.rint(down @ part @ across.T) for part in np.array_split(images, len(images) // 10_000 + 1)]
     return np.concatenate(parts).astype(np.uint8)
@@ -147,20 +146,20 @@ def _locate(name: str, stems: tuple[str, ...], root: str | Path | None, base_url
     folders = [*own_folders(name), _SYSTEM / name]
     if root is not None:
         folders = [Path(root).expanduser() / name, Path(root).expanduser()]
-    looked = []
+    tried = []
     for folder in folders:
         both = ((stem, folder / file) for stem in stems for file in (stem, f"{stem}.gz"))
-        found = {stem: path for stem, path in both if os.path.isfile(path)}
-        if len(found) == len(stems):
-            return list(found.values())
-        missing = next(stem for stem in stems if stem not in found)
-        looked.append(f"{folder} (no {missing}.gz)")
+        paths = {stem: path for stem, path in both if os.path.isfile(path)}
+        if len(paths) == len(stems):
+            return list(paths.values())
+        missing = next(stem for stem in stems if stem not in paths)
+        tried.append(f"{folder} (no {missing}.gz)")
     if root is not None:
-        raise DatasetNotFound(f"the files of {name!r} are not in {' or '.join(looked)}; correct root, or leave it out")
-    return _download(name, stems, base_url or PUBLISHED[name].url, looked)
+        raise DatasetNotFound(f"the files of {name!r} are not in {' or '.join(tried)}; correct root, or leave it out")
+    return _download(name, stems, base_url or PUBLISHED[name].url, tried)
 
 
-def _download(name: str, stems: tuple[str, ...], base_url: str, looked: list[str]) -> list[Path]:
+def _download(name: str, stems: tuple[str, ...], base_url: str, tried: list[str]) -> list[Path]:
     """The files in the user's cache; those that are not there, or are damaged, are fetched."""
     import pooch
 
@@ -174,7 +173,7 @@ def _download(name: str, stems: tuple[str, ...], base_url: str, looked: list[str
             paths.append(Path(fetcher.fetch(file, downloader=pooch.HTTPDownloader(timeout=30))))
         except OSError as error:  # requests' exceptions are OSErrors, the ValueErrors among them too
             raise DatasetNotFound(
-                f"the files of {name!r} are not in {', '.join([*looked, str(cache)])}, and {file} cannot be downloaded"
+                f"the files of {name!r} are not in {', '.join([*tried, str(cache)])}, and {file} cannot be downloaded"
                 f" from {base_url} ({type(error).__name__}: {error}); set NASHGOSSIP_DATA to a folder that has them in"
                 f" its subfolder {name}, {published.remedy}or connect to the network once"
             ) from error
@@ -221,7 +220,7 @@ def read_idx(path: str | Path) -> NDArray[np.uint8]:
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise DatasetCorrupt(f"{path} is a damaged gzip file ({error}); fetch it anew") from error
     except OSError as error:
-        raise DatasetNotFound(f"{path} cannot be read: {error.strerror or error}") from error
+        raise unreadable(path, error) from error
     if len(data) < 4 or data[:3] != b"\0\0\x08" or not 1 <= data[3] <= 3:
         raise DatasetCorrupt(
             f"{path} begins with {data[:4].hex(' ') or 'nothing'}, expected the magic number of IDX: 00 00 08 for"
@@ -290,15 +289,22 @@ def load_medmnist(
     check_binarize(binarize)
     if image == label:
         raise DatasetOptionError(f"image and label are both called {image!r}, expected two names")
-    path = _located(Path(file))
+    folders = [Path(), *own_folders(""), *own_folders("medmnist"), Path.home() / ".medmnist"]
+    places = dict.fromkeys(folder / file for folder in folders)
+    path = next((place for place in places if place.is_file()), None)
+    if path is None:
+        raise DatasetNotFound(
+            f"there is no file {Path(file)} (looked at {', '.join(map(str, places))}); put it where you run, into "
+            f"$NASHGOSSIP_DATA, its subfolder medmnist, or ~/.medmnist; {_WHERE}"
+        )
     arrays = read_archive(path)
-    known = {name: _pair(path, arrays, name) for name in ("train", "val", "test")}
-    largest = max(int(labels.max()) for _, labels in known.values())
+    parts = {name: _pair(path, arrays, name) for name in ("train", "val", "test")}
+    largest = max(int(labels.max()) for _, labels in parts.values())
     if classes is not None and classes <= largest:
         raise DatasetOptionError(f"classes are {classes}, but {path} has labels up to {largest}")
-    if len({images.shape[1:] for images, _ in known.values()}) > 1:
+    if len({images.shape[1:] for images, _ in parts.values()}) > 1:
         raise DatasetCorrupt(f"{path}: images for training, validation and tests differ in size")
-    chosen = [known[name] for name in (known if part == "all" else part.split("+"))]
+    chosen = [parts[name] for name in (parts if part == "all" else part.split("+"))]
     pixels = shades(np.concatenate([images for images, _ in chosen]), 255, None)
     labels = np.concatenate([labels for _, labels in chosen])
     if gray and pixels.ndim == 4:
@@ -306,20 +312,6 @@ def load_medmnist(
     if binarize is not None:
         pixels = (pixels > binarize).astype(np.uint8)
     return image_dataset(path.stem, pixels, labels, classes or largest + 1, image=image, label=label)
-
-
-def _located(file: Path) -> Path:
-    """Where the file is."""
-    folders = [*own_folders(""), *own_folders("medmnist"), Path.home() / ".medmnist"]
-    places = [file, *(folder / file for folder in folders)]
-    found = next((place for place in places if place.is_file()), None)
-    if found is None:
-        looked = ", ".join(map(str, dict.fromkeys(places)))
-        raise DatasetNotFound(
-            f"there is no file {file} (looked at {looked}); put it where you run, into $NASHGOSSIP_DATA, its subfolder "
-            f"medmnist, or ~/.medmnist; {_WHERE}"
-        )
-    return found
 
 
 def _pair(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[NDArray[np.uint8], NDArray[np.int64]]:

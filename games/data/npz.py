@@ -3,18 +3,18 @@
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
 from ...topology.old_names import takes_old
-from ..space import BatchError, Space, Variable
+from ..space import BatchError, Variable
 from .cells import alike
 from .columns import Column
-from .dataset import Dataset, numbered
-from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
+from .dataset import Dataset, Values, batch_with_gaps, numbered
+from .errors import DatasetCorrupt, DatasetOptionError, is_whole, unreadable
 from .images import check_binarize
 
 
@@ -45,44 +45,42 @@ def load_npz(
     """
     path = Path(file)
     check_binarize(binarize)
-    if classes is not None and (label is None or isinstance(classes, bool) or not isinstance(classes, int)):
+    if classes is not None and (label is None or not is_whole(classes)):
         raise DatasetOptionError(
             f"classes is {classes!r} with label {label!r}, expected a number of categories of a label that is named"
         )
-    found = read_archive(path)
+    arrays = read_archive(path)
     if label is not None:
-        require_name(f"array in {path},", label, found)
-    white = {} if binarize is None else _white_of(found, label)
-    if binarize is not None and not white and not any(_is_binary(found[name]) for name in found if name != label):
+        require_name(f"array in {path},", label, arrays)
+    white = {} if binarize is None else _white_of(arrays, label)
+    if binarize is not None and not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
         raise DatasetOptionError(f"binarize is {binarize}, but {path} holds no images of bytes or of values in [0, 1]")
-    variables, arrays, missing, words = [], {}, {}, {}
-    for name, array in found.items():
-        if binarize is not None and name in white:
-            array = (array / white[name] > binarize).astype(np.uint8)
-        arrays[name], missing[name], words[name] = _values(array)
-        if missing[name].size and missing[name].all():
+    if binarize is not None:
+        arrays |= {name: (arrays[name] / white[name] > binarize).astype(np.uint8) for name in white}
+    parts, words = [], {}
+    for name, array in arrays.items():
+        values, missing, words[name] = _values(array)
+        if missing.size and missing.all():
             what = "number but NaN" if words[name] is None else "text"
             raise DatasetCorrupt(f"{path}: array {name!r} holds no {what}; leave it out")
-        variable = _variable_of(path, name, arrays[name], name == label or words[name] is not None)
+        variable = _variable_of(path, name, values, name == label or words[name] is not None)
         if name == label and classes is not None:
             if classes < (variable.categories or 0):
                 raise DatasetOptionError(
                     f"classes is {classes}, but label {label!r} in {path} needs {variable.categories}; make it as many"
                 )
             variable = replace(variable, categories=classes)
-        variables.append(variable)
+        parts.append(Values(variable, values, missing))
     try:
-        batch = Space(tuple(variables)).batch(arrays)
+        batch, gaps = batch_with_gaps(parts)
     except BatchError as error:
         raise DatasetCorrupt(f"{path}: {error}") from error
-    gaps = np.stack(list(missing.values()), axis=1) if any(rows.any() for rows in missing.values()) else None
-    notes = {v.name: _note(v, batch[v.name], words[v.name], missing[v.name]) for v in variables}
-    columns = tuple(
-        Column(name, name, "categorical", known, gaps=int(missing[name].sum()), note=notes[name])
-        for name, known in words.items()
-        if known is not None
-    )
-    return Dataset(path.stem, batch, label, gaps, notes=tuple(notes.values()), columns=columns)
+    notes, columns = [], []
+    for v, _, missing in parts:
+        notes.append(_note(v, batch[v.name], words[v.name], missing))
+        if categories := words[v.name]:
+            columns.append(Column(v.name, v.name, "categorical", categories, gaps=int(missing.sum()), note=notes[-1]))
+    return Dataset(path.stem, batch, label, gaps, notes=tuple(notes), columns=tuple(columns))
 
 
 _IMAGE = 3
@@ -147,30 +145,23 @@ def read_archive(path: Path) -> dict[str, NDArray[Any]]:
     try:
         stream = path.open("rb")
     except (OSError, ValueError) as error:  # a name with NUL is a ValueError
-        why = getattr(error, "strerror", None) or error
-        raise DatasetNotFound(f"{path} cannot be read: {why}") from error
-    with stream:
-        try:
-            arrays = _read_arrays(stream)
-        except Exception as error:  # numpy and zipfile have dozens of errors for damaged files
-            raise DatasetCorrupt(
-                f"{path} is no archive of plain arrays as numpy.savez writes it (texts of pandas need astype(str)), or"
-                f" is damaged ({type(error).__name__}: {error})"
-            ) from error
+        raise unreadable(path, error) from error
+    try:
+        with stream:
+            archive = np.load(stream, allow_pickle=False)
+            if not isinstance(archive, np.lib.npyio.NpzFile):
+                raise TypeError("it holds one bare array")
+            with archive:
+                arrays = dict(archive)
+        if strange := [name for name, array in arrays.items() if not isinstance(array, np.ndarray)]:
+            raise TypeError(f"{', '.join(strange)} is no array")  # a member in another format comes as bytes
+    except Exception as error:  # numpy and zipfile have dozens of errors for damaged files
+        raise DatasetCorrupt(
+            f"{path} is no archive of plain arrays as numpy.savez writes it (texts of pandas need astype(str)), or"
+            f" is damaged ({type(error).__name__}: {error})"
+        ) from error
     if not arrays:
         raise DatasetCorrupt(f"{path} holds no array, expected at least one")
-    return arrays
-
-
-def _read_arrays(stream: IO[bytes]) -> dict[str, NDArray[Any]]:
-    archive = np.load(stream, allow_pickle=False)
-    if not isinstance(archive, np.lib.npyio.NpzFile):
-        raise TypeError("it holds one bare array")
-    with archive:
-        arrays = {name: archive[name] for name in archive.files}
-    strange = [name for name, array in arrays.items() if not isinstance(array, np.ndarray)]
-    if strange:  # a member that is not in numpy's format comes as bytes
-        raise TypeError(f"{', '.join(strange)} is no array")
     return arrays
 
 

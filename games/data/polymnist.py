@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ..space import Space, Variable
 from .dataset import Dataset, own_folders, user_cache
-from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
+from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option
 from .mnist import Part, read_mnist_format
 
 PHOTOGRAPHS = ("astronaut", "chelsea", "coffee", "immunohistochemistry", "rocket")
@@ -60,7 +60,7 @@ def load_built_polymnist(
         DatasetNotFound: scikit-image, a photograph of it, or MNIST is not there.
         UnknownNameError: another part or variable.
     """
-    chosen = _options(part, rows, variables)
+    chosen = _options(part, rows, variables, [v.name for v in _VARIABLES])
     images, labels = read_mnist_format("mnist", root=root, part=part)
     if images.shape[1:] != (_SIDE, _SIDE):
         raise DatasetCorrupt(f"images of MNIST have sides {images.shape[1:]}, expected {(_SIDE, _SIDE)}")
@@ -102,8 +102,7 @@ def load_published_polymnist(
 
     Source: Sutter, Daunhawer & Vogt, *Generalized Multimodal ELBO*, 2021.
     """
-    names = tuple(v.name for v in _VARIABLES if segmentations or v.name != "s")
-    chosen = _options(part, rows, variables, names)
+    chosen = _options(part, rows, variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
     files = _published_files(part, root)
     kept = [files[k] for k in _drawn(len(files), rows, seed)]
     arrays: dict[str, NDArray[Any]] = {
@@ -112,8 +111,13 @@ def load_published_polymnist(
     }
     if "x" in chosen:
         arrays["x"] = np.stack([_read_image(path) for path, _, _ in kept])
-    if segmentations and "s" in chosen:
-        arrays["s"] = _other_hands(arrays["c"], part, seed)
+    if "s" in chosen:
+        images, labels = read_mnist_format("mnist", part=part)
+        rng = np.random.default_rng([seed, 2])
+        arrays["s"] = np.empty((len(kept), _SIDE, _SIDE), np.uint8)
+        for digit in np.unique(arrays["c"]):
+            same = np.flatnonzero(arrays["c"] == digit)
+            arrays["s"][same] = images[rng.choice(np.flatnonzero(labels == digit), len(same))] > _STROKE
     return _dataset("polymnist", arrays, chosen)
 
 
@@ -157,7 +161,7 @@ def load_photographs() -> list[NDArray[np.uint8]]:
             f"data set 'polymnist-built' is made of photographs of scikit-image, and {error.name} is not installed: "
             "pip install '.[photographs]' in the checkout; or take data set 'polymnist' with its published files"
         ) from None
-    found = []
+    photographs = []
     for name in PHOTOGRAPHS:
         try:
             pixels = np.asarray(getattr(skimage.data, name)())
@@ -171,33 +175,28 @@ def load_photographs() -> list[NDArray[np.uint8]]:
                 f"photograph {name!r} of scikit-image is {pixels.dtype} of shape {pixels.shape}, expected bytes "
                 f"[rows, columns, 3] of at least {_SIDE}×{_SIDE} pixels"
             )
-        found.append(pixels[:, :, :3])
-    return found
+        photographs.append(pixels[:, :, :3])
+    return photographs
 
 
-def _options(
-    part: str, rows: int | None, variables: Sequence[str] | None, known: Sequence[str] = ("c", "d", "s", "x")
-) -> list[str]:
-    """The variables wanted, once the options are known to be in order."""
+def _options(part: str, rows: int | None, variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
+    """Checks the options, and returns those of the variables `names` that are wanted."""
     require_name("part", part, get_args(Part))
-    if rows is not None and (isinstance(rows, bool) or not isinstance(rows, int) or rows < 1):
-        raise DatasetOptionError(f"rows is {rows!r}, expected a whole number of at least 1, or None for all")
+    require_option("rows", rows, rows is None or is_whole(rows, 1), "a whole number of at least 1, or None for all")
     if variables is None:
-        return list(known)
+        return names
     if isinstance(variables, str) or not variables:
-        raise DatasetOptionError(f"variables is {variables!r}, expected a list of some of {', '.join(known)}")
-    for name in variables:
-        require_name("variable of PolyMNIST,", name, known)
-    return [name for name in known if name in variables]
+        raise DatasetOptionError(f"variables is {variables!r}, expected a list of some of {', '.join(names)}")
+    return [require_name("variable of PolyMNIST,", name, names) for name in variables]
 
 
-def _drawn(there: int, rows: int | None, seed: int) -> NDArray[np.int64]:
+def _drawn(count: int, rows: int | None, seed: int) -> NDArray[np.int64]:
     """Positions of the rows that are wanted."""
     if rows is None:
-        return np.arange(there)
-    if rows > there:
-        raise DatasetOptionError(f"rows is {rows}, but there are {there}; ask for fewer, or leave it out")
-    return np.sort(np.random.default_rng([seed, 0]).permutation(there)[:rows])
+        return np.arange(count)
+    if rows > count:
+        raise DatasetOptionError(f"rows is {rows}, but there are {count}; ask for fewer, or leave it out")
+    return np.sort(np.random.default_rng([seed, 0]).permutation(count)[:rows])
 
 
 def _dataset(name: str, arrays: Mapping[str, NDArray[Any]], chosen: Sequence[str]) -> Dataset:
@@ -211,28 +210,26 @@ def _published_files(part: Part, root: str | Path | None) -> list[tuple[Path, in
     import pooch
 
     halves = ("train", "test") if part == "all" else (part,)
-    folders = [*own_folders("polymnist"), Path(pooch.os_cache("nashgossip")) / "polymnist"]
-    looked = []
-    for folder in folders if root is None else [Path(root).expanduser()]:
-        found = [place for half in halves for k in range(_STYLES) if (place := folder / half / f"m{k}").is_dir()]
-        if len(found) == len(halves) * _STYLES:
-            return [entry for place in found for entry in _entries(place)]
-        looked.append(str(folder))
-    raise DatasetNotFound(
-        f"PolyMNIST is not in {' or '.join(looked)}, where {'/'.join(halves)}/m0 to m{_STYLES - 1} with files "
-        "<index>.<digit>.png are expected; put its published files there (or set NASHGOSSIP_DATA), or take data set "
-        "'polymnist-built', which makes the same kind of data from MNIST and photographs of scikit-image"
-    )
-
-
-def _entries(folder: Path) -> list[tuple[Path, int, int]]:
-    found = []
-    for path in folder.glob("*.png"):
-        index, _, digit = path.stem.partition(".")
-        if not (index.isdecimal() and len(digit) == 1 and digit.isdecimal()):
-            raise DatasetCorrupt(f"{path} is not called <index>.<digit>.png")
-        found.append((int(digit), int(index), path))
-    return [(path, int(folder.name[1:]), digit) for digit, _, path in sorted(found)]
+    styles = {f"{half}/m{style}": style for half in halves for style in range(_STYLES)}
+    usual = [*own_folders("polymnist"), Path(pooch.os_cache("nashgossip")) / "polymnist"]
+    folders = usual if root is None else [Path(root).expanduser()]
+    folder = next((folder for folder in folders if all((folder / name).is_dir() for name in styles)), None)
+    if folder is None:
+        raise DatasetNotFound(
+            f"PolyMNIST is not in {' or '.join(map(str, folders))}, where {'/'.join(halves)}/m0 to m{_STYLES - 1} with "
+            "files <index>.<digit>.png are expected; put its published files there (or set NASHGOSSIP_DATA), or take "
+            "data set 'polymnist-built', which makes the same kind of data from MNIST and photographs of scikit-image"
+        )
+    files = []
+    for name, style in styles.items():
+        images = []
+        for path in (folder / name).glob("*.png"):
+            index, _, digit = path.stem.partition(".")
+            if not (index.isdecimal() and len(digit) == 1 and digit.isdecimal()):
+                raise DatasetCorrupt(f"{path} is not called <index>.<digit>.png")
+            images.append((int(digit), int(index), path))
+        files += [(path, style, digit) for digit, _, path in sorted(images)]
+    return files
 
 
 def _read_image(path: Path) -> NDArray[np.uint8]:
@@ -247,14 +244,3 @@ def _read_image(path: Path) -> NDArray[np.uint8]:
     if pixels.shape != (_SIDE, _SIDE, 3):
         raise DatasetCorrupt(f"{path} has {pixels.shape[1]}×{pixels.shape[0]} pixels, expected {_SIDE}×{_SIDE}")
     return pixels.transpose(2, 0, 1)
-
-
-def _other_hands(digits: NDArray[Any], part: Part, seed: int) -> NDArray[np.uint8]:
-    """A digit of MNIST of the same class for each row, binarised: `[n, 28, 28]`."""
-    images, labels = read_mnist_format("mnist", part=part)
-    rng = np.random.default_rng([seed, 2])
-    found = np.empty((len(digits), _SIDE, _SIDE), np.uint8)
-    for digit in np.unique(digits):
-        there = np.flatnonzero(digits == digit)
-        found[there] = images[rng.choice(np.flatnonzero(labels == digit), len(there))] > _STROKE
-    return found

@@ -34,10 +34,10 @@ def load_dataset(name: str, **options: Any) -> Dataset:
     ('label', 'x')
     """
     loader = named("data set", name, DATA_SETS)
-    taken = inspect.signature(loader).parameters
+    parameters = inspect.signature(loader).parameters
     for option in options:
-        require_name(f"option of data set {name!r},", option, taken)
-    for option, parameter in taken.items():
+        require_name(f"option of data set {name!r},", option, parameters)
+    for option, parameter in parameters.items():
         if parameter.default is inspect.Parameter.empty and option not in options:
             raise DatasetOptionError(f"data set {name!r} needs the option {option!r}, which is not given")
     return loader(**options)
@@ -69,20 +69,6 @@ def load_digits(*, binarize: float | None = None) -> Dataset:
 
     scans = load_scans()
     return image_dataset("digits", shades(scans.images.astype(np.uint8), 16, binarize), scans.target)
-
-
-_FEATURES = (
-    "radius",
-    "texture",
-    "perimeter",
-    "area",
-    "smoothness",
-    "compactness",
-    "concavity",
-    "concave_points",
-    "symmetry",
-    "fractal_dimension",
-)
 
 
 def load_breast_cancer(*, standardize: bool = True) -> Dataset:
@@ -118,15 +104,12 @@ def load_breast_cancer(*, standardize: bool = True) -> Dataset:
     if standardize:
         values = np.cbrt(values)
         values = (values - values.mean(axis=0)) / values.std(axis=0)
-    blocks = values.reshape(len(values), 3, len(_FEATURES))  # the published order: all means, all errors, all worst
+    names = [name.removeprefix("mean ").replace(" ", "_") for name in records.feature_names[:10].tolist()]
+    blocks = values.reshape(len(values), 3, len(names))  # the published order: all means, all errors, all worst
     low = None if standardize else 0.0
-    space = Space(
-        (
-            Variable("diagnosis", "categorical", categories=2),
-            *(Variable(name, "real", (3,), low=low) for name in _FEATURES),
-        )
-    )
-    arrays = {name: blocks[:, :, k] for k, name in enumerate(_FEATURES)}
+    features = [Variable(name, "real", (3,), low=low) for name in names]
+    space = Space((Variable("diagnosis", "categorical", categories=2), *features))
+    arrays = {name: blocks[:, :, k] for k, name in enumerate(names)}
     malignant = 1 - records.target  # scikit-learn has 1 for benign
     return Dataset("breast-cancer", space.batch({"diagnosis": malignant} | arrays), "diagnosis")
 
@@ -210,19 +193,15 @@ def load_zipf(
     >>> load_zipf(words=3, shift=0.0, rows=5).batch["word"].tolist()
     [1, 0, 0, 0, 1]
     """
-    if (
-        not 2 <= words <= MOST_CELLS
-        or not 1 <= rows <= _MOST_ROWS
-        or not (0 <= exponent <= 100 and 0 <= shift < np.inf)
-    ):
+    if not (2 <= words <= MOST_CELLS and 1 <= rows <= _MOST_ROWS and 0 <= exponent <= 100 and 0 <= shift < np.inf):
         raise DatasetOptionError(
             f"words is {words}, rows {rows}, exponent {exponent}, shift {shift}, expected 2 to {MOST_CELLS:,} words, "
             f"at most {_MOST_ROWS:,} rows, an exponent from 0 to 100, and a shift of at least 0"
         )
     shares = (np.arange(1, words + 1) + shift) ** -exponent
     drawn = np.random.default_rng(seed).choice(words, size=rows, p=shares / shares.sum())
-    known, word = np.unique(drawn, return_inverse=True)
-    space = Space((Variable("word", "categorical", categories=max(len(known), 2)),))
+    vocabulary, word = np.unique(drawn, return_inverse=True)
+    space = Space((Variable("word", "categorical", categories=max(len(vocabulary), 2)),))
     return Dataset("zipf", space.batch({"word": word}), None)
 
 

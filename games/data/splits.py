@@ -76,26 +76,25 @@ def split_dataset(
     """
     split = named("split", kind, _SPLITS)
     parameters = inspect.signature(split).parameters
-    known = [name for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY]
+    keywords = [name for name, p in parameters.items() if p.kind is p.KEYWORD_ONLY]
     for option in options:
-        require_name(f"option of split {kind!r},", option, known)
-    for name in known:
+        require_name(f"option of split {kind!r},", option, keywords)
+    for name in keywords:
         if parameters[name].default is inspect.Parameter.empty and name not in options:
             raise SplitError(f"split {kind!r} needs the option {name!r}")
-    labels, by_class = dataset.labels, "labels" in parameters
     if isinstance(options.get("assignment"), list | tuple):
         options["assignment"] = [_classes_named(dataset, owned) for owned in options["assignment"]]
     if dataset.owners is not None:
         raise SplitError(f"data set {dataset.name!r} says itself whose rows they are; leave `player` out to split them")
-    if by_class and labels is None:
-        raise SplitError(f"split {kind!r} needs labels, and data set {dataset.name!r} has none")
-    if "classes" in known:
+    if "classes" in keywords:
         options.setdefault("classes", dataset.classes)
-    if not by_class:
+    if "labels" not in parameters:
         parts = split(len(dataset), players, rng, **options)
-    elif labels is not None:
+    elif dataset.labels is None:
+        raise SplitError(f"split {kind!r} needs labels, and data set {dataset.name!r} has none")
+    else:
         classed = np.flatnonzero(dataset.classed)  # a row without a class belongs to none
-        parts = [classed[rows] for rows in split(labels[classed], players, rng, **options)]
+        parts = [classed[rows] for rows in split(dataset.labels[classed], players, rng, **options)]
     return [_shard(dataset, rows, holdout_fraction, rng, player) for player, rows in enumerate(parts)]
 
 
@@ -105,31 +104,18 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
     if not words or not isinstance(owned, list | tuple):
         return owned
     numbers = {key_of(word): k for k, word in enumerate(words)}
-    found = []
     for one in owned:
-        name = str(one)
         if isinstance(one, str) and key_of(one) not in numbers:
             require_name(f"class of {dataset.name},", one, words)
-        if isinstance(one, int) and numbers.get(name, one) != one:
+        if isinstance(one, int) and numbers.get(str(one), one) != one:
             raise SplitError(f"class {one} is a name in {dataset.name}, and not number {one}; write '{one}' in quotes")
-        found.append(numbers[key_of(one)] if isinstance(one, str) else one)
-    return found
+    return [numbers[key_of(one)] if isinstance(one, str) else one for one in owned]
 
 
 def split_by_owner(
     dataset: Dataset, players: Sequence[str], rng: np.random.Generator, *, holdout_fraction: float = 0.2
 ) -> list[Shard]:
-    """Each player's own rows, as `Dataset.owners` names them. `owners_of` matches the names.
-
-    Arguments:
-        dataset: with owners.
-        players: their names.
-        rng: draws the holdouts.
-        holdout_fraction: as for `split_dataset`.
-
-    Raises:
-        SplitError: as `owners_of`.
-    """
+    """As `split_dataset`, but each player gets its own rows by `Dataset.owners`; `owners_of` matches the names."""
     owners = owners_of(dataset, players)
     return [_shard(dataset, np.flatnonzero(dataset.owners == owner), holdout_fraction, rng, owner) for owner in owners]
 
@@ -150,40 +136,40 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
     assert dataset.owners is not None  # the caller has looked
     owners = list(dict.fromkeys(dataset.owners.tolist()))
     alike = {key_of(owner): owner for owner in owners}
-    found = [player if player in owners else alike.get(key_of(player)) for player in players]
-    if not any(found):
+    matches = [player if player in owners else alike.get(key_of(player)) for player in players]
+    if not any(matches):
         if len(owners) != len(players):
             raise SplitError(
                 f"data set {dataset.name!r} has rows of {len(owners)} players ({name_some(owners)}), and the graph has "
                 f"{len(players)} ({name_some(players)}); give the graph the same names, or as many players"
             )
         return sorted(owners, key=_by_number)
-    lacking = [player for player, owner in zip(players, found, strict=True) if owner is None]
+    lacking = [player for player, owner in zip(players, matches, strict=True) if owner is None]
     if lacking:
-        others = [owner for owner in owners if owner not in found]
-        there = f" and its rows of {name_some(others)} are nobody's;" if others else ""
+        others = [owner for owner in owners if owner not in matches]
+        hint = f" and its rows of {name_some(others)} are nobody's;" if others else ""
         raise SplitError(
-            f"data set {dataset.name!r} has no rows of {name_some(lacking)},{there} spell the names alike in graph and "
+            f"data set {dataset.name!r} has no rows of {name_some(lacking)},{hint} spell the names alike in graph and "
             "table, or leave out players without rows"
         )
-    twice = [owner for owner, count in Counter(found).items() if count > 1]
+    twice = [owner for owner, count in Counter(matches).items() if count > 1]
     if twice:
         raise SplitError(f"several players are called {name_some(twice)} but for letter case; rename them")
-    return [str(owner) for owner in found]
+    return [str(owner) for owner in matches]
 
 
 def told_owners(dataset: Dataset, players: Sequence[str]) -> list[str]:
     """Notes for the user on rows that no player has, and on players that have other names in the table."""
     if dataset.owners is None:
         return []
-    counts, found = Counter(dataset.owners.tolist()), owners_of(dataset, players)
+    counts, owners = Counter(dataset.owners.tolist()), owners_of(dataset, players)
     notes = []
-    if not any(key_of(player) == key_of(owner) for player, owner in zip(players, found, strict=True)):
-        pairs = [f"{owner} plays as {player}" for player, owner in zip(players, found, strict=True)]
+    if not any(key_of(player) == key_of(owner) for player, owner in zip(players, owners, strict=True)):
+        pairs = [f"{owner} plays as {player}" for player, owner in zip(players, owners, strict=True)]
         notes.append(
             f"players are not called as in {dataset.name}; each has the rows of one name there: {name_some(pairs)}"
         )
-    others = sorted(set(counts) - set(found), key=_by_number)
+    others = sorted(set(counts) - set(owners), key=_by_number)
     if others:
         rows = sum(counts[owner] for owner in others)
         notes.append(f"{rows:,} rows of {name_some(others)} are left out, as no player is called so")
@@ -201,16 +187,12 @@ def _shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generat
         train, held = holdout(rows, fraction, rng, dataset.strata)
     except SplitError as error:
         raise SplitError(f"player {player}: {error}") from error
-    if gaps is not None:
+    if gaps is not None:  # only whole rows can be judged by
         lacking = gaps[held].any(axis=1)
         train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
-    return Shard(
-        train=dataset.batch.select(train),
-        holdout=dataset.batch.select(held),
-        gaps=None if gaps is None else gaps[train],
-        owner=None if dataset.owners is None else str(player),
-        columns=dataset.columns,
-    )
+        gaps = gaps[train]
+    owner = None if dataset.owners is None else str(player)
+    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns)
 
 
 def split_by_label(
@@ -431,8 +413,8 @@ def split_sizes(labels: ArrayLike, players: int, rng: np.random.Generator, *, si
     order = rng.permutation(len(labels))
     turn = np.empty(len(labels), np.int64)  # how many rows of the same class come before
     for label in np.unique(labels):
-        there = order[labels[order] == label]
-        turn[there] = np.arange(len(there))
+        rows = order[labels[order] == label]
+        turn[rows] = np.arange(len(rows))
     dealt = order[np.argsort(turn[order], kind="stable")]
     parts: dict[int, Rows] = {}
     for player in sorted(range(players), key=lambda k: sizes[k]):  # those with few rows first: classes run out later

@@ -6,11 +6,11 @@ import io
 import json
 import os
 import re
-from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain, islice, pairwise
 from pathlib import Path
+from statistics import mode, multimode
 from typing import Any
 
 import numpy as np
@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 
 from ...topology.encodings import encoding_of
 from .cells import Table, are_codes, clean, is_gap, key_of, number_in
-from .dataset import Dataset, dataset_of, distinct, find_column, require_few_columns
-from .errors import DatasetCorrupt, DatasetError, DatasetNotFound, DatasetOptionError
+from .dataset import Dataset, dataset_of, distinct, require_few_columns
+from .errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
 
 
 def load_table(
@@ -69,9 +69,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     """
     import pandas as pd
 
-    options = [
-        {key: value for key, value in one.items() if key not in (*_OF_FILES, "label", "player")} for one in files
-    ]
+    options = [{key: one[key] for key in one if key not in (*_OF_FILES, "label", "player")} for one in files]
     if any(one != options[0] for one in options):
         raise DatasetOptionError(
             "tables of several players are read as one, so that only file, label, player, header, encoding and sheet "
@@ -79,41 +77,32 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
         )
     tables: list[Table] = []
     for one in files:
-        cells = read_cells(**{key: value for key, value in one.items() if key in _OF_FILES}, wide=bool(options[0]))
-        names = [str(column) for column in cells.frame.columns]
-        called = {}
+        table = read_cells(**{key: one[key] for key in _OF_FILES if key in one}, wide=bool(options[0]))
+        as_in_first = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
+        names = {column: as_in_first.get(key_of(column), column) for column in table.frame.columns}
         for role in ("label", "player"):
             if one.get(role) is not None:
-                called[find_column(cells.name, one[role], names)] = files[0].get(role) or one[role]
-        same = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
-        called = {column: called.get(column) or same.get(key_of(column), column) for column in names}
-        if len(set(called.values())) < len(names):
-            raise DatasetCorrupt(f"{cells.name} has two columns for {Counter(called.values()).most_common(1)[0][0]!r}")
-        tables.append(replace(cells, frame=cells.frame.rename(columns=called)))
-    sizes = [len(table.frame) for table in tables]
-    shared = set.intersection(*(set(table.frame.columns) for table in tables))
+                names[table.find(one[role])] = files[0].get(role) or one[role]
+        if len(set(names.values())) < len(names):
+            raise DatasetCorrupt(f"{table.name} has two columns for {mode(names.values())!r}")
+        tables.append(replace(table, frame=table.frame.rename(columns=names)))
+    file_names = dict.fromkeys(table.name for table in tables)
+    if not set.intersection(*(set(table.frame.columns) for table in tables)):
+        raise DatasetCorrupt(f"{' and '.join(file_names)} have no column in common")
+    frame = pd.concat([table.frame for table in tables], ignore_index=True)
     lacking = [
         f"{table.name} has no column {column!r}, which other files have"
-        for column in dict.fromkeys(chain.from_iterable(table.frame.columns for table in tables))
+        for column in frame.columns
         for table in tables
         if column not in table.frame.columns
     ]
-    if not shared:
-        raise DatasetCorrupt(f"{' and '.join(dict.fromkeys(t.name for t in tables))} have no column in common")
-    whole = Table(
-        ", ".join(dict.fromkeys(table.name for table in tables)),
-        pd.concat([table.frame for table in tables], ignore_index=True),
-        None,
-        tuple(dict.fromkeys((*lacking, *chain.from_iterable(table.notes for table in tables)))),
-        {name: unit for table in tables for name, unit in table.units.items()},
-        frozenset().union(*(table.codes for table in tables)),
-    )
-    found = dataset_of(whole, files[0].get("label"), player=files[0].get("player"), **options[0])
-    ends = np.cumsum(sizes)
-    return [
-        replace(found.select(np.arange(end - size, end)), name=table.name)
-        for table, size, end in zip(tables, sizes, ends, strict=True)
-    ]
+    notes = tuple(dict.fromkeys(chain(lacking, *(table.notes for table in tables))))
+    units = {name: unit for table in tables for name, unit in table.units.items()}
+    codes = frozenset(name for table in tables for name in table.codes)
+    joined = Table(", ".join(file_names), frame, None, notes, units, codes)
+    dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options[0])
+    parts = np.split(np.arange(len(frame)), np.cumsum([len(table.frame) for table in tables[:-1]]))
+    return [replace(dataset.select(rows), name=table.name) for table, rows in zip(tables, parts, strict=True)]
 
 
 _ROOM = 12
@@ -131,44 +120,38 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     if suffix not in _READERS:
         raise DatasetOptionError(f"{where.name} has suffix {suffix!r}, expected one of {', '.join(_READERS)}")
     try:
-        _require_room(where)
+        size, memory = where.stat().st_size, os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+        if size * _ROOM > memory:
+            raise DatasetOptionError(
+                f"{where.name} has {size / 1e9:,.1f} GB, and {memory / 1e9:,.1f} GB of memory hold tables of up to "
+                f"{memory / _ROOM / 1e9:,.1f} GB; take a sample of its rows, or fewer columns"
+            )
         data = gzip.decompress(where.read_bytes()) if packed else where.read_bytes()
-        found = _READERS[suffix](_File(where.name, suffix, data, **how))
+        table = _READERS[suffix](_File(where.name, suffix, data, **how))
     except DatasetError:
         raise
     except OSError as error:
-        raise DatasetNotFound(f"{where} cannot be read: {error.strerror or error}") from error
+        raise unreadable(where, error) from error
     except Exception as error:  # pandas and pyarrow have dozens of errors for damaged files
         raise DatasetCorrupt(f"{where} is no table ({type(error).__name__}: {error!s:.200})") from error
-    if not len(found.frame):
+    if not len(table.frame):
         raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
     if not how.get("wide", True):
-        require_few_columns(found.name, found.frame.shape[1])
-    return found if _READERS[suffix] is _delimited else replace(found, codes=_codes(found.frame))
+        require_few_columns(table.name, table.frame.shape[1])
+    return table if _READERS[suffix] is _delimited else replace(table, codes=_codes(table.frame))
 
 
 def _codes(frame: Any) -> frozenset[str]:
     """The columns of texts that look like numbers, of a file that has numbers too, so that quotes mean something."""
     codes = set()
     for name in frame.columns:
-        there = frame[name].dropna()
-        if there.dtype == object or there.dtype == "str":
-            texts = list(dict.fromkeys(map(str, there)))
-            numbers = (
-                [number_in(text) for text in texts] if len(texts) <= len(there) / 2 and are_codes(texts) else [None]
-            )
-            if all(number is not None and not number.unit for number in numbers):
+        cells = frame[name].dropna()
+        if cells.dtype == object or cells.dtype == "str":
+            texts = set(map(str, cells))
+            repeated = len(texts) <= len(cells) / 2
+            if repeated and are_codes(texts) and all(number and not number.unit for number in map(number_in, texts)):
                 codes.add(name)
     return frozenset(codes)
-
-
-def _require_room(where: Path) -> None:
-    size, memory = where.stat().st_size, os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    if size * _ROOM > memory:
-        raise DatasetOptionError(
-            f"{where.name} has {size / 1e9:,.1f} GB, and {memory / 1e9:,.1f} GB of memory hold tables of up to "
-            f"{memory / _ROOM / 1e9:,.1f} GB; take a sample of its rows, or fewer columns"
-        )
 
 
 @dataclass(frozen=True)
@@ -198,52 +181,71 @@ _CHUNK = 1 << 16
 
 
 def _delimited(file: _File) -> Table:
-    import pyarrow as pa
-    import pyarrow.compute as pc
-
     encoding = file.encoding or encoding_of(file.data)
     if encoding is None:
         raise DatasetCorrupt(f"{file.name} is no text; save it as CSV UTF-8")
-    notes = []
-    if file.encoding is None and not encoding.startswith("utf"):
-        notes.append(
-            f"{file.name} is no UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
-        )
-
-    def text() -> io.TextIOWrapper:
-        return io.TextIOWrapper(io.BytesIO(file.data), encoding, newline="")
-
     try:
-        with text() as stream:
-            start = [line for line in islice(stream, 2 * _SAMPLE) if line.strip()]
+        with io.TextIOWrapper(io.BytesIO(file.data), encoding, newline="") as stream:
+            head = list(islice(stream, 2 * _SAMPLE))
+            start = [line for line in head if line.strip()]
             start = start[: max(_FEW_ROWS, _SAMPLE_LETTERS // max(map(len, start), default=1))]
-        separator = _separator(file, start)
-        with text() as stream:
-            rows = _rows(stream, separator)
-            layout = _Layout.of(file, list(islice(rows, len(start) + 1)), separator, start)
-            rows, chunks = chain(layout.rows, rows), []
-            lines, short, last = list[int](), list[tuple[int, int]](), (0, [""])
-            while chunk := list(islice(rows, _CHUNK)):
-                last = chunk[-1]
-                if kept := list(_fitted(file, layout, chunk, lines, short)):
-                    chunks.append(
-                        [pa.array([c or None for c in cells], pa.string()) for cells in zip(*kept, strict=True)]
-                    )
+            separator = _separator(file, start)
+            rows = _rows(chain(head, stream), separator)
+            layout = _find_layout(file, list(islice(rows, len(start) + 1)), separator, start)
+            frame, lines = _frame(file, layout, chain(layout.rows, rows))
     except UnicodeDecodeError as error:
         line = file.data[: error.start].count(b"\n") + 1
         raise DatasetCorrupt(f"line {line} of {file.name} is not {encoding}; set the option encoding") from error
+    note = f"{file.name} is no UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
+    guessed = file.encoding is None and not encoding.startswith("utf")
+    return _finished(file, frame, lines, layout, [note] if guessed else [])
+
+
+def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, NDArray[np.int64]]:
+    """The rows that hold something as a pandas frame with numbered columns, and the line of each."""
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    width = len(layout.names)
+    expected = f"the {width} columns ({abridged(layout.names, 4)})"
+    chunks, lines = [], []
+    short: dict[int, list[int]] = {}  # number of cells → lines that end after so many
+    last: _Row = 0, []
+    while chunk := list(islice(rows, _CHUNK)):  # in chunks, as Python's strings take far more memory than Arrow's
+        kept, last = [], chunk[-1]
+        for line, row in chunk:
+            if len(row) != width:
+                extent = _extent(row)
+                if not extent or row[0].startswith("```"):
+                    continue
+                if extent > width:
+                    raise DatasetCorrupt(
+                        f"line {line} of {file.name} has {extent} cells, more than {expected}; put cells that hold a "
+                        "separator, such as 36,6, in quotes, or separate by semicolons"
+                    )
+                if len(row) < width:
+                    short.setdefault(len(row), []).append(line)
+                row = [*row[:width], *[""] * (width - len(row))]
+            elif not any(row) or row == layout.header:
+                continue
+            lines.append(line)
+            kept.append(row)
+        if kept:
+            chunks.append([pa.array([c or None for c in cells], pa.string()) for cells in zip(*kept, strict=True)])
     if last[1] and "\n" in last[1][-1] and file.data.count(b'"') % 2:
         raise DatasetCorrupt(f"line {last[0]} of {file.name} opens a quote that is never closed; close or delete it")
-    columns = [pa.chunked_array(parts, pa.string()) for parts in zip(*chunks, strict=True)]
-    columns = columns or [pa.chunked_array([], pa.string()) for _ in layout.names]
-    for line, size in short:  # Excel leaves out the last cells of a line only where they are often empty
-        if any(
-            column.null_count <= sum(there <= k for _, there in short) for k, column in enumerate(columns) if k >= size
-        ):
-            raise _miscounted(file, layout, line, size, "fewer")
+    columns = [pa.chunked_array([arrays[k] for arrays in chunks], pa.string()) for k in range(width)]
+    # Excel leaves out the last cells of a line only in columns that have other empty cells too.
+    left_out = np.cumsum([len(short.get(k, ())) for k in range(width)])
+    for size, short_lines in short.items():
+        if any(columns[k].null_count <= left_out[k] for k in range(size, width)):
+            raise DatasetCorrupt(
+                f"line {short_lines[0]} of {file.name} has {size} cells, fewer than {expected}; add the missing cells, "
+                "or their separators"
+            )
     columns = [pc.replace_substring_regex(column, _MARKED, r"\1") for column in columns]
-    frame = pa.table(columns, [str(k) for k in range(len(columns))]).to_pandas()
-    return _finished(file, frame.set_axis(range(len(columns)), axis=1), np.array(lines, np.int64), layout, notes)
+    frame = pa.table(columns, [str(k) for k in range(width)]).to_pandas()
+    return frame.set_axis(range(width), axis=1), np.array(lines, np.int64)
 
 
 def _rows(stream: Iterator[str], separator: str) -> Iterator[_Row]:
@@ -264,81 +266,75 @@ _MARKED = r"^'([=+\-@\t\r])"
 """An apostrophe that keeps a spreadsheet from taking a text for a formula."""
 _DECIMAL_COMMA = re.compile(r"-?\d+(,\d+)?")
 _SEPARATORS = "\t;|,"
-_NONE = "\x1f"
+_NONE = "\x1f"  # the separator of a file with one column
 
 
 def _separator(file: _File, start: Sequence[str]) -> str:
     """What stands between the cells: what cuts most lines into the same number of them."""
-    if start and (told := re.fullmatch(r"\ufeff?\"?sep=(.)\"?\s*", start[0])):  # as Excel reads it
-        return told[1]
-    best, found = 0.0, ""
+    if start and (declared := re.fullmatch(r"\ufeff?\"?sep=(.)\"?\s*", start[0])):  # as Excel reads it
+        return declared[1]
+    best, best_share = _NONE, 0.0
     for separator in _SEPARATORS:
-        counts = Counter(len(row) for _, row in _rows(iter(start), separator) if any(row) and row[0][:1] != "#")
-        if counts:
-            cells, lines = max(counts.items(), key=lambda one: (one[1], one[0]))
-            share = lines / counts.total() + (0.5 if separator == "\t" and file.suffix in (".tsv", ".tab") else 0)
-            if cells > 1 and share > best:
-                best, found = share, separator
-    if found == "," and all(_DECIMAL_COMMA.fullmatch(line.strip()) for line in start[1:]):
+        widths = [len(row) for _, row in _rows(iter(start), separator) if any(row) and row[0][:1] != "#"]
+        width = max(multimode(widths), default=0)
+        bonus = 0.5 if separator == "\t" and file.suffix in (".tsv", ".tab") else 0
+        if width > 1 and (share := widths.count(width) / len(widths) + bonus) > best_share:
+            best, best_share = separator, share
+    if best == "," and all(_DECIMAL_COMMA.fullmatch(line.strip()) for line in start[1:]):
         return _NONE
-    if found or file.suffix not in (".txt", ".dat", ".data"):
-        return found or _NONE
-    counts = Counter(len(row) for _, row in _rows(iter(start), " "))
-    return " " if counts and len(counts) <= 2 and max(counts) > 1 else _NONE
+    if best == _NONE and file.suffix in (".txt", ".dat", ".data"):
+        widths = [len(row) for _, row in _rows(iter(start), " ")]
+        if len(set(widths)) <= 2 and max(widths, default=0) > 1:
+            return " "
+    return best
 
 
 @dataclass(frozen=True, eq=False)
 class _Layout:
     """Where the rows of a grid begin, and what its columns are called."""
 
-    names: list[str]
-    """Empty where a column has none."""
-    rows: list[_Row]
-    """Those of the sample below the names."""
-    header: list[str]
-    notes: tuple[str, ...]
+    names: list[str]  # empty where a column has none
+    rows: list[_Row]  # those of the sample below the names
+    header: list[str]  # the line of names as it stands, which may come again among the rows
+    notes: list[str]
     units: Mapping[int, str]
 
-    @staticmethod
-    def of(file: _File, sample: list[_Row], separator: str = "", start: Sequence[str] = ()) -> "_Layout":
-        """The layout that the first rows of a file show."""
-        rows = [(line, row) for line, row in sample if any(not _blank(cell) for cell in row)]
-        if rows and separator and re.match(r"\ufeff?sep=", str(rows[0][1][0])):
-            rows = rows[1:]
-        notes: list[str] = []
-        extents = Counter(_extent(row) for _, row in rows)
-        width = max(extents, key=lambda size: (extents[size], size), default=0)
-        if not file.wide:
-            require_few_columns(file.name, width)
-        seen = max(_FEW_ROWS, _SAMPLE_CELLS // max(width, 1))
-        while len(rows) > 1 and file.header is not False and _is_title([row for _, row in rows[:seen]], width):
-            line, row = rows.pop(0)
-            shown = " ".join(str(cell) for cell in row if not _blank(cell))
-            notes.append(f"line {line} is above the table and was passed over: {shown[:60]!r}")
-        if not rows:
-            return _Layout([], [], [], tuple(notes), {})
-        line, first = rows[0]
-        below = [row for _, row in rows[1:seen]]
-        if not (_names_columns(first, below) if file.header is None else file.header):
-            if file.header is None:
-                notes.append(
-                    f"the first line holds data, so that the columns are called column 1 to column {_extent(first)}; "
-                    "if it names them, set the option header to true"
-                )
-            width = max(_extent(first), width)
-            return _Layout([f"column {k}" for k in range(1, width + 1)], rows, [], tuple(notes), {})
+
+def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Sequence[str] = ()) -> _Layout:
+    """The layout that the first rows of a file show: titles, then names, then units, each of which may be missing."""
+    rows = [(line, row) for line, row in sample if not all(map(_blank, row))]
+    if rows and separator and re.match(r"\ufeff?sep=", str(rows[0][1][0])):
         rows = rows[1:]
-        names = [re.sub(_MARKED, r"\1", re.sub(r"\s+", " ", clean(_shown(cell)))) for cell in first]
-        while names and not names[-1] and len(names) > width:
-            names.pop()
-        if names and re.match(r"#.", names[0]):
-            names[0] = names[0].lstrip("# ")
-        if _has_row_names(names, rows, separator, start):
-            names.insert(0, "row.names")
-        units = {}
-        if len(rows) > 1 and (units := _units(rows[0][1], below[1:])):
-            notes.append(f"line {rows.pop(0)[0]} holds units")
-        return _Layout(names, rows, [_shown(cell) for cell in first], tuple(notes), units)
+    if not rows:
+        return _Layout([], [], [], [], {})
+    width = max(multimode(_extent(row) for _, row in rows))
+    if not file.wide:
+        require_few_columns(file.name, width)
+    notes, depth = [], max(_FEW_ROWS, _SAMPLE_CELLS // width)
+    while len(rows) > 1 and file.header is not False and _is_title([row for _, row in rows[:depth]], width):
+        line, row = rows.pop(0)
+        title = " ".join(str(cell) for cell in row if not _blank(cell))
+        notes.append(f"line {line} is above the table and was passed over: {title[:60]!r}")
+    first, *below = [row for _, row in rows[:depth]]
+    if not (_names_columns(first, below) if file.header is None else file.header):
+        if file.header is None:
+            notes.append(
+                f"the first line holds data, so that the columns are called column 1 to column {_extent(first)}; "
+                "if it names them, set the option header to true"
+            )
+        return _Layout([f"column {k + 1}" for k in range(max(_extent(first), width))], rows, [], notes, {})
+    header, rows = [_shown(cell) for cell in first], rows[1:]
+    names = [re.sub(_MARKED, r"\1", re.sub(r"\s+", " ", clean(cell))) for cell in header]
+    while len(names) > width and not names[-1]:
+        names.pop()
+    if re.match(r"#.", names[0]):
+        names[0] = names[0].lstrip("# ")
+    if _has_row_names(names, rows, separator, start):
+        names.insert(0, "row.names")
+    units = _units(below[0], below[1:]) if len(below) > 1 else {}
+    if units:
+        notes.append(f"line {rows.pop(0)[0]} holds units")
+    return _Layout(names, rows, header, notes, units)
 
 
 def _shown(cell: Any) -> str:
@@ -381,37 +377,31 @@ def _kind(cell: Any) -> str:
     text = clean(cell)
     if is_gap(text):
         return "gap"
-    if (found := number_in(text)) is not None and not found.unit:
+    if (number := number_in(text)) is not None and not number.unit:
         return "number"
     return "date" if re.fullmatch(r"\d+[-/.:]\d+([-/.: T]\d+)*Z?", text) else "word"
 
 
 def _kinds(rows: Sequence[Sequence[Any]], width: int) -> list[str]:
     """What most cells of each column look like."""
-    found = []
-    for k in range(width):
-        counts = Counter(_kind(row[k]) for row in rows if k < len(row))
-        counts.pop("gap", None)
-        found.append(counts.most_common(1)[0][0] if counts else "gap")
-    return found
+    columns = ([_kind(row[k]) for row in rows if k < len(row)] for k in range(width))
+    return [mode([kind for kind in column if kind != "gap"] or ["gap"]) for column in columns]
 
 
 def _names_columns(first: Sequence[Any], below: Sequence[Sequence[Any]]) -> bool:
     """Whether a line names the columns, going by the rows below it."""
     if not below:
         return True
-    mine, theirs = [_kind(cell) for cell in first], _kinds(below, len(first))
-    if any(
-        (m == "word" and t in ("number", "date")) or (m, t) == ("date", "number")
-        for m, t in zip(mine, theirs, strict=True)
-    ):
+    kinds = [_kind(cell) for cell in first]
+    pairs = set(zip(kinds, _kinds(below, len(first)), strict=True))
+    if pairs & {("word", "number"), ("word", "date"), ("date", "number")}:  # a cell unlike those below it
         return True
-    numbers = [number_in(_shown(cell)).value for cell, m in zip(first, mine, strict=True) if m == "number"]  # type: ignore[union-attr]
-    if numbers or "date" in mine:  # years, or the numbers of columns without names
+    numbers = [number_in(_shown(cell)).value for cell in first if _kind(cell) == "number"]  # type: ignore[union-attr]
+    if numbers or "date" in kinds:  # years, or the numbers of columns without names
         running = len(numbers) > 1 and all(b - a == 1 for a, b in pairwise(numbers))
         return running and (numbers[0] == 0 or 1800 <= numbers[0] <= 2100)
-    known = [{_shown(row[k]) for row in below if k < len(row)} for k in range(len(first))]
-    return not all(_blank(cell) or _shown(cell) in there for cell, there in zip(first, known, strict=True))
+    columns = [{_shown(row[k]) for row in below if k < len(row)} for k in range(len(first))]
+    return not all(_blank(cell) or _shown(cell) in column for cell, column in zip(first, columns, strict=True))
 
 
 def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, start: Sequence[str]) -> bool:
@@ -425,57 +415,16 @@ def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, s
 def _units(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
     """The units in a row that holds nothing else; empty if it is no such row."""
     kinds = _kinds(below, len(row))
-    found = {k: clean(_shown(cell)) for k, cell in enumerate(row) if not _blank(cell)}
-    numbers = {k for k, kind in enumerate(kinds) if kind == "number"}
-    fits = found and set(found) <= numbers and all(_kind(cell) in ("word", "gap") for cell in row)
-    return (
-        {k: unit.strip("()[]") for k, unit in found.items() if unit != "-"}
-        if fits and any(_kind(cell) == "word" for cell in row)
-        else {}
-    )
-
-
-def _fitted(
-    file: _File, layout: _Layout, rows: Sequence[_Row], lines: list[int], short: list[tuple[int, int]]
-) -> Iterator[list[str]]:
-    """The rows that hold something, each with as many cells as there are columns.
-
-    Their lines are added to `lines`, those that end early to `short`, with how many cells they have.
-    """
-    width = len(layout.names)
-    for line, row in rows:
-        if len(row) != width:
-            extent = _extent(row)
-            if not extent or row[0].startswith("```"):
-                continue
-            if extent > width:
-                raise _miscounted(file, layout, line, extent, "more")
-            if len(row) < width:
-                short.append((line, len(row)))
-            row = [*row[:width], *[""] * (width - len(row))]
-        elif not any(row) or row == layout.header:
-            continue
-        lines.append(line)
-        yield row
-
-
-def _miscounted(file: _File, layout: _Layout, line: int, cells: int, which: str) -> DatasetCorrupt:
-    names = layout.names
-    remedy = "add the missing cells, or their separators"
-    if which == "more":
-        remedy = "put cells that hold a separator, such as 36,6, in quotes, or separate by semicolons"
-    return DatasetCorrupt(
-        f"line {line} of {file.name} has {cells} cells, {which} than the {len(names)} columns "
-        f"({', '.join(names[:4])}{', …' * (len(names) > 4)}); {remedy}"
-    )
+    units = {k: clean(_shown(cell)) for k, cell in enumerate(row) if not _blank(cell)}
+    if set(map(_kind, row)) - {"gap"} != {"word"} or any(kinds[k] != "number" for k in units):
+        return {}
+    return {k: unit.strip("()[]") for k, unit in units.items() if unit != "-"}
 
 
 _TOTALS = frozenset(("total", "totals", "grand total", "sum", "gesamt", "summe", "gesamtergebnis"))
 
 
-def _finished(
-    file: _File, frame: Any, lines: NDArray[np.int64] | None, layout: _Layout, notes: Sequence[str] = ()
-) -> Table:
+def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout, notes: Sequence[str]) -> Table:
     """The table without what is empty throughout, columns named."""
     notes = [*notes, *layout.notes]
     names = [*layout.names, *[""] * (frame.shape[1] - len(layout.names))]
@@ -489,9 +438,8 @@ def _finished(
     if len(frame) > 2:
         last = next((cell for cell in frame.iloc[-1] if isinstance(cell, str)), "")
         if key_of(last).rstrip(":") in _TOTALS and not (frame.iloc[:-1] == last).any(axis=None):
-            where = len(frame) if lines is None else lines[-1]
-            notes.append(f"line {where} holds totals and was passed over")
-            frame, lines = frame.iloc[:-1], None if lines is None else lines[:-1]
+            notes.append(f"line {lines[-1]} holds totals and was passed over")
+            frame, lines = frame.iloc[:-1], lines[:-1]
     units = {called[kept.index(k)]: unit for k, unit in layout.units.items() if k in kept}
     return Table(file.name, frame, lines, tuple(notes), units)
 
@@ -503,32 +451,29 @@ def _workbook(file: _File) -> Table:
         io.BytesIO(file.data), sheet_name=None, header=None, dtype=object, na_filter=False, engine="calamine"
     )
     sheets = {name: sheet.where(sheet != "", None) for name, sheet in sheets.items()}
-    filled = [name for name, sheet in sheets.items() if sheet.notna().any(axis=None)]
+    filled = {name: cells for name, sheet in sheets.items() if (cells := int(sheet.count().sum()))}
     if file.sheet is not None and file.sheet not in filled:
         raise DatasetOptionError(f"{file.name} has no sheet {file.sheet!r} with cells; it has {', '.join(filled)}")
     if not filled:
         raise DatasetCorrupt(f"{file.name} holds no cell")
-    name = file.sheet or max(filled, key=lambda sheet: int(sheets[sheet].notna().sum().sum()))
-    notes = [
-        f"{file.name} has several sheets ({', '.join(filled)}), and {name} was read; the option sheet names another"
-    ]
+    name = file.sheet or max(filled, key=filled.__getitem__)
+    note = f"{file.name} has several sheets ({', '.join(filled)}), and {name} was read; the option sheet names another"
     grid = sheets[name]
-    layout = _Layout.of(file, [(k + 1, row) for k, row in enumerate(grid.head(_SAMPLE).to_numpy().tolist())])
+    layout = _find_layout(file, [(k + 1, row) for k, row in enumerate(grid.head(_SAMPLE).to_numpy().tolist())])
     begin = layout.rows[0][0] - 1 if layout.rows else len(grid)
-    rows = grid.iloc[begin:]
-    rows = rows[rows.notna().any(axis=1)]
+    rows = grid.iloc[begin:].dropna(how="all")
     lines = rows.index.to_numpy(np.int64) + 1
     frame = rows.reset_index(drop=True).infer_objects()
-    return _finished(file, frame, lines, layout, notes if len(filled) > 1 and file.sheet is None else [])
+    return _finished(file, frame, lines, layout, [note] if len(filled) > 1 and file.sheet is None else [])
 
 
 def _parquet(file: _File) -> Table:
     import pyarrow as pa
     import pyarrow.parquet as pq
 
-    found = pq.ParquetFile(io.BytesIO(file.data)).read()
-    columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in found.columns]
-    names = distinct(found.column_names)
+    table = pq.ParquetFile(io.BytesIO(file.data)).read()
+    columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]
+    names = distinct(table.column_names)
     frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)
     return Table(file.name, frame.set_axis(names, axis=1))
 
@@ -550,9 +495,9 @@ def _json(file: _File) -> Table:
                     raise DatasetCorrupt(f"line {number} of {file.name} is no JSON: {error}") from None
                 numbers.append(number)
         lines = np.array(numbers, np.int64)
-    strange = next((k for k, record in enumerate(records) if not isinstance(record, dict)), None)
-    if strange is not None:
-        raise DatasetCorrupt(f"record {strange + 1} of {file.name} is {records[strange]!r:.40}, expected an object")
+    for number, record in enumerate(records, 1):
+        if not isinstance(record, dict):
+            raise DatasetCorrupt(f"record {number} of {file.name} is {record!r:.40}, expected an object")
     nested = any(isinstance(value, dict) for record in records[:_SAMPLE] for value in record.values())
     frame = pd.json_normalize(records) if nested else pd.DataFrame(records)
     return Table(file.name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1), lines)

@@ -6,7 +6,10 @@ import importlib.metadata
 import re
 import sysconfig
 import unicodedata
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -18,9 +21,9 @@ from ...topology.encodings import encoding_of
 from ..space import TEXT_BYTES, Space, Variable
 from ..space import is_text as is_text
 from .cells import Cells, Table
-from .dataset import Dataset, find_column, label_column
-from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
-from .images import check_media, held_by, told
+from .dataset import Dataset, label_column
+from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
+from .images import check_media, held_by, name_files
 from .table import TABLE_SUFFIXES, read_cells
 
 
@@ -94,19 +97,19 @@ def load_texts(
     if (file is None) == (hub is None):
         raise DatasetOptionError("texts need `file`, the path of a folder or file, or `hub`, the name of a data set")
     table = _from_hugging_face(hub, stored=False) if hub is not None else _table_of(Path(str(file)), encoding)
-    frame, names = table.frame, list(table.frame.columns)
-    column = find_column(table.name, column, names)
+    frame, column = table.frame, table.find(column)
     if label is None and "folder" in frame and frame["folder"].nunique() > 1:
         label = "folder"
-    words = [None if c is None else Cells(frame[find_column(table.name, c, names)]).words() for c in (label, player)]
-    whole = np.logical_and.reduce([frame[column].notna(), *(found.rows >= 0 for found in words if found is not None)])
+    words = [None if c is None else Cells(frame[table.find(c)]).words() for c in (label, player)]
+    whole = np.logical_and.reduce([frame[column].notna(), *(w.rows >= 0 for w in words if w is not None)])
     kinds, owners = (None if w is None else np.array([*w.words, ""])[w.rows[whole]].tolist() for w in words)
     notes = table.notes
     if lacking := len(frame) - int(whole.sum()):
         needed = ", ".join(name for name in (column, label, player) if name is not None)
         notes = (*notes, f"{lacking:,} of {len(frame):,} texts were left out, as a cell is empty ({needed})")
     texts = [_plain(text) for text in frame[column][whole].astype(str)]
-    return _dataset(table.name, texts, kinds, owners, by=by, length=length, long=long, notes=notes)
+    dataset = _dataset(table.name, texts, kinds, owners, by=by, length=length, long=long)
+    return replace(dataset, notes=(*dataset.notes, *notes))
 
 
 def _plain(text: str) -> str:
@@ -142,14 +145,14 @@ def load_python_texts(
     _require_length(length)
     if rows < 1:
         raise DatasetOptionError(f"rows is {rows}, expected at least 1")
-    found, labels = [], []
+    chosen, labels = [], []
     for kind in dict.fromkeys(kinds):
         texts = _KINDS[kind](slice(None) if part == "all" else slice(int(part == "base"), None, 2))
         pieces = list(dict.fromkeys(piece for text in texts for piece in _pieces(text, "length", length)))
         spread = np.linspace(0, len(pieces) - 1, min(rows, len(pieces))).round().astype(int)
-        found += [pieces[k] for k in spread]
+        chosen += [pieces[k] for k in spread]
         labels += [kind] * len(spread)
-    return _dataset("python-texts", found, labels, None, by="text", length=length, long="split")
+    return _dataset("python-texts", chosen, labels, None, by="text", length=length, long="split")
 
 
 def _documentation(part: slice) -> list[str]:
@@ -159,26 +162,28 @@ def _documentation(part: slice) -> list[str]:
 
 
 _MODULES = 80
+_DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
 
 def _code(part: slice) -> list[str]:
     """Modules without comments and docstrings, which are no code."""
     files = sorted(Path(sysconfig.get_path("stdlib")).glob("[a-z]*.py"))[:_MODULES][part]
-    found = []
+    texts = []
     for file in files:
         tree = ast.parse(file.read_bytes())
         for node in ast.walk(tree):
-            if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
-                told = node.body and isinstance(node.body[0], ast.Expr) and isinstance(node.body[0].value, ast.Constant)
-                node.body = node.body[1:] or [ast.Pass()] if told else node.body
-        found.append(ast.unparse(tree))
-    return found
+            if isinstance(node, _DOCUMENTED):
+                match node.body:
+                    case [ast.Expr(ast.Constant()), *rest]:
+                        node.body = rest or [ast.Pass()]
+        texts.append(ast.unparse(tree))
+    return texts
 
 
 @functools.cache
 def _all_docstrings() -> list[str]:
     """Those of modules, classes and functions, a text for each module. To read them takes seconds."""
-    found = []
+    texts = []
     for file in sorted(Path(sysconfig.get_path("stdlib")).rglob("*.py")):
         if not _APART.isdisjoint(file.parts):
             continue
@@ -186,10 +191,9 @@ def _all_docstrings() -> list[str]:
             tree = ast.parse(file.read_bytes())
         except (SyntaxError, ValueError):  # tests of the parser itself
             continue
-        documented = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
-        said = [ast.get_docstring(node) for node in ast.walk(tree) if isinstance(node, documented)]
-        found.append("\n\n".join(text for text in said if text))
-    return [text for text in found if text]
+        docstrings = [ast.get_docstring(node) for node in ast.walk(tree) if isinstance(node, _DOCUMENTED)]
+        texts.append("\n\n".join(text for text in docstrings if text))
+    return [text for text in texts if text]
 
 
 _APART = {"test", "tests", "site-packages", "dist-packages", "idlelib"}
@@ -200,8 +204,7 @@ def _licences(part: slice) -> list[str]:
     packages = ("matplotlib", "numpy", "pillow", "pyarrow", "ray", "scikit-learn", "scipy")
     files: list[Any] = [file for package in packages for file in importlib.metadata.files(package) or []]
     named = [f for f in files if "dist-info" in f.parts[0] and re.match("licen[cs]e|copying|notice", f.name.lower())]
-    places = [Path(str(file.locate())) for file in named]
-    texts = [place.read_text("utf-8", "replace") for place in places]
+    texts = [Path(str(file.locate())).read_text("utf-8", "replace") for file in named]
     paragraphs = dict.fromkeys(piece for text in texts for piece in re.split(r"\n\s*\n", text))
     whole = list(paragraphs)  # many packages have the same licence
     return ["\n\n".join(whole[k : k + 20]) for k in range(0, len(whole), 20)][part]
@@ -216,16 +219,9 @@ _KINDS: Mapping[str, Callable[[slice], list[str]]] = {
 
 
 def _dataset(
-    name: str,
-    texts: Sequence[str],
-    kinds: Sequence[str] | None,
-    owners: Sequence[str] | None,
-    *,
-    by: str,
-    length: int,
-    long: str,
-    notes: Sequence[str] = (),
+    name: str, texts: list[str], kinds: list[str] | None, owners: list[str] | None, *, by: str, length: int, long: str
 ) -> Dataset:
+    """Cuts texts into rows, each of which has the kind and the owner of its text; see `load_texts`."""
     require_name("way to cut texts: by", by, ("line", "paragraph", "text", "length"))
     require_name("what happens to long texts: long", long, ("split", "cut"))
     _require_length(length)
@@ -236,9 +232,9 @@ def _dataset(
         for piece in _pieces(text, by, length):
             raw = piece.encode("utf-8", "replace")
             longer += len(raw) > length
-            found = _split(raw, length) if long == "split" else [_cut(raw, length).decode()]
-            rows += found
-            sources += [number] * len(found)
+            parts = _split(raw, length) if long == "split" else [_cut(raw, length).decode()]
+            rows += parts
+            sources += [number] * len(parts)
     if not rows:
         raise DatasetCorrupt(f"{name} holds no text")
     if len(rows) * length > _MOST_BYTES:
@@ -247,32 +243,24 @@ def _dataset(
             "texts, or a smaller options.length"
         )
     longest = "" if by == "length" else f"; {longer:,} {by}s were longer and were {long}"
-    made = [f"text: {len(rows):,} rows of at most {length} bytes{longest}"]
-    columns = []
-    variables, arrays = [text_variable(length)], {"text": encode_texts(rows, length)}
-    if kinds is not None:
-        known, numbers = np.unique(kinds, return_inverse=True)
-        variables.insert(0, Variable("label", "categorical", categories=max(len(known), 2)))
-        arrays["label"] = numbers[sources].astype(np.int32)
-        columns = [label_column(known.tolist(), "kinds")]
-        made.append(columns[0].note)
-    return Dataset(
-        name,
-        Space(tuple(variables)).batch(arrays),
-        None if kinds is None else "label",
-        owners=None if owners is None else np.array([owners[k] for k in sources]),
-        notes=(*made, *notes),
-        columns=tuple(columns),
-    )
+    note = f"text: {len(rows):,} rows of at most {length} bytes{longest}"
+    variable, encoded = text_variable(length), encode_texts(rows, length)
+    row_owners = None if owners is None else np.array([owners[k] for k in sources])
+    if kinds is None:
+        return Dataset(name, Space((variable,)).batch({"text": encoded}), owners=row_owners, notes=(note,))
+    words, labels = np.unique(kinds, return_inverse=True)
+    column = label_column(words.tolist(), "kinds")
+    space = Space((Variable("label", "categorical", categories=max(len(words), 2)), variable))
+    batch = space.batch({"label": labels[sources], "text": encoded})
+    return Dataset(name, batch, "label", owners=row_owners, notes=(note, column.note), columns=(column,))
 
 
 _MOST_BYTES = 1_000_000_000
 """Of all rows together, which take four times as much memory."""
 
 
-def _require_length(length: Any) -> None:
-    if isinstance(length, bool) or not isinstance(length, int) or not 1 <= length <= 1_000_000:
-        raise DatasetOptionError(f"length is {length!r}, expected a number of bytes from 1 to 1,000,000")
+def _require_length(length: int) -> None:
+    require_option("length", length, is_whole(length, 1, 1_000_000), "a number of bytes from 1 to 1,000,000")
 
 
 def _pieces(text: str, by: str, length: int) -> list[str]:
@@ -287,13 +275,13 @@ def _pieces(text: str, by: str, length: int) -> list[str]:
 
 def _split(raw: bytes, length: int) -> list[str]:
     """A text in pieces of at most `length` bytes, split between words where it can be."""
-    found = []
+    pieces = []
     while len(raw) > length:
         space = max(raw.rfind(b" ", 1, length + 1), raw.rfind(b"\n", 1, length + 1))
         part = raw[:space] if space > 0 else _cut(raw, length) or raw[:length]
-        found.append(part.decode("utf-8", "replace"))
+        pieces.append(part.decode("utf-8", "replace"))
         raw = raw[len(part) :].lstrip()
-    return [*found, raw.decode("utf-8", "replace")] if raw else found
+    return [*pieces, raw.decode("utf-8", "replace")] if raw else pieces
 
 
 def _cut(raw: bytes, length: int) -> bytes:
@@ -313,94 +301,72 @@ def _table_of(where: Path, encoding: str | None) -> Table:
         raise DatasetNotFound(f"there is no file or folder {where}")
     if where.name.lower().removesuffix(".gz").endswith(tuple(set(TABLE_SUFFIXES) - {".txt"})):
         return read_cells(where, encoding=encoding)
-    _require_room(where, [where])
-    text, guessed = _text_in(where, encoding)
-    if text is None:
+    texts, notes = _read_files(where, [where], encoding)
+    if not texts:
         raise DatasetCorrupt(f"{where} is no text; save it as plain text in UTF-8")
-    return Table(where.name, pd.DataFrame([{"text": text, "file": where.name}]), notes=_guesses({where.name: guessed}))
+    return Table(where.name, pd.DataFrame([{"text": texts[where], "file": where.name}]), notes=notes)
 
 
 def _folder(where: Path, encoding: str | None) -> Table:
     """The texts in a folder and its folders."""
     import pandas as pd
 
-    def inside(file: Path) -> tuple[str, ...]:
-        return file.relative_to(where).parts
-
-    files = sorted(f for f in where.rglob("*") if f.is_file() and not any(part[0] == "." for part in inside(f)))
+    parts = {file: file.relative_to(where).parts for file in where.rglob("*") if file.is_file()}
+    files = sorted(file for file in parts if not any(part[0] == "." for part in parts[file]))
     check_media(files, "texts")
-    _require_room(where, files)
-    rows, guesses, others = [], {}, []
-    deep = any(len(inside(file)) > 1 for file in files)
-    for file in files:
-        text, guessed = _text_in(file, encoding)
-        name = "/".join(inside(file))
-        if text is None:
-            others.append(file)
-            continue
-        guesses[name] = guessed
-        rows.append({"text": text, "folder": inside(file)[0] if "/" in name else None if deep else "", "file": name})
-    if not rows:
+    texts, notes = _read_files(where, files, encoding)
+    if not texts:
         raise DatasetCorrupt(f"{where} holds no text file ({len(files)} others); save texts as plain text in UTF-8")
-    there = {row["folder"] for row in rows}
-    for file in others:
-        if held_by(file) != "image" and len(inside(file)) > 1 and inside(file)[0] not in there:
+    folders = {file: parts[file][0] for file in files if len(parts[file]) > 1}
+    with_text = {folders.get(file) for file in texts}
+    for file, folder in folders.items():
+        if folder not in with_text and held_by(file) != "image":
             raise DatasetCorrupt(
                 f"{file} is no text, and no other file in its folder is; save it as plain text in UTF-8"
             )
-    notes = _guesses(guesses)
-    if others:
-        notes = (*notes, f"left out, as no text: {told(['/'.join(inside(file)) for file in others])}")
-    return Table(where.name, pd.DataFrame(rows), notes=notes)
+    if others := [file for file in files if file not in texts]:
+        notes = (*notes, f"left out, as no text: {name_files(others, where)}")
+    rows = [(text, folders.get(file) if folders else "", "/".join(parts[file])) for file, text in texts.items()]
+    return Table(where.name, pd.DataFrame(rows, columns=["text", "folder", "file"]), notes=notes)
 
 
-def _require_room(where: Path, files: Sequence[Path]) -> None:
-    """Refuses more text than memory holds, before any is read."""
-    size = sum(file.stat().st_size for file in files if held_by(file) != "image")
-    if size > _MOST_BYTES / 2:
+def _read_files(where: Path, files: Sequence[Path], encoding: str | None) -> tuple[dict[Path, str], tuple[str, ...]]:
+    """The texts of those files that hold one, and notes on the encodings that had to be guessed."""
+    files = [file for file in files if held_by(file) != "image"]
+    size = sum(file.stat().st_size for file in files)
+    if size > _MOST_BYTES / 2:  # more than memory holds
         raise DatasetCorrupt(
             f"{where} holds {size:,} bytes of text, expected at most {_MOST_BYTES // 2:,}; take a part of it"
         )
-
-
-def _guesses(found: Mapping[str, str]) -> tuple[str, ...]:
-    """Says which files were read in an encoding that their letters alone tell."""
-    files: dict[str, list[str]] = {}
-    for name, encoding in found.items():
-        if encoding:
-            files.setdefault(encoding, []).append(name)
-    return tuple(
-        f"no UTF-8, and read as {encoding}: {told(names)}; if letters are wrong, set options.encoding"
-        for encoding, names in files.items()
+    texts, guessed = {}, defaultdict(list)
+    for file in files:
+        try:
+            raw = file.read_bytes()
+        except OSError as error:
+            raise unreadable(file, error) from error
+        codec = encoding
+        if codec is None:
+            if b"\0" not in raw:
+                with suppress(UnicodeDecodeError):
+                    texts[file] = raw.decode("utf-8-sig")
+                    continue
+            codec = encoding_of(raw if len(raw) <= _START else raw[: raw.rfind(b"\n", 0, _START) + 1 or _START])
+            if codec is None:
+                continue
+            if not codec.startswith("utf"):
+                guessed[codec].append(file)
+        try:
+            texts[file] = raw.decode(codec)
+        except (UnicodeDecodeError, LookupError) as error:
+            raise DatasetCorrupt(f"{file} cannot be read as {codec} ({error}); set options.encoding") from error
+    folder = where if where.is_dir() else where.parent
+    return texts, tuple(
+        f"no UTF-8, and read as {codec}: {name_files(some, folder)}; if letters are wrong, set options.encoding"
+        for codec, some in guessed.items()
     )
 
 
-_START = 1 << 20
-
-
-def _text_in(file: Path, encoding: str | None) -> tuple[str | None, str]:
-    """The text in a file, None where it holds something else; and its encoding, if that had to be guessed."""
-    if held_by(file) == "image":
-        return None, ""
-    try:
-        raw = file.read_bytes()
-    except OSError as error:
-        raise DatasetNotFound(f"{file} cannot be read: {error.strerror or error}") from error
-    guessed = ""
-    if encoding is None:
-        try:
-            if b"\0" not in raw:
-                return raw.decode("utf-8-sig"), ""
-        except UnicodeDecodeError:
-            pass
-        encoding = encoding_of(raw if len(raw) <= _START else raw[: raw.rfind(b"\n", 0, _START) + 1 or _START])
-        if encoding is None:
-            return None, ""
-        guessed = "" if encoding.startswith("utf") else encoding
-    try:
-        return raw.decode(encoding), guessed
-    except (UnicodeDecodeError, LookupError) as error:
-        raise DatasetCorrupt(f"{file} cannot be read as {encoding} ({error}); set options.encoding") from error
+_START = 1 << 20  # bytes of a file from which its encoding is guessed
 
 
 def _from_hugging_face(name: str, *, stored: bool) -> Table:
@@ -415,16 +381,16 @@ def _from_hugging_face(name: str, *, stored: bool) -> Table:
             "install '.[language-models]', or make install-dev in a checkout"
         ) from None
     try:
-        found = datasets.load_from_disk(name) if stored else datasets.load_dataset(name)
+        loaded = datasets.load_from_disk(name) if stored else datasets.load_dataset(name)
     except Exception as error:  # of the hub, of the disk, of pyarrow
         raise DatasetNotFound(
             f"data set {name!r} cannot be loaded ({type(error).__name__}: {error!s:.200}); without a connection give "
             "`file`, a folder that save_to_disk wrote, or set HF_HOME to a cache that holds it"
         ) from error
     called = Path(name).name if stored else name
-    if not isinstance(found, Mapping):
-        return Table(called, _cells_of(found))
-    parts = [_cells_of(part).assign(split=split) for split, part in found.items()]
+    if not isinstance(loaded, Mapping):
+        return Table(called, _cells_of(loaded))
+    parts = [_cells_of(part).assign(split=split) for split, part in loaded.items()]
     return Table(called, pd.concat(parts, ignore_index=True))
 
 

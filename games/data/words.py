@@ -13,7 +13,7 @@ from numpy.typing import ArrayLike, NDArray
 from ...topology import require_name
 from ..space import Space, Variable
 from .dataset import Dataset
-from .errors import DatasetNotFound, DatasetOptionError
+from .errors import DatasetNotFound, DatasetOptionError, require_option
 
 SERBIAN_LATIN = "abvgdđežzijklǉmnǌoprstćufhcčǆš"
 """Gaj's alphabet, in the order of the Cyrillic one; `ǉ, ǌ, ǆ` are written as two letters each."""
@@ -205,8 +205,7 @@ class Lexicon:
         Raises:
             DatasetOptionError: fewer than one row.
         """
-        if not isinstance(rows, int) or rows < 1:
-            raise DatasetOptionError(f"rows is {rows!r}, expected a whole number of at least 1")
+        require_option("rows", rows, isinstance(rows, int) and rows >= 1, "a whole number of at least 1")
         rng = np.random.default_rng(np.random.SeedSequence(seed))
         drawn = [rng.choice(len(words.frequencies), rows, p=words.frequencies) for words in self.lists]
         arrays: dict[str, NDArray[Any]] = {"language": np.repeat(np.arange(len(self.lists)), rows)}
@@ -222,8 +221,7 @@ class Lexicon:
     @classmethod
     def read(cls, languages: Sequence[str], *, length: int = 12, top: int = 5000) -> "Lexicon":
         """The lexicon of these languages from wordfreq; see `read_word_list`."""
-        if isinstance(languages, str):
-            raise DatasetOptionError(f"languages is {languages!r}, expected a list of codes, such as [en, de]")
+        require_option("languages", languages, not isinstance(languages, str), "a list of codes, such as [en, de]")
         return cls(tuple(read_word_list(code, length=length, top=top) for code in languages), length)
 
 
@@ -238,8 +236,7 @@ def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordL
     Raises: as `load_words`.
     """
     for name, value in (("length", length), ("top", top)):
-        if not isinstance(value, int) or value < 1:
-            raise DatasetOptionError(f"{name} is {value!r}, expected a whole number of at least 1")
+        require_option(name, value, isinstance(value, int) and value >= 1, "a whole number of at least 1")
     words, frequencies = _frequent(language, 2 * top + 1000)  # some are left out
     scripts: dict[str, float] = defaultdict(float)
     for letter, frequency in _letters(words[:_FIRST], frequencies).items():
@@ -289,8 +286,7 @@ def _frequent(language: str, most: int) -> tuple[list[str], list[float]]:
             f"word lists need the extra 'languages', and {error.name} is not installed: pip install "
             "'.[languages]', or make install-dev in a checkout"
         ) from None
-    known = {*wordfreq.available_languages("small"), "sr"}
-    require_name("language", str(language), known)
+    require_name("language", str(language), {*wordfreq.available_languages("small"), "sr"})
     # wordfreq keeps Serbian in Latin letters, in one list with Bosnian and Croatian.
     buckets = wordfreq.get_frequency_list("sh" if language == "sr" else language, "small")
     words: list[str] = []
@@ -305,11 +301,11 @@ def _frequent(language: str, most: int) -> tuple[list[str], list[float]]:
 
 def _letters(words: Sequence[str], frequencies: Sequence[float]) -> dict[str, float]:
     """How often each letter comes in running text."""
-    found: dict[str, float] = defaultdict(float)
+    totals: dict[str, float] = defaultdict(float)
     for word, frequency in zip(words, frequencies, strict=False):
         for letter in word:
-            found[letter] += frequency
-    return found
+            totals[letter] += frequency
+    return totals
 
 
 @cache

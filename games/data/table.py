@@ -184,17 +184,18 @@ def _delimited(file: _File) -> Table:
     encoding = file.encoding or encoding_of(file.data)
     if encoding is None:
         raise DatasetCorrupt(f"{file.name} is no text; save it as CSV UTF-8")
+    stream = io.TextIOWrapper(io.BytesIO(file.data), encoding, newline="")
     try:
-        with io.TextIOWrapper(io.BytesIO(file.data), encoding, newline="") as stream:
-            head = list(islice(stream, 2 * _SAMPLE))
-            start = [line for line in head if line.strip()]
-            start = start[: max(_FEW_ROWS, _SAMPLE_LETTERS // max(map(len, start), default=1))]
-            separator = _separator(file, start)
-            rows = _rows(chain(head, stream), separator)
-            layout = _find_layout(file, list(islice(rows, len(start) + 1)), separator, start)
-            frame, lines = _frame(file, layout, chain(layout.rows, rows))
+        head = list(islice(stream, 2 * _SAMPLE))
+        start = [line for line in head if line.strip()]
+        start = start[: max(_FEW_ROWS, _SAMPLE_LETTERS // max(map(len, start), default=1))]
+        separator = _separator(file, start)
+        rows = _rows(chain(head, stream), separator)
+        layout = _find_layout(file, list(islice(rows, len(start) + 1)), separator, start)
+        frame, lines = _frame(file, layout, chain(layout.rows, rows))
     except UnicodeDecodeError as error:
-        line = file.data[: error.start].count(b"\n") + 1
+        position = stream.buffer.tell() - len(error.object) + error.start  # the error knows only the last block read
+        line = file.data.count(b"\n", 0, position) + 1
         raise DatasetCorrupt(f"line {line} of {file.name} is not {encoding}; set the option encoding") from error
     note = f"{file.name} is no UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
     guessed = file.encoding is None and not encoding.startswith("utf")

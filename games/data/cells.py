@@ -353,7 +353,7 @@ class Cells:
         if month_first and not np.array_equal(days, month_first[0][1], equal_nan=True):
             if day_first not in (True, False):
                 raise self._unclear(
-                    self._row_with(int((days != month_first[0][1]).argmax())),
+                    self._row_with(int((np.isfinite(days) & (days != month_first[0][1])).argmax())),
                     "nothing says whether the day or the month comes first; set the option day_first to true or false",
                 )
             if not day_first:

@@ -266,3 +266,8 @@ def test_a_byte_of_another_encoding_is_refused_by_its_line(tmp_path: Path, rows:
     text = "a,b\n" + "1,Bern\n" * rows + "2,Köln\n3,Bern\n"
     with pytest.raises(DatasetCorrupt, match=f"line {rows + 2} of rivers.csv is not utf-8"):
         read(tmp_path, text.encode("cp1252"), encoding="utf-8")
+
+
+def test_a_gap_is_not_named_as_the_unclear_date(tmp_path: Path) -> None:
+    with pytest.raises(DatasetCorrupt, match="line 3 of rivers.csv: a is '01/02/2024'"):
+        read(tmp_path, "a,b\n?,x\n01/02/2024,x\n03/04/2024,y\n")

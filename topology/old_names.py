@@ -194,7 +194,7 @@ def _advice(thing: Any) -> str:
 def warn_old(what: str, advice: str) -> None:
     """Tells the program that uses something old, wherever it does, what to use today."""
     level, frame = 1, sys._getframe()
-    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith(f"{_ROOT}."):
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith((f"{_ROOT}.", "dataclasses")):
         level, frame = level + 1, frame.f_back
     warnings.warn(f"{what} is from an earlier version: {advice}", DeprecationWarning, stacklevel=level)
 
@@ -242,7 +242,8 @@ def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T
         def taking(*arguments: Any, **options: Any) -> Any:
             for old in renamed.keys() & options.keys():
                 new = renamed[old]
-                if new in options:
+                # `dataclasses.replace` adds every field that it was not given, under today's name
+                if new in options and sys._getframe(1).f_globals.get("__name__") != "dataclasses":
                     raise TypeError(f"{title}() got {old!r} and {new!r}, which are the same; leave out {old!r}")
                 warn_old(f"{old!r} of {title}()", f"it is now {new!r}")
                 options[new] = options.pop(old)

@@ -81,7 +81,7 @@ def _band(run: Run, times: NDArray[np.float64]) -> tuple[Any, Any, Any] | None:
 
 _MEASURED: tuple[tuple[str, str, Callable[[Measurement], Sequence[Any]]], ...] = (
     ("total variation to the predicted mixture", "total variation", lambda m: m.total_variations),
-    ("total variation to what its messages let expect", "total variation", lambda m: m.surprises),
+    ("total variation to what its messages let expect", "total variation", lambda m: m.distance_to_expected),
     (
         "variety of what players generate",
         "variance ÷ that of real rows",

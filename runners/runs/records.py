@@ -287,8 +287,12 @@ def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArra
 
 def distances_to_expected(outcome: Outcome) -> pa.Table | None:
     """The table `surprises` of a run; None where no class shares are expected."""
-    measured = [m for m in outcome.measurements if m.surprises]
-    rows = [(m.time, str(p), distance) for m in measured for p, distance in zip(m.players, m.surprises, strict=True)]
+    measured = [m for m in outcome.measurements if m.distance_to_expected]
+    rows = [
+        (m.time, str(p), distance)
+        for m in measured
+        for p, distance in zip(m.players, m.distance_to_expected, strict=True)
+    ]
     return pa.table(list(map(list, zip(*rows, strict=True))), schema=DISTANCE_SCHEMA) if rows else None
 
 

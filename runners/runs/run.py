@@ -383,7 +383,9 @@ class Run:
         if table is None:
             return tuple(measured)
         by_key = {(row["time"], row["player"]): row["total_variation"] for row in table.to_pylist()}
-        return tuple(replace(m, surprises=tuple(by_key.get((m.time, str(p))) for p in m.players)) for m in measured)
+        return tuple(
+            replace(m, distance_to_expected=tuple(by_key.get((m.time, str(p))) for p in m.players)) for m in measured
+        )
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:

@@ -197,7 +197,7 @@ class Session:
         return self._ready.playthrough(
             keep_states=self._plan.play.runner != "fleet" and self._plan.data.where == "driver",
             history=history() if resumed else (),
-            looked=read_measurements(self._run.records) if resumed else (),
+            earlier_measurements=read_measurements(self._run.records) if resumed else (),
             **options,
         )
 

@@ -5,6 +5,7 @@ import copy
 import importlib
 import json
 import warnings
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -94,6 +95,14 @@ def test_what_is_called_otherwise_does_the_same(name):
 def test_an_argument_is_not_taken_under_both_names():
     with pytest.raises(TypeError, match="which are the same; leave out 'keep'"):
         games.Gossip(keep=1, memory=1)
+
+
+def test_a_field_is_replaced_by_its_old_name():
+    outcome = runners.play(GAME, moves=2)
+    with pytest.warns(DeprecationWarning, match="it is now 'measurements'") as caught:
+        changed = replace(outcome, looks=())
+    assert (len(outcome.measurements), changed.measurements) == (2, ())
+    assert caught[0].filename == __file__
 
 
 def test_a_call_with_more_arguments_than_today_goes_through_its_old_function():

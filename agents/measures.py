@@ -66,6 +66,8 @@ class PlayerView:
         privacy: what it has spent of its budget of privacy; None for a player without.
         heard: a log of its moves since the last observation with what they learned from, see `evaluation.take_moves`;
             None where the engine does not tell.
+        name: the player, in the report of an actor; elsewhere the position of a view says whose it is.
+        sent: the number of the messages of `bytes`, in the report of an actor.
     """
 
     moves: int
@@ -77,6 +79,8 @@ class PlayerView:
     shares: Mapping[Hashable, float] | None = None
     privacy: PrivacySpent | None = None
     heard: NDArray[np.int32] | None = None
+    name: Hashable = None
+    sent: int = 0
     letters = old_member("received")
 
 

@@ -25,9 +25,10 @@ _ROOMS = ("agents", "games", "runners", "topology")
 _MOVED: dict[str, dict[str, str]] = {
     "agents": {
         "agents": "Seat=Blueprint seats=blueprints",
-        "agents.actors": "Failure HostPlan PlayerReport Report",
+        "agents.actors": "Failure HostPlan Report",
         "agents.evaluation": "RegretEstimate Scores score=score_model",
         "agents.guard": "Guard Weighed=Weights",
+        "agents.measures": "PlayerReport=PlayerView",
         "agents.messages": "Letter=Received Mailbox",
         "agents.models": (
             "IdentifierError LanguageIdentifier LanguageShares Ledger=GradientAccountant PrivacyPlan allocate "
@@ -38,6 +39,7 @@ _MOVED: dict[str, dict[str, str]] = {
         "agents.streams": "PURPOSES stream",
         "games.adversaries": "Occasion Speech Way=Attack",
     },
+    "agents.actors": {"agents.measures": "PlayerReport=PlayerView"},
     "agents.models": {
         "agents.models.neural": (
             "ARCHITECTURES Architecture ArchitectureError CONDITIONAL_ARCHITECTURES ConditionalArchitecture "

@@ -1,4 +1,3 @@
 from .plan import Failure as Failure
 from .plan import HostPlan as HostPlan
-from .plan import PlayerReport as PlayerReport
 from .plan import Report as Report

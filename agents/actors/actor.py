@@ -3,6 +3,7 @@
 import asyncio
 import os
 from collections.abc import Callable, Container, Hashable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, TypeVar, final
 
 import numpy as np
@@ -20,7 +21,7 @@ from ..player import Player
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
 from .host import Host, SideThread
-from .plan import HostPlan, PlayerReport, Report
+from .plan import HostPlan, Report
 from .synchronous import Parcel, SynchronousPlay
 from .transport import Envelope, Outbox, Packet, messages_in, pack
 
@@ -224,10 +225,12 @@ class PlayerActor:
     async def report(self) -> Report:
         """Counts and failures of the actor, and a report of each player."""
         self._gossip.raise_if_crashed()
-        players = []
-        for name, player in list(self._host.players.items()):
-            view = vars(view_player(player, self._mean)) | {"bytes": self._host.bytes[name]}
-            players.append(PlayerReport(**view, name=name, sent=self._host.sent[name]))
+        players = [
+            replace(
+                view_player(player, self._mean), name=name, sent=self._host.sent[name], bytes=self._host.bytes[name]
+            )
+            for name, player in list(self._host.players.items())
+        ]
         return Report(
             process=os.getpid(),
             incarnation=self._checkpointer.incarnation,

@@ -170,19 +170,6 @@ class Failure:
 
 
 @dataclass(frozen=True, eq=False)
-class PlayerReport(PlayerView):
-    """A `PlayerView` on its way from an actor to the supervisor, with the two fields that only this way needs.
-
-    Arguments:
-        name: the player.
-        sent: messages delivered to neighbours, whose `bytes` are known too.
-    """
-
-    name: Hashable = None
-    sent: int = 0
-
-
-@dataclass(frozen=True, eq=False)
 class Report:
     """What the supervisor reads of an actor at one moment.
 
@@ -201,7 +188,7 @@ class Report:
     process: int
     incarnation: int
     graph_index: int
-    players: Sequence[PlayerReport]
+    players: Sequence[PlayerView]
     superseded: int
     unreachable: int
     failure: Failure | None = None

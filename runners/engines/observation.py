@@ -254,6 +254,14 @@ class Measurements:
         spacing = moves / (self.count - 1)
         return math.floor(now / spacing + 1e-9) > math.floor(before / spacing + 1e-9)
 
+    def asks_regrets(self, *, first: bool) -> bool:
+        """Whether a measurement estimates regrets; the one before the first move never does."""
+        return bool(self.regret_steps) and not first
+
+    def asks_figures(self, *, first: bool, last: bool) -> bool:
+        """Whether a measurement asks for the figures of `agents.measures`."""
+        return last or (self.count > 2 and not first)
+
 
 def measured(
     players: Mapping[Hashable, Player], measurements: Measurements, *, first: bool, last: bool
@@ -262,7 +270,7 @@ def measured(
     fields: dict[str, Any] = {}
     if measurements.rows:
         fields["samples"] = {name: evaluation.measure(p, measurements.rows) for name, p in players.items()}
-    if measurements.regret_steps and not first:
+    if measurements.asks_regrets(first=first):
         steps = measurements.regret_steps
         fields["regret_estimates"] = {name: evaluation.estimate_regret(p, steps) for name, p in players.items()}
     if measurements.test is not None:
@@ -271,6 +279,6 @@ def measured(
             for name, p in players.items()
             if (rows := measurements.test_of(name)) is not None
         }
-    if last or (measurements.count > 2 and not first):
+    if measurements.asks_figures(first=first, last=last):
         fields["figures"] = {name: figures(p) for name, p in players.items()}
     return fields

@@ -388,12 +388,12 @@ class Supervisor:
             fields["samples"] = {
                 p: None if drawn.get(p) is None else self._game.space(p).batch(drawn[p]) for p in self._game.players
             }
-        if measurements.regret_steps and not first:
+        if measurements.asks_regrets(first=first):
             fields["regret_estimates"] = self._answers("estimate_regret", measurements.regret_steps)
         if self._tests:
             by_actor = self.call("score", each=test_arguments)
             fields["scores"] = {p: score for scores in by_actor.values() for p, score in scores.items()}
-        if last or (measurements.count > 2 and not first):
+        if measurements.asks_figures(first=first, last=last):
             fields["figures"] = self._answers("figures")
         return fields
 

@@ -4,12 +4,13 @@ from collections.abc import Mapping
 
 import pytest
 
-from nashgossip.agents.actors import PlayerReport, Report
+from nashgossip.agents.actors import Report
+from nashgossip.agents.measures import PlayerView
 from nashgossip.runners.engines.cluster.supervisor import Counts
 
 
 def report(moves: Mapping[str, int], sent: int = 0, undelivered: int = 0) -> Report:
-    players = [PlayerReport(made, None, {}, {}, 0.0, 10 * sent, name=name, sent=sent) for name, made in moves.items()]
+    players = [PlayerView(made, None, {}, {}, 0.0, 10 * sent, name=name, sent=sent) for name, made in moves.items()]
     return Report(1, 0, 0, players, superseded=undelivered, unreachable=0)
 
 

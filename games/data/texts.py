@@ -275,13 +275,16 @@ def _pieces(text: str, by: str, length: int) -> list[str]:
 
 def _split(raw: bytes, length: int) -> list[str]:
     """A text in pieces of at most `length` bytes, split between words where it can be."""
-    pieces = []
-    while len(raw) > length:
-        space = max(raw.rfind(b" ", 1, length + 1), raw.rfind(b"\n", 1, length + 1))
-        part = raw[:space] if space > 0 else _cut(raw, length) or raw[:length]
+    pieces, start = [], 0  # a position, as a copy of the rest for each piece would take quadratic time
+    while len(raw) - start > length:
+        window = raw[start : start + length + 1]
+        space = max(window.rfind(b" ", 1), window.rfind(b"\n", 1))
+        part = window[:space] if space > 0 else _cut(window, length) or window[:length]
         pieces.append(part.decode("utf-8", "replace"))
-        raw = raw[len(part) :].lstrip()
-    return [*pieces, raw.decode("utf-8", "replace")] if raw else pieces
+        start += len(part)
+        while raw[start : start + 1].isspace():
+            start += 1
+    return [*pieces, raw[start:].decode("utf-8", "replace")] if start < len(raw) else pieces
 
 
 def _cut(raw: bytes, length: int) -> bytes:

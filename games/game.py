@@ -417,6 +417,20 @@ def rows_held(memory: Memory, messages: float, rows: Any) -> Any:
     return messages * rows if memory.budget is None else np.minimum(memory.budget, messages * rows)
 
 
+def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
+    """α_ii, `[N]`, and W, `[N, N]`, after each player's echo e has taken its share: (1 − e) α_ii, (1 − e) W + e I."""
+    graph = game.graph
+    own = topology.self_weights(graph)
+    w = topology.listening_matrix(graph, sparse=True) if sparse else topology.listening_matrix(graph)
+    echo = np.array([game.specs[player].gossip.echo for player in graph], np.float64)
+    if echo.any():
+        from scipy.sparse import diags_array  # not at import: a process that only builds players needs no SciPy
+
+        own = (1 - echo) * own
+        w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr() if sparse else np.diag(1 - echo) @ w + np.diag(echo)
+    return own, w
+
+
 def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = False) -> tuple[Array, Any]:
     """What the moves of all players learn from: weights of private rows, `[N]`, and of what is heard, `[N, N]`.
 
@@ -425,24 +439,15 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
             nothing the private rows are a vanishing share in the end.
         sparse: whether to return the second as a `scipy.sparse.csr_array`.
     """
-    from ..topology import listening_matrix, self_weights  # with scipy, which no process needs that only builds players
-
-    graph, players = game.graph, game.players
-    own, w = self_weights(graph), listening_matrix(graph, sparse=True) if sparse else listening_matrix(graph)
-    gossip = [game.specs[player].gossip for player in players]
-    echo = np.array([one.echo for one in gossip])
-    if echo.any():
-        from scipy.sparse import diags_array
-
-        own = (1 - echo) * own
-        w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr() if sparse else np.diag(1 - echo) @ w + np.diag(echo)
+    own, w = weights_with_echo(game, sparse=sparse)
+    gossip = [game.specs[player].gossip for player in game.players]
     by_rows = [k for k, one in enumerate(gossip) if one.weights == "rows"]
     if not by_rows:
         return own, w
     if sparse:
         raise GameError("gossip.weights are rows, which theory knows of games of up to 2,000 players only")
     private = own_rows(game) * (own > 0)
-    samples = np.array([game.specs[player].samples for player in players], np.float64)
+    samples = np.array([game.specs[player].samples for player in game.players], np.float64)
     for k in by_rows:
         heard = np.asarray(w[k] > 0)
         held = np.zeros(len(w))

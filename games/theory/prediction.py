@@ -12,7 +12,7 @@ from ...topology import named, spectral_radius
 from ...topology.old_names import takes_old, warn_old
 from ..families.base import Array
 from ..families.discrete import TableSizeError
-from ..game import Game
+from ..game import Game, weights_with_echo
 from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
 from .noise_floor import simulate_schedule, stationary_covariance
 from .replay import Replay
@@ -80,7 +80,7 @@ class Prediction:
 
     Arguments:
         schedule: the schedule predicted for.
-        spectral_radius: ρ(W) of the graph.
+        spectral_radius: ρ(W), with `Gossip.echo` on the diagonal of W.
         asymptotic_rate: slope of the log-error for a start in general position: log ρ in rounds, ρ − 1 on Poisson
             clocks; see `schedule.mode_rates` for the others.
         rate: slope of the slowest mode that this start lifts so far above the noise that a run can measure it (5 times,
@@ -137,7 +137,7 @@ def predict(
         schedule = "rounds"
     if isinstance(schedule, str):
         schedule = named("schedule", schedule, _SCHEDULES)
-    radius = spectral_radius(game.graph)
+    radius = game_radius(game)
     unknown = Prediction(schedule, radius)
     try:
         closed_form = closed_form or closed_form_of(game)
@@ -150,7 +150,7 @@ def predict(
         # weights change for ever, or what passes is no linear function of the means, nor the variance of a pool
         return unknown
     if any(game.specs[p].gossip.echo or game.specs[p].gossip.weights == "rows" for p in game.players):
-        radius = _damped_radius(np.ones(len(game.players)), closed_form.listening)  # not that of the graph
+        radius = _damped_radius(np.ones(len(game.players)), closed_form.listening)  # of the W that the modes belong to
     steps = [game.specs[p].step for p in game.players]
     if all(s.horizon is not None for s in steps):
         return Prediction(schedule, radius, floors=np.zeros(len(steps)), noise_floor_rms=0.0)
@@ -168,6 +168,11 @@ def predict(
     elif schedule.simulate:
         floors = simulate_schedule(game, closed_form, schedule)
     return Prediction(schedule, radius, asymptotic, rate, floors, rms(floors), mode, samples_factor=factor)
+
+
+def game_radius(game: Game) -> float:
+    """ρ(W) of the α of a game and the echoes of its players, whatever their models."""
+    return spectral_radius(weights_with_echo(game, sparse=True)[1])
 
 
 def _covariance(eta: Array, samples: Array, closed_form: ClosedForm, schedule: Schedule) -> Array | None:
@@ -275,7 +280,7 @@ def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm)
     The mode to measure the slope on is that of the largest eigenvalue, from when play without noise follows it within
     2 %, if it is then still 5 times above its noise for 3 units of time.
     """
-    radius = spectral_radius(game.graph)
+    radius = game_radius(game)
     unknown = Prediction(schedule, radius)
     if not schedule.prompt or schedule.fresh or any(s.horizon is not None for s in closed_form.game.steps):
         return unknown

@@ -1,5 +1,7 @@
 """Players who hear themselves, count rows, or draw new ones: play is held against every formula that there is."""
 
+from dataclasses import replace
+
 import networkx as nx
 import numpy as np
 import pytest
@@ -12,14 +14,16 @@ from nashgossip.games import (
     Gossip,
     Memory,
     PlayerSpec,
+    StepSize,
     Stream,
     equilibrium,
     predict,
 )
+from nashgossip.games.adversaries import Near, Verifier
 from nashgossip.games.theory import NoClosedFormError, predict_collapse
 from nashgossip.runners import play
 from nashgossip.runners.engines.network import Duration, Network
-from nashgossip.topology import attach_alpha
+from nashgossip.topology import attach_alpha, spectral_radius
 
 FAMILY = Bernoulli((200,))
 GRAPHS = {"alone": nx.empty_graph(1), "pair": nx.path_graph(2), "star": nx.star_graph(3), "ring": nx.cycle_graph(5)}
@@ -72,6 +76,24 @@ def test_the_formula_for_clocks_knows_streams():
 
 def test_an_echo_leaves_the_equilibrium_where_it_is():
     assert equilibrium(game(echo=0.7)) == pytest.approx(equilibrium(game()), abs=1e-12)
+
+
+@pytest.mark.parametrize(
+    "first",
+    [{}, {"step": StepSize(horizon=5.0)}, {"verifier": Verifier(Near())}, {"model": lambda: FAMILY}],
+    ids=["closed form", "one step decreases", "verifier", "black box"],
+)
+def test_the_spectral_radius_counts_the_echo_also_where_no_rate_is_known(first):
+    def radius(echo):
+        ring = game(echo=echo)
+        return predict(Game(ring.graph, {**ring.specs, 0: replace(ring.specs[0], **first)})).spectral_radius
+
+    assert radius(0.4) == pytest.approx(0.4 + 0.6 * 0.7)
+    assert radius(0.0) == spectral_radius(game().graph)
+
+
+def test_a_player_that_hears_only_itself_has_spectral_radius_one():
+    assert predict(game("alone", echo=1.0, anchored=False)).spectral_radius == 1.0
 
 
 def test_who_pools_all_rows_agrees_in_the_end():

@@ -425,7 +425,8 @@ def _remembered(
             entries += [(j, weight, -2 - e)] if known[e] else []
         rows.append(entries)
     width = max(map(len, rows), default=0)
-    whole = np.array([row + [(0, 0.0, -1)] * (width - len(row)) for row in rows], np.float64).reshape(-1, width, 3)
+    whole = np.array([row + [(0, 0.0, -1)] * (width - len(row)) for row in rows], np.float64)
+    whole = whole.reshape(len(rows), width, 3)
     return whole[..., 0].astype(np.int64), whole[..., 1], whole[..., 2].astype(np.int64)
 
 
@@ -519,7 +520,9 @@ class _States:
         real = messages != -1
         count = np.bincount(np.repeat(np.arange(len(players)), heard)[real], minlength=len(players))
         # memory e is coded as -2 - e, and has row N + e of the state
-        rows = np.where(messages >= 0, self._row[messages], len(self._samples) - 2 - messages)[real]
+        rows = len(self._samples) - 2 - messages
+        rows[messages >= 0] = self._row[messages[messages >= 0]]
+        rows = rows[real]
         learned = csr_array(
             (weights[real], rows, np.concatenate([[0], np.cumsum(count)])), shape=(len(players), len(self._state))
         )

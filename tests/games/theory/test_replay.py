@@ -174,6 +174,15 @@ def test_moves_that_come_twice_count_once_and_missing_ones_are_noticed() -> None
             replay(game, again, made)
 
 
+@pytest.mark.parametrize("memory", ["replace", "accumulate"])
+def test_players_that_hear_nothing_stay_at_their_own_data(memory: str) -> None:
+    game = game_of(Gaussian((3,)), gossip=Gossip(memory=memory))
+    late = Network(link=Link(latency=Duration("exponential", mean=1e9)))
+    log, made, means = played(game, moves=3, network=late)
+    errors = ((means - ClosedForm.of(game).equilibrium) ** 2).mean(axis=2)
+    assert replay(game, log, made).squares == pytest.approx(errors)
+
+
 def test_no_schedule_tells_what_a_defence_does() -> None:
     game = game_of(Gaussian((3,)), defence=Defence(clip=0.3))
     log, made, _ = played(game, rounds, moves=6)

@@ -12,8 +12,8 @@ at the records.
 from array import array
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
-from typing import Any, final
+from itertools import islice, pairwise
+from typing import Any, TypeAlias, final
 
 import networkx as nx
 import numpy as np
@@ -21,29 +21,31 @@ from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily
 from ..game import Game, drawing_noise, heard_by, own_rows, rows_held
-from ..player_spec import Memory, PlayerSpec
+from ..player_spec import Gossip, PlayerSpec
 from .equilibrium import ClosedForm, is_of_bits
+
+_Integers: TypeAlias = NDArray[np.int64]
 
 _HISTORIES = 256
 """Random histories from which standard errors are taken."""
 
 _MOST_EXACT = 4096
-"""Messages up to whose number the noise of each is followed alone; of more, histories of all of them are drawn."""
+"""The most sources of noise that are followed one by one. Beyond, the random histories stand for them."""
 
 _MOST_MOVES = 2_000_000
-"""Moves up to whose number a run is replayed."""
+"""The most moves of a run that is replayed."""
 
 _AHEAD = 8
 """Records by which one player may be ahead of another."""
 
-_MOST_UNSAID = 100_000
-"""Messages that a player may have written since its last move on record."""
+_MOST_UNLOGGED = 100_000
+"""Messages that a player may have written since its last logged move."""
 
 _NEGLIGIBLE = 1e-12
-"""Share of the variance of the noise below which a squared error of the mean is of no account."""
+"""A squared bias below this share of the variance counts as 0."""
 
-_SHARED = 7
-"""Of the random numbers that stand for rows which all draw alike."""
+_SHARED_SEED = 7
+"""Seed of the noise of private rows that all players draw alike."""
 
 _ROWS = 400
 """Rows from which the number of independent statistics is estimated."""
@@ -59,12 +61,12 @@ class ReplayError(ValueError):
 def stack_moves(parts: Sequence[NDArray[np.int32]]) -> NDArray[np.int32]:
     """Rows of several logs of one player as one array; those of fewer neighbours end in -1."""
     width = max((part.shape[1] for part in parts), default=3)
-    made = np.full((sum(map(len, parts)), width), -1, np.int32)
+    stacked = np.full((sum(map(len, parts)), width), -1, np.int32)
     end = 0
     for part in parts:
         begin, end = end, end + len(part)
-        made[begin:end, : part.shape[1]] = part
-    return made
+        stacked[begin:end, : part.shape[1]] = part
+    return stacked
 
 
 @final
@@ -86,7 +88,7 @@ class MoveLog:
     def __init__(self, players: int) -> None:
         self._numbers = [array("i") for _ in range(players)]
         self._widths = [2] * players
-        self._made = [0] * players
+        self._counts = [0] * players
         self._moves = 0
         self.lack = ""
 
@@ -101,28 +103,21 @@ class MoveLog:
         if rows is None:
             self._give_up("it is not on record what the moves learned from")
         elif len(rows):
-            again = self._made[player] + 1 - int(rows[0, 0])
-            if again or rows.shape[1] - 1 != self._widths[player]:
-                rows = self._continued(player, rows, again)
-            self._numbers[player].frombytes(rows[:, 1:].tobytes())
-            self._made[player] += len(rows)
+            # a player that was restored from a checkpoint reports some moves a second time
+            overlap = self._counts[player] + 1 - int(rows[0, 0])
+            rows = rows[:, 1:]
+            if overlap or rows.shape[1] != self._widths[player]:  # rare, so that it may copy the player's log
+                logged, rows = np.split(stack_moves([self.of(player), rows]), [self._counts[player]])
+                if overlap < 0 or not np.array_equal(logged[len(logged) - overlap :][: len(rows)], rows[:overlap]):
+                    self._give_up("a player was taken back to a checkpoint, and not all of its moves are known")
+                    return
+                self._widths[player], self._numbers[player] = logged.shape[1], array("i", logged.tobytes())
+                rows = rows[overlap:]
+            self._numbers[player].frombytes(rows.tobytes())
+            self._counts[player] += len(rows)
             self._moves += len(rows)
             if self._moves > _MOST_MOVES:
                 self._give_up(f"the run has more than {_MOST_MOVES:,} moves")
-
-    def _continued(self, player: int, rows: NDArray[np.int32], again: int) -> NDArray[np.int32]:
-        """The rows that are new, as wide as those that are known; the first `again` of them must be known already."""
-        width = max(self._widths[player], rows.shape[1] - 1)
-        known, rows = (
-            np.pad(part, ((0, 0), (0, size - part.shape[1])), constant_values=-1)
-            for part, size in ((self.of(player), width), (rows, width + 1))
-        )
-        self._widths[player], self._numbers[player] = width, array("i", known.tobytes())
-        repeated = known[len(known) - again :][: len(rows)] if again > 0 else known[:0]
-        if again < 0 or not np.array_equal(repeated, rows[:again, 1:]):
-            self._give_up("a player was taken back to a checkpoint, and not all of its moves are known")
-            return rows[:0]
-        return rows[again:]
 
     def _give_up(self, why: str) -> None:
         self.lack, self._numbers = why, [array("i") for _ in self._numbers]
@@ -185,11 +180,10 @@ class Replay:
         return float(self.together[late].mean()), float(self.histories[late].mean(axis=0).std())
 
     def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> "Replay":
-        """The same of some records and of the players that are present in all of them."""
+        """The replay restricted to some records, and to players that are present in all of them."""
         each = {name: getattr(self, name)[np.ix_(records, players)] for name in ("squares", "variances", "deviations")}
         rest = {name: getattr(self, name) for name in ("histories", "amplitudes", "along", "noise")}
-        known = {name: found[records] for name, found in rest.items() if found is not None}
-        return Replay(**each, **known)
+        return Replay(**each, **{name: values[records] for name, values in rest.items() if values is not None})
 
 
 def replay(
@@ -226,7 +220,7 @@ def replay(
         ReplayError: moves are missing, or messages were weighted by what they say.
     """
     closed_form = closed_form or ClosedForm.of(game)
-    if any(game.specs[player].commons for player in game.players) and not is_of_bits(closed_form):
+    if any(spec.commons for spec in game.specs.values()) and not is_of_bits(closed_form):
         raise ReplayError("the rows of a commons vary in a way that their mean does not tell")
     states = _States(game, closed_form, _Moves(game, graphs or (game.graph,), log), np.random.default_rng(seed))
     errors = _Errors(states, records.shape, equilibrium, vector, since)
@@ -241,10 +235,10 @@ def expected_means(game: Game, log: MoveLog, records: NDArray[np.int64], closed_
     Arguments, Raises as `replay`.
     """
     states = _States(game, closed_form, _Moves(game, (game.graph,), log), None)
-    found = np.zeros((*records.shape, closed_form.anchors.shape[1]))
+    means = np.zeros((*records.shape, closed_form.anchors.shape[1]))
     for players, at in states.follow(records):
-        found[at, players] = states.expected(states.of(players))
-    return found
+        means[at, players] = states.matrix[players, states.mean]
+    return means
 
 
 @final
@@ -266,9 +260,7 @@ class _Moves:
         sender: j, of an entry.
         weight: w_ℓ, of an entry.
         message: ℓ, the number of the message of an entry; -1 for none, and -2 - e for memory e.
-        memories: listener, sender and budget of each memory that forgets nothing for its age.
-        news: number of a move → what comes to such memories before it: number of the memory, messages that it has
-            taken in already, and the new ones.
+        memories: (listener, sender) → e, the number of a memory that forgets nothing for its age.
     """
 
     def __init__(self, game: Game, graphs: "Sequence[nx.DiGraph[Any]]", log: MoveLog) -> None:
@@ -279,155 +271,124 @@ class _Moves:
             raise ReplayError("players with a verifier choose rows by what they say, which no schedule tells")
         if log.lack:
             raise ReplayError(log.lack)
-        rows = [log.of(k) for k in range(len(specs))]
-        place, private_rows = {player: k for k, player in enumerate(game.players)}, own_rows(game)
-        self.first = np.cumsum([0, *map(len, rows)])
-        self.memories: list[tuple[int, int, int | None]] = []
-        news: dict[int, list[tuple[int, int, list[int]]]] = {}
+        logs = [log.of(i) for i in range(len(specs))]
+        place, private_rows = {player: i for i, player in enumerate(game.players)}, own_rows(game)
+        self.first = np.cumsum([0, *map(len, logs)])
+        self.memories: dict[tuple[int, int], int] = {}
         own, total, eta = np.zeros((3, self.first[-1]))
-        none = np.empty(0, np.int64)
-        entries: list[tuple[NDArray[Any], ...]] = [(none, none, none.astype(np.float64), none)]
+        empty = np.empty(0, np.int64)  # fixes the types, also of a run without moves
+        entries: list[tuple[NDArray[Any], ...]] = [(empty, empty, np.empty(0), empty)]
         for i, (player, spec) in enumerate(zip(game.players, specs, strict=True)):
-            keeps, moves = spec.gossip.keeps, slice(self.first[i], self.first[i + 1])
+            moves, window = slice(self.first[i], self.first[i + 1]), spec.gossip.keeps.window
             by_rows = spec.gossip.weights == "rows"
-            for begin, end in _pieces(rows[i][:, 0]):  # on one graph each
-                part, graph = rows[i][begin:end], graphs[rows[i][begin, 0]]
+            # the columns of a log stand for the neighbours on the graph in force, so it is cut where the graph changes
+            cuts = np.flatnonzero(np.diff(logs[i][:, 0], prepend=-1, append=-1))
+            for begin, end in pairwise(cuts):
+                mailboxes, graph = logs[i][begin:end, 2:], graphs[logs[i][begin, 0]]
                 private, heard = heard_by(graph, player, spec.gossip)
-                if by_rows:  # each message counts by its rows
+                if by_rows:  # α only selects the senders
                     private = float(private_rows[i] * (private > 0))
                     heard = {j: float(game.specs[j].samples) for j in heard}
-                alphas = {place[j]: heard[j] for j in sorted(heard, key=place.__getitem__)}
-                if keeps.window is not None:
-                    sender, weight, sequence = _windows(alphas, keeps.window, part, by_rows=by_rows)
-                elif end - begin < len(rows[i]):
+                alphas = dict(sorted((place[j], alpha) for j, alpha in heard.items()))
+                if window is not None:
+                    sender, weight, sequence = _window_entries(alphas, window, mailboxes, by_rows=by_rows)
+                elif len(cuts) > 2:
                     raise ReplayError("players keep what they heard while the graph changes")
                 else:
-                    memories = range(len(self.memories), len(self.memories) + len(alphas))
-                    self.memories += [(i, j, keeps.budget) for j in alphas]
-                    memory = keeps if by_rows else None
-                    sender, weight, sequence = _remembered(alphas, memories, part, self.first[i], news, memory)
+                    sender, weight, sequence = self._memory_entries(i, alphas, spec.gossip, mailboxes)
                 if spec.rows:
                     own[moves][begin:end] = private
                 total[moves][begin:end] = own[moves][begin:end] + weight.sum(axis=1)
-                entries.append((np.full(len(part), weight.shape[1]), sender, weight, sequence))
+                entries.append((np.full(end - begin, weight.shape[1]), sender, weight, sequence))
             eta[moves] = _step_sizes(spec, total[moves] > 0)
-        counts, self.sender, weights, sequences = (
-            np.concatenate([part.reshape(-1) for part in parts]) for parts in zip(*entries, strict=True)
-        )
+        counts, self.sender, weights, sequences = (np.concatenate(x, axis=None) for x in zip(*entries, strict=True))
         scale = eta / np.where(total > 0, total, 1.0)  # neighbours not yet heard leave their weight to the others
         self.kept, self.own, self.weight = 1 - eta, own * scale, weights * np.repeat(scale, counts)
         self.entry = np.concatenate([[0], counts]).cumsum()
-        self._number(sequences, rows, news)
+        self._number_messages(sequences, [rows[:, 1] for rows in logs])
 
-    def _number(
-        self,
-        sequence: NDArray[np.int64],
-        rows: list[NDArray[np.int32]],
-        news: dict[int, list[tuple[int, int, list[int]]]],
-    ) -> None:
-        """Numbers the messages of all players, from their numbers among those of their sender."""
-        said = np.zeros(len(rows), np.int64)  # the messages of each that are ever read
-        np.maximum.at(said, self.sender, sequence + 1)
-        if (said > np.array([row[-1, 1] if len(row) else 0 for row in rows]) + _MOST_UNSAID).any():
+    def _memory_entries(
+        self, listener: int, alphas: dict[int, float], gossip: Gossip, mailboxes: NDArray[np.int32]
+    ) -> tuple[_Integers, Array, _Integers]:
+        """As `_window_entries`, for a listener that forgets nothing for its age. Numbers its memories.
+
+        A new message counts only through the memory that takes it in. It has an entry of weight 0 all the same: it must
+        be written before the move is made, and be kept until then.
+        """
+        for j in alphas:
+            self.memories[listener, j] = len(self.memories)
+        received, moves = dict.fromkeys(alphas, 0), []
+        for row in mailboxes.tolist():
+            entries, numbers = list[tuple[int, float, int]](), iter(row)
+            for j, alpha in alphas.items():
+                new = next(numbers)  # the log has the count of new messages, and then their numbers
+                entries += [(j, 0.0, sequence) for sequence in islice(numbers, new)]
+                received[j] += new
+                if received[j]:
+                    weight = rows_held(gossip.keeps, received[j], alpha) if gossip.weights == "rows" else alpha
+                    entries.append((j, weight, -2 - self.memories[listener, j]))
+            moves.append(entries)
+        width = max(map(len, moves))
+        padded = np.array([entries + [(0, 0.0, -1)] * (width - len(entries)) for entries in moves], np.float64)
+        padded = padded.reshape(len(moves), width, 3)
+        return padded[..., 0].astype(np.int64), padded[..., 1], padded[..., 2].astype(np.int64)
+
+    def _number_messages(self, sequence: _Integers, written: list[NDArray[np.int32]]) -> None:
+        """Turns the senders' own sequence numbers into one numbering. `written`: each one's count before each move."""
+        needed = np.zeros(len(written), np.int64)  # messages after the last one that is read need no number
+        np.maximum.at(needed, self.sender, sequence + 1)
+        # arrays have a place for every number, so that one forged number could take all memory
+        if (needed > np.array([counts[-1] if len(counts) else 0 for counts in written]) + _MOST_UNLOGGED).any():
             raise ReplayError("a player was restarted, or numbers its messages as it likes")
-        numbers = np.cumsum([0, *said])
-        self.message = np.where(sequence >= 0, numbers[self.sender] + sequence, sequence)
-        self.news = {
-            move: [(e, before, numbers[self.memories[e][1]] + np.array(new)) for e, before, new in found]
-            for move, found in news.items()
-        }
-        # player i writes messages _ends[k]…_ends[k + 1] - 1 after k moves, k counted from place first[i] + 2i
-        bounds = zip(rows, numbers[:-1], numbers[1:], strict=True)
-        ends = [np.concatenate([[low], np.minimum(low + row[:, 1], high), [high]]) for row, low, high in bounds]
-        self._ends, self._place = np.concatenate(ends).astype(np.int64), self.first[:-1] + 2 * np.arange(len(rows))
+        offsets = np.cumsum([0, *needed])
+        self.message = np.where(sequence >= 0, offsets[self.sender] + sequence, sequence)
+        # A player with M moves writes in M + 1 states, which takes M + 2 bounds: those of i begin at first[i] + 2i.
+        spans = zip(written, offsets[:-1], offsets[1:], strict=True)
+        ends = [np.concatenate([[low], np.minimum(low + counts, high), [high]]) for counts, low, high in spans]
+        self._ends, self._place = np.concatenate(ends).astype(np.int64), self.first[:-1] + 2 * np.arange(len(written))
 
-    def written(self, made: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-        """The first message that each player writes after `made` moves, `[N]`, and the first one after those."""
-        at = self._place + made
+    def written(self, turns: _Integers) -> tuple[_Integers, _Integers]:
+        """The first message that each player writes after `turns` moves, `[N]`, and the first one after those."""
+        at = self._place + turns
         return self._ends[at], self._ends[at + 1]
 
-    def entries(self, numbers: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-        """The entries of some moves, one move after the other, and how many each has."""
+    def entries(self, numbers: _Integers) -> tuple[_Integers, _Integers]:
+        """The entries of some moves, and for each entry the position of its move in `numbers`."""
         return _ranges(self.entry[numbers], self.entry[numbers + 1])
 
 
-def _pieces(values: NDArray[Any]) -> list[tuple[int, int]]:
-    """Where each run of equal values begins and ends."""
-    cuts = [0, *(np.flatnonzero(np.diff(values)) + 1).tolist(), len(values)]
-    return list(pairwise(cuts)) if len(values) else []
-
-
 def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_]) -> Array:
-    """η of each move of a player, 0 where it `learned` nothing, as no message was there."""
+    """η of each move of a player. A move that `learned` nothing, as no message was there, has 0 and does not count."""
     # a black box without rows has learned nothing before its first move, and keeps nothing of that
     blank = spec.family is None and not spec.rows
     taken: list[int] = (np.cumsum(learned) - learned).tolist()
     return np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in taken]) * learned
 
 
-def _ranges(begin: NDArray[np.int64], end: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-    """All whole numbers from each `begin` to below its `end`, one range after the other, and their lengths."""
+def _ranges(begin: _Integers, end: _Integers) -> tuple[_Integers, _Integers]:
+    """All `range(begin[k], end[k])`, one after the other, and the k of each number."""
     counts = end - begin
-    ends = np.cumsum(counts)
-    return np.repeat(begin - ends + counts, counts) + np.arange(ends[-1]), counts
+    owners = np.repeat(np.arange(len(counts)), counts)
+    return (end - np.cumsum(counts))[owners] + np.arange(len(owners)), owners
 
 
-def _windows(
-    alphas: dict[int, float], window: int, part: NDArray[np.int32], *, by_rows: bool
-) -> tuple[NDArray[np.int64], Array, NDArray[Any]]:
-    """Senders, weights and numbers of what a mailbox of the newest messages held at some moves, `[moves, entries]`.
+def _window_entries(
+    alphas: dict[int, float], window: int, mailboxes: NDArray[np.int32], *, by_rows: bool
+) -> tuple[_Integers, Array, NDArray[Any]]:
+    """Senders, weights and sequence numbers, `[moves, entries]` each, of a listener that keeps the newest messages.
 
     Arguments:
         alphas: number of each neighbour → α.
         window: messages of each that are kept.
-        part: the moves, as in `MoveLog.of`.
-        by_rows: whether α is the weight of each message, and not that of all messages of a neighbour.
+        mailboxes: the columns of `MoveLog.of` that say what was heard.
+        by_rows: whether α is the weight of each message; otherwise the messages of a neighbour share it evenly.
     """
-    numbers = part[:, 2 : 2 + len(alphas) * window]
-    known = (numbers >= 0).reshape(len(part), len(alphas), window)
-    # the messages of a neighbour count alike
-    shares = known / (1 if by_rows else np.maximum(known.sum(axis=-1, keepdims=True), 1))
+    sequences = mailboxes[:, : len(alphas) * window]
+    held = (sequences >= 0).reshape(len(mailboxes), len(alphas), window)
+    shares = held / (1 if by_rows else np.maximum(held.sum(axis=-1, keepdims=True), 1))
     weights = np.array(list(alphas.values()), np.float64)[:, None] * shares
     senders = np.repeat(np.array(list(alphas), np.int64), window)
-    return np.broadcast_to(senders, numbers.shape), weights.reshape(numbers.shape), numbers
-
-
-def _remembered(
-    alphas: dict[int, float],
-    memories: range,
-    part: NDArray[np.int32],
-    first: int,
-    news: dict[int, list[tuple[int, int, list[int]]]],
-    counted: Memory | None,
-) -> tuple[NDArray[np.int64], Array, NDArray[np.int64]]:
-    """The same of a player whose memories forget nothing for its age, and what comes to them, into `news`.
-
-    Each new message has an entry of weight 0 too: it must be written before the move is made, and be kept until then.
-
-    Arguments:
-        alphas, part: as in `_windows`.
-        memories: their numbers, one for each neighbour.
-        first: number of the first of these moves.
-        news: see `_Moves`.
-        counted: the memory, where a neighbour counts by the rows that are kept of it, and α is those of a message.
-    """
-    known, rows = dict.fromkeys(memories, 0), []
-    for move, row in enumerate(part[:, 2:].tolist(), first):
-        entries, at = list[tuple[int, float, int]](), 0
-        for e, (j, alpha) in zip(memories, alphas.items(), strict=True):
-            new = row[at + 1 : at + 1 + row[at]]  # a row has the count of the new ones, and then their numbers
-            at += 1 + row[at]
-            if new:
-                news.setdefault(int(move), []).append((e, known[e], new))
-                known[e] += len(new)
-            entries += [(j, 0.0, number) for number in new]
-            weight = alpha if counted is None else float(rows_held(counted, known[e], alpha))
-            entries += [(j, weight, -2 - e)] if known[e] else []
-        rows.append(entries)
-    width = max(map(len, rows), default=0)
-    whole = np.array([row + [(0, 0.0, -1)] * (width - len(row)) for row in rows], np.float64)
-    whole = whole.reshape(len(rows), width, 3)
-    return whole[..., 0].astype(np.int64), whole[..., 1], whole[..., 2].astype(np.int64)
+    return np.broadcast_to(senders, sequences.shape), weights.reshape(sequences.shape), sequences
 
 
 @final
@@ -436,14 +397,13 @@ class _States:
 
     A state μ is random: it is E μ plus the noise of all messages that went into it, each with the weight with which it
     came through. Moves, messages and memories are weighted sums of states, so that one row of numbers a state, and one
-    sparse product a move, follow all of it at once. A row of `_state` has these columns:
+    sparse product a move, follow all of it at once. A row of `matrix` has these columns:
 
-    - for each single message, where there are no more than 4,096, the standard deviation that its noise has here. The
-      noise of different messages is independent, so that the sum of squares is Var μ, and the product of two rows their
-      covariance;
-    - 256 histories, in each of which all noise was drawn at random. They take the place of single messages where these
-      are too many, and tell how far the mean over players strays, whose errors depend on each other;
-    - E μ, d numbers.
+    - the first `exact`: for each source of noise, if there are at most 4,096, the standard deviation that it has here.
+      Sources are independent, so that the sum of squares is Var μ, and the product of two rows their covariance;
+    - `histories`: 256, in each of which all noise was drawn at random. They take the place of single sources where
+      these are too many, and tell how far the mean over players strays, whose errors depend on each other;
+    - `mean`: E μ, d numbers.
 
     Without a random stream there is no noise, and E μ alone is followed. The first rows are the players, then come the
     memories; the others belong to whichever message needs one, from when it is written until it was read for the last
@@ -452,34 +412,40 @@ class _States:
 
     def __init__(self, game: Game, closed_form: ClosedForm, moves: _Moves, rng: np.random.Generator | None) -> None:
         self._moves, self.closed_form, self._rng = moves, closed_form, rng
-        self._samples = np.array([game.specs[p].samples for p in game.players], np.float64)
+        specs = [game.specs[player] for player in game.players]
+        self._samples = np.array([spec.samples for spec in specs], np.float64)
+        self._keeps = [spec.gossip.keeps for spec in specs]
+        self._shares_rows = np.array([spec.stream is not None and spec.stream.shared for spec in specs])
         self._bits = rng is not None and is_of_bits(closed_form)
+        noise = None if rng is None else drawing_noise(game, closed_form.family, closed_form.anchors)
+        self._stream_deviations = None if noise is None else np.sqrt(np.diag(noise))
         self._readers = np.bincount(moves.message[moves.message >= 0])  # moves that are still to read each message
-        choices = sum(
-            len(new) for come in moves.news.values() for e, _, new in come if moves.memories[e][2] is not None
-        )
-        self._streams = [game.specs[p].stream for p in game.players]
-        noise = drawing_noise(game, closed_form.family, closed_form.anchors)
-        self._drawn = None if noise is None else np.sqrt(np.diag(noise))
-        draws = sum(int(n) for n, one in zip(np.diff(moves.first), self._streams, strict=True) if one is not None)
-        # what makes noise: messages, random choices of rows, and private rows that are drawn anew
-        sources = int((self._readers > 0).sum()) + choices + draws
-        self._single = sources if rng is not None and sources <= _MOST_EXACT else 0
-        self._columns = 0 if rng is None else self._single + _HISTORIES
-        self._used = 0  # columns of single messages that have been given out
-        self._shared = dict[int, int]()  # number of a move → column of the noise of rows that all draw alike
+        self._received = [0] * len(moves.memories)  # messages that each memory has taken in
+
+        sources = int((self._readers > 0).sum())  # each message that is read is a source of noise,
+        for spec, keeps, (begin, end) in zip(specs, self._keeps, pairwise(moves.first), strict=True):
+            if keeps.budget is not None:  # so is the choice of rows when it comes to a budget,
+                sources += int((moves.message[moves.entry[begin] : moves.entry[end]] >= 0).sum())
+            if spec.stream is not None:  # and each draw of private rows
+                sources += int(end - begin)
+        self.exact = sources if rng is not None and sources <= _MOST_EXACT else 0
+        columns = 0 if rng is None else self.exact + _HISTORIES
+        self.histories, self.mean = slice(self.exact, columns), slice(columns, None)
+        self._used = 0  # columns of single sources that have been given out
+        self._shared = dict[int, int]()  # turn → column of the noise of rows that all draw alike
+
         n, d = closed_form.anchors.shape
-        kept = n + len(moves.memories)
-        self._state = np.zeros((kept + 2 * n, self._columns + d))
-        self._state[:n, self._columns :] = closed_form.start
+        fixed = n + len(moves.memories)
+        self.matrix = np.zeros((fixed + 2 * n, columns + d))
+        self.matrix[:n, self.mean] = closed_form.start
         self._row = np.full(len(self._readers), -1)  # of each message
-        self._free = list(range(kept, kept + 2 * n))
+        self._free = list(range(fixed, fixed + 2 * n))
 
-    def follow(self, records: NDArray[np.int64]) -> Iterator[tuple[NDArray[np.int64], NDArray[np.int64]]]:
-        """Makes the moves; stops whenever players are as they were at a record, and says which, and at which record.
+    def follow(self, records: _Integers) -> Iterator[tuple[_Integers, _Integers]]:
+        """Makes the moves. Whenever players are as they were at a record, yields them and the record of each.
 
-        The order of moves is not that of time: all players whose messages are there move at once, which gives the
-        same states. No player runs far ahead, as each unread message takes memory.
+        The order of moves is not that of time: a state depends only on the player's last state and on the messages that
+        it reads, so all players whose messages are written can move at once.
 
         Arguments:
             records: moves that each player had made at each record, `[T, N]`.
@@ -487,157 +453,130 @@ class _States:
         moves, n, last = self._moves, len(self._samples), np.diff(self._moves.first)
         if len(records) == 0 or (records > last).any():
             raise ReplayError("there are records of moves that are not known")
-        made, seen = np.zeros((2, n), np.int64)  # moves and records that are behind each player
-        going = np.arange(n)
+        turns, record = np.zeros((2, n), np.int64)  # of each player: moves so far, and its next record
+        movers = np.arange(n)
         while True:
-            self._write(going, made)
-            due = going  # a player may be due at several records in a row, if it made no move between them
-            while len(due := due[seen[due] < len(records)]) and len(due := due[records[seen[due], due] <= made[due]]):
-                yield due, seen[due]
-                seen[due] += 1
-            if (seen == len(records)).all():
+            self._write(movers, turns)
+            due = movers
+            while True:  # a player is due at several records in a row if it made no move between them
+                due = due[record[due] < len(records)]
+                due = due[records[record[due], due] <= turns[due]]
+                if not len(due):
+                    break
+                yield due, record[due]
+                record[due] += 1
+            if (record == len(records)).all():
                 return
-            going = np.flatnonzero((made < last) & (seen <= seen.min() + _AHEAD))
-            entries, counts = moves.entries(moves.first[going] + made[going])
-            unwritten = moves.message[entries] >= moves.written(made)[1][moves.sender[entries]]
-            going = going[np.bincount(np.repeat(np.arange(len(going)), counts)[unwritten], minlength=len(going)) == 0]
-            if not len(going):
+            # no player runs far ahead, as each of its unread messages takes a row
+            movers = np.flatnonzero((turns < last) & (record <= record.min() + _AHEAD))
+            entries, owners = moves.entries(moves.first[movers] + turns[movers])
+            unwritten = moves.message[entries] >= moves.written(turns)[1][moves.sender[entries]]
+            movers = np.delete(movers, owners[unwritten])
+            if not len(movers):  # in a true log the earliest move still to make waits for no other
                 raise ReplayError("a message was read that nobody wrote, as far as is known")
-            self._move(going, made)
-            made[going] += 1
+            self._move(movers, turns[movers])
+            turns[movers] += 1
 
-    def _move(self, players: NDArray[np.int64], made: NDArray[np.int64]) -> None:
+    def _move(self, players: _Integers, turns: _Integers) -> None:
         """The next move of some players: μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, for E μ and for all noise alike."""
         from scipy.sparse import csr_array
 
         moves = self._moves
-        number = moves.first[players] + made[players]
-        for one in number.tolist() if moves.news else ():
-            for e, before, new in moves.news.get(one, ()):
-                self._remember(e, before, new)
-        entries, heard = moves.entries(number)
-        messages, weights = moves.message[entries], moves.weight[entries]
-        real = messages != -1
-        count = np.bincount(np.repeat(np.arange(len(players)), heard)[real], minlength=len(players))
-        # memory e is coded as -2 - e, and has row N + e of the state
-        rows = len(self._samples) - 2 - messages
-        rows[messages >= 0] = self._row[messages[messages >= 0]]
-        rows = rows[real]
-        learned = csr_array(
-            (weights[real], rows, np.concatenate([[0], np.cumsum(count)])), shape=(len(players), len(self._state))
-        )
-        new = learned @ self._state
-        new += moves.kept[number, None] * self._state[players]
-        new[:, self._columns :] += moves.own[number, None] * self.closed_form.anchors[players]
-        self._state[players] = new
-        if self._drawn is not None and self._rng is not None:
-            self._draw_rows(players, made[players] + 1, moves.own[number] * self._drawn[players])
+        numbers = moves.first[players] + turns
+        entries, owners = moves.entries(numbers)
+        filled = moves.message[entries] != -1
+        entries, owners = entries[filled], owners[filled]
+        codes = moves.message[entries]
+        is_message = codes >= 0
+        messages = codes[is_message]
+        rows = len(self._samples) - 2 - codes  # memory e is coded as -2 - e, and has row N + e
+        rows[is_message] = self._row[messages]
+        if moves.memories:  # first, as the move learns from memories that hold the new messages already
+            arrivals = np.column_stack([players[owners], moves.sender[entries], rows])[is_message]
+            for listener, sender, row in arrivals.tolist():
+                if (listener, sender) in moves.memories:
+                    self._remember(listener, sender, self.matrix[row])
+        starts = np.searchsorted(owners, np.arange(len(players) + 1))
+        new = csr_array((moves.weight[entries], rows, starts), shape=(len(players), len(self.matrix))) @ self.matrix
+        new += moves.kept[numbers, None] * self.matrix[players]
+        new[:, self.mean] += moves.own[numbers, None] * self.closed_form.anchors[players]  # μ̂ is no noise
+        self.matrix[players] = new
+        if self._stream_deviations is not None:
+            self._add_stream_noise(players, turns + 1, moves.own[numbers] * self._stream_deviations[players])
         # a message frees its row after its last reader
-        messages = messages[messages >= 0]
         np.subtract.at(self._readers, messages, 1)
         self._free += self._row[np.unique(messages[self._readers[messages] == 0])].tolist()
 
-    def _remember(self, memory: int, before: int, new: NDArray[np.int64]) -> None:
-        """Adds new messages to what a listener keeps of a sender, the mean of an even choice of all rows heard.
+    def _remember(self, listener: int, sender: int, message: Array) -> None:
+        """Adds a message to what a listener keeps of a sender, the mean of an even choice of all rows heard.
 
         Its expectation is the mean of all messages, A ← A + (z − A) / t, whichever rows are kept. A full budget makes
         noise of its own, as new rows drive out old ones at random.
         """
-        _, sender, budget = self._moves.memories[memory]
-        n, place = self._samples[sender], len(self._samples) + memory
-        for count, message in enumerate(self._row[new].tolist(), before):
-            old, came, added = self._state[place], self._state[message], 0.0
-            if self._rng is not None and budget is not None and n * (count + 1) > budget:
-                variance = self.closed_form.family.variance(came[self._columns :]).mean()
-                between = came - old
-                noise = between[: self._single] if self._single else between[: self._columns] / np.sqrt(_HISTORIES)
-                apart = (between[self._columns :] ** 2).mean() + (noise**2).sum()
-                added = np.sqrt(choice_variance(budget, n * count, n, variance, variance, apart))
-            self._state[place] = old + (came - old) / (count + 1)
-            if added:
-                self._make_noise(np.array([place]), np.array([added]))
+        memory, budget = self._moves.memories[listener, sender], self._keeps[listener].budget
+        n, row, count = self._samples[sender], len(self._samples) + memory, self._received[memory]
+        difference = message - self.matrix[row]
+        self.matrix[row] += difference / (count + 1)
+        self._received[memory] += 1
+        if self._rng is not None and budget is not None and n * (count + 1) > budget:
+            # the variance within the old rows is not followed: that of the new ones stands for it
+            variance = self.closed_form.family.variance(message[self.mean]).mean()
+            apart = (difference[self.mean] ** 2).mean() + (self.sources(difference) ** 2).sum()
+            if deviation := np.sqrt(choice_variance(budget, n * count, n, variance, variance, apart)):
+                self._add_noise(np.array([row]), np.array([deviation]))
 
-    def _write(self, players: NDArray[np.int64], made: NDArray[np.int64]) -> None:
-        """The messages that players write after `made` moves, as far as they are read: their states, with new noise."""
-        begin, end = self._moves.written(made)
-        messages, count = _ranges(begin[players], end[players])
-        read = self._readers[messages] > 0
-        writers, messages = np.repeat(players, count)[read], messages[read]
+    def _write(self, players: _Integers, turns: _Integers) -> None:
+        """Writes the messages of players after `turns` moves: their states, plus noise of variance E V(μ) / n."""
+        begin, end = self._moves.written(turns)
+        messages, owners = _ranges(begin[players], end[players])
+        read = self._readers[messages] > 0  # a message that was lost or replaced would never free its row
+        writers, messages = players[owners[read]], messages[read]
         while len(self._free) < len(messages):
-            size = len(self._state)
-            self._state = np.concatenate([self._state, np.zeros_like(self._state)])
-            self._free += range(size, 2 * size)
+            self._free += range(len(self.matrix), 2 * len(self.matrix))
+            self.matrix = np.concatenate([self.matrix, np.zeros_like(self.matrix)])
         self._row[messages] = rows = np.array([self._free.pop() for _ in messages], np.int64)
-        self._state[rows] = states = self.of(writers)
-        if self._rng is not None and len(rows):
-            self._make_noise(rows, np.sqrt(self._row_variance(states) / self._samples[writers]))
+        self.matrix[rows] = states = self.matrix[writers]
+        if self._rng is None or not len(rows):
+            return
+        mu = states[:, self.mean]
+        if self._bits:  # V(μ) = μ − μ², so that E V(μ) = V(E μ) − Var μ
+            variance = (mu.sum(axis=1) - np.einsum("ij,ij->i", mu, mu)) / mu.shape[1] - self.variances(states)
+        else:  # E V(μ) = V(E μ) in first order
+            variance = self.closed_form.family.variance(mu).mean(axis=-1)
+        self._add_noise(rows, np.sqrt(np.maximum(variance, 0.0) / self._samples[writers]))  # rounding may lead below 0
 
-    def _make_noise(self, rows: NDArray[np.int64], deviations: Array) -> None:
-        """Adds noise that is independent of all else to rows of the state: in every history, and as a single source."""
+    def _add_noise(self, rows: _Integers, deviations: Array) -> None:
+        """Adds noise that is independent of all else to some rows: in every history, and as a source of its own."""
         assert self._rng is not None  # without it there is no noise
-        drawn = self._rng.standard_normal((len(rows), _HISTORIES))
-        self._state[rows, self._single : self._columns] += deviations[:, None] * drawn
-        if self._single:
-            self._state[rows, self._used + np.arange(len(rows))] += deviations
+        self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), _HISTORIES))
+        if self.exact:
+            self.matrix[rows, self._used + np.arange(len(rows))] += deviations
             self._used += len(rows)
 
-    def _draw_rows(self, players: NDArray[np.int64], turns: NDArray[np.int64], deviations: Array) -> None:
-        """Adds the noise of private rows that each move draws anew; of those that are shared it is one for all.
-
-        Arguments:
-            turns: the number of each player's move.
-            deviations: standard deviation of what it adds to each.
-        """
-        shared = np.array([one is not None and one.shared for one in (self._streams[k] for k in players)])
-        alone = ~shared & (deviations > 0)
-        if alone.any():
-            self._make_noise(players[alone], deviations[alone])
+    def _add_stream_noise(self, players: _Integers, turns: _Integers, deviations: Array) -> None:
+        """Adds the noise, of these standard deviations, of private rows that players draw anew in move `turns`."""
+        shared = self._shares_rows[players]
+        if (alone := ~shared & (deviations > 0)).any():
+            self._add_noise(players[alone], deviations[alone])
+        # Shared rows are one source for the t-th move of all players. They reach that move at different times, so its
+        # histories are seeded by t, and its column is remembered.
         for turn in np.unique(turns[shared]).tolist():
             rows, added = players[shared & (turns == turn)], deviations[shared & (turns == turn)]
-            drawn = np.random.default_rng((_SHARED, turn)).standard_normal(_HISTORIES)
-            self._state[rows, self._single : self._columns] += added[:, None] * drawn
-            if self._single:
+            normal = np.random.default_rng((_SHARED_SEED, turn)).standard_normal(_HISTORIES)
+            self.matrix[rows, self.histories] += added[:, None] * normal
+            if self.exact:
                 if turn not in self._shared:
                     self._shared[turn], self._used = self._used, self._used + 1
-                self._state[rows, self._shared[turn]] += added
-
-    def _row_variance(self, states: Array) -> Array:
-        """E V(μ), the variance of a row that players in these states write, a mean over statistics.
-
-        Of bits it is V(E μ) − Var μ, of others V(E μ) in first order.
-        """
-        mu = self.expected(states)
-        if self._bits:
-            found = (mu.sum(axis=1) - np.einsum("ij,ij->i", mu, mu)) / mu.shape[1] - self.variances(states)
-        else:
-            found = self.closed_form.family.variance(mu).mean(axis=-1)
-        return np.asarray(np.maximum(found, 0.0), np.float64)  # rounding may lead below 0
-
-    def of(self, players: NDArray[np.int64]) -> Array:
-        """The states of players, for the methods below: `[players, …]`."""
-        return np.asarray(self._state[players], np.float64)
-
-    def expected(self, states: Array) -> Array:
-        """E μ, `[players, d]`."""
-        return states[:, self._columns :]
-
-    def noise(self, states: Array) -> Array:
-        """The noise of one statistic in random histories, `[players, 256]`."""
-        return states[:, self._single : self._columns]
+                self.matrix[rows, self._shared[turn]] += added
 
     def sources(self, states: Array) -> Array:
-        """Rows whose products are covariances of the noise of one statistic: by single messages, or by histories."""
-        return states[:, : self._single] if self._single else self.noise(states) / np.sqrt(_HISTORIES)
+        """Rows whose products are covariances of the noise of one statistic: by single sources, or by histories."""
+        return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(_HISTORIES)
 
     def variances(self, states: Array) -> Array:
-        """Var μ, a mean over statistics: `[players]`."""
-        found = self.sources(states)
-        return np.asarray(np.einsum("ij,ij->i", found, found), np.float64)
-
-    @property
-    def drawn(self) -> float:
-        """Histories that stand for all noise; infinite where each message is followed."""
-        return np.inf if self._single else _HISTORIES
+        """Var μ of each state, a mean over statistics."""
+        sources = self.sources(states)
+        return np.asarray(np.einsum("ij,ij->i", sources, sources), np.float64)
 
 
 @final
@@ -677,25 +616,31 @@ class _Errors:
         self._along = np.zeros((shape[0], _HISTORIES), np.complex128)
         # over all late records, of each player
         self._level = np.zeros_like(self._fixed)
-        self._sources = np.zeros_like(states.sources(states.of(np.arange(len(self._fixed)))))
+        self._sources = np.zeros_like(states.sources(states.matrix[: len(self._fixed)]))
 
-    def add(self, players: NDArray[np.int64], at: NDArray[np.int64]) -> None:
+    def add(self, players: _Integers, at: _Integers) -> None:
         """Adds each of some players as it is at one record."""
-        states = self._states.of(players)
+        states = self._states.matrix[players]
         variances = self._states.variances(states)
-        noise, expected = self._states.noise(states), self._states.expected(states)
+        noise, expected = states[:, self._states.histories], states[:, self._states.mean]
         if (late := at >= self._since).any():
+            # sources are summed, not variances: records that follow each other have noise in common
             self._sources[players[late]] += self._states.sources(states[late])
             self._level[players[late]] += expected[late]
-        errors = expected - self._targets(players, at)
+        if self._equilibrium is None:
+            errors = expected - self._fixed[players]
+        else:
+            targets = {k: self._equilibrium(k) for k in set(at.tolist())}
+            errors = expected - np.stack([targets[k][i] for k, i in zip(at.tolist(), players, strict=True)])
         bias = (errors**2).mean(axis=1)
         crossed = np.zeros((len(players), _HISTORIES))
-        if (begun := ~(bias <= _NEGLIGIBLE * variances)).any():  # later nothing is left of the start
-            crossed[begun] = errors[begun] @ self._directions
-        slanted = 4 * variances * (crossed**2).mean(axis=1)
+        # the product is spared once nothing is left of the start; the negation lets the NaN of absent players through
+        if (biased := ~(bias <= _NEGLIGIBLE * variances)).any():
+            crossed[biased] = errors[biased] @ self._directions
+        cross_variance = 4 * variances * (crossed**2).mean(axis=1)  # 4 C uᵀΣu / d
         self._squares[at, players] = bias + variances
         self._variances[at, players] = np.where(np.isnan(bias), np.nan, variances)
-        self._deviations[at, players] = np.sqrt(2 * variances**2 / self._independent + slanted)
+        self._deviations[at, players] = np.sqrt(2 * variances**2 / self._independent + cross_variance)
         here = ~np.isnan(bias)  # the absent have no target
         for k in np.unique(at[here]):
             now = here & (at == k)
@@ -705,37 +650,31 @@ class _Errors:
                 self._path[k] += self._vector[players[now]] @ errors[now]
                 self._along[k] += self._vector[players[now]] @ noise[now]
 
-    def _targets(self, players: NDArray[np.int64], at: NDArray[np.int64]) -> Array:
-        """μ* of each player at its record."""
-        if self._equilibrium is None:
-            return self._fixed[players]
-        found = {k: self._equilibrium(k) for k in set(at.tolist())}
-        return np.stack([found[k][player] for k, player in zip(at.tolist(), players, strict=True)])
-
     def replay(self) -> Replay:
-        """What was gathered."""
+        """The result, once all players are added at all records."""
         present = (~np.isnan(self._squares)).sum(axis=1, keepdims=True)
         late = len(self._squares) - self._since
         # one statistic strays further than the mean of all, by the root of how many are as good as independent
         strayed = (self._noise - self._noise.mean(axis=1, keepdims=True)) / np.sqrt(self._independent)
         sources = self._sources / late
-        found = Replay(
+        result = Replay(
             self._squares,
             self._variances,
             self._deviations,
             (strayed + self._crossed) / np.maximum(present, 1),
             level=self._level / late,
             covariance=sources @ sources.T,
-            drawn=self._states.drawn,
+            drawn=np.inf if self._states.exact else _HISTORIES,
         )
         if self._vector is None:
-            return found
+            return result
         amplitudes = np.linalg.norm(self._path, axis=1)
-        size = len(self._directions)  # noise has more variance in some directions than in others
-        slant = np.sqrt((np.abs(self._path @ self._directions) ** 2).mean(axis=1)) * size
-        slant /= np.maximum(amplitudes, np.finfo(float).tiny)
+        size = len(self._directions)
+        # in first order only noise in the direction of the path changes its length, and Σ says how much that is
+        scale = np.sqrt((np.abs(self._path @ self._directions) ** 2).mean(axis=1)) * size
+        scale /= np.maximum(amplitudes, np.finfo(float).tiny)
         noise = np.sqrt((np.abs(self._along) ** 2).mean(axis=1) * size)
-        return replace(found, amplitudes=amplitudes, along=self._along.real * slant[:, None], noise=noise)
+        return replace(result, amplitudes=amplitudes, along=self._along.real * scale[:, None], noise=noise)
 
 
 def _centred_rows(family: ExponentialFamily, mu: Array) -> Array:
@@ -755,7 +694,7 @@ def independent_statistics(family: ExponentialFamily, mu: Array, unit: Array | f
     rows = _centred_rows(family, mu) / unit
     gram = rows @ rows.T
     trace, size = float(np.trace(gram)) / _ROWS, float(rows.shape[1])
-    np.fill_diagonal(gram, 0.0)
+    np.fill_diagonal(gram, 0.0)  # only products of different rows estimate tr V² and tr V³ without bias
     pairs = float((gram**2).sum()) / (_ROWS * (_ROWS - 1))
     triples = float(((gram @ gram) * gram).sum()) / (_ROWS * (_ROWS - 1) * (_ROWS - 2))
     steady = min(max(trace**2 / pairs, 1.0), size) if pairs > 0 else size
@@ -779,8 +718,8 @@ def choice_variance(kept: float, before: float, n: float, within: Any, variance:
     Source: Cochran, *Sampling techniques*, 1977, for the variance of a mean of rows drawn without replacement.
     """
     total, held = before + n, min(kept, before)
-    chosen = kept * n / total
-    spread = chosen * (1 - n / total) * (total - kept) / (total - 1)
-    square = spread + chosen**2
-    stay = kept - chosen - (kept**2 - 2 * kept * chosen + square) / held
+    chosen = kept * n / total  # E K
+    spread = chosen * (1 - n / total) * (total - kept) / (total - 1)  # Var K
+    square = spread + chosen**2  # E K²
+    stay = kept - chosen - (kept**2 - 2 * kept * chosen + square) / held  # E (R − K)(1 − (R − K) / held)
     return np.maximum(stay * within + (chosen - square / n) * variance + spread * apart, 0.0) / kept**2

@@ -8,7 +8,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 from scipy import sparse as sp
-from scipy.sparse.csgraph import breadth_first_order, connected_components
+from scipy.sparse.csgraph import connected_components, shortest_path
 
 from ...topology import attach_alpha, listening_matrix, require_name, self_weights
 from ...topology.graph import SCHEMES
@@ -93,10 +93,10 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     """
     family = _common_family(game)
     _, w = learned_weights(game)
-    samples = np.array([game.specs[p].samples for p in game.players], float)
-    step = np.array([game.specs[p].step.size for p in game.players])
-    anchors = np.stack([game.specs[p].private_mean() for p in game.players])
-    initial = [game.specs[p].initial_mean() for p in game.players]
+    specs = [game.specs[player] for player in game.players]
+    samples, step = np.array([spec.samples for spec in specs], float), np.array([spec.step.size for spec in specs])
+    anchors = np.stack([spec.private_mean() for spec in specs])
+    initial = [spec.initial_mean() for spec in specs]
     start = np.stack([mine if given is None else given for mine, given in zip(anchors, initial, strict=True)])
     (mean, moment, coupling), (anchor, anchor_moment, _) = _moments(family, start), _moments(family, anchors)
     weights, n = consensus_weights(w), len(w)
@@ -104,20 +104,20 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     memories = _Memories(game, w, step, samples)
     mean, moment = (np.concatenate([x, np.zeros((memories.size - n, x.shape[1]))]) for x in (mean, moment))
     covariance = np.zeros((mean.shape[1], memories.size, memories.size))
-    drift, error, left = list[Array](), list[Array](), list[Array]()
+    drift, error, variances = list[Array](), list[Array](), list[Array]()
     for time in range(rounds + 1):
         spread = np.diagonal(covariance, axis1=1, axis2=2).T[:n]
         variance = np.maximum(moment[:n] - coupling * (mean[:n] ** 2 + spread), 0.0)  # E V
         drift.append(weights @ covariance[:, :n, :n] @ weights)
         error.append(spread.mean(axis=1))
-        left.append(variance.mean(axis=1))
+        variances.append(variance.mean(axis=1))
         level = mean[:n]
         # one round: x ← M x + η D μ̂ + noise, where x holds the players and their memories
         own, mixing, noisy = memories.step(time)
         pull = (step * own)[:, None]
         noise = (variance / samples[:, None]).T
-        chosen = memories.choice(time, mean, covariance, variance)
-        covariance = mixing @ covariance @ mixing.T + (noisy * noise[:, None, :]) @ noisy.T + chosen
+        choice_noise = memories.choice(time, mean, covariance, variance)
+        covariance = mixing @ covariance @ mixing.T + (noisy * noise[:, None, :]) @ noisy.T + choice_noise
         if redrawn is not None:
             covariance[:, :n, :n] += pull * redrawn * pull.T
         mean, moment = mixing @ mean, mixing @ moment
@@ -127,7 +127,7 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     return Collapse(
         drift=np.stack(drift),
         error=np.stack(error),
-        variance=np.stack(left),
+        variance=np.stack(variances),
         level=level,
         weights=weights,
         factor=collapse_factor(w, samples) if shrinks else None,
@@ -162,7 +162,7 @@ class _Memories:
             for place in self._needed(i, j):
                 self._places.setdefault(place, len(w) + len(self._places))
         self.size = len(w) + len(self._places)
-        self._squares: dict[_Place, Array] = {}
+        self._squares: dict[int, Array] = {}  # row of a budget → E φ² of what it holds
         self._steady: tuple[Array, Array, Array] | None = None
 
     def _needed(self, i: int, j: int) -> list[_Place]:
@@ -173,10 +173,7 @@ class _Memories:
         return [("all", j, 0)] if memory.window is None else [("older", j, age) for age in range(1, memory.window)]
 
     def step(self, time: int) -> tuple[Array, Array, Array]:
-        """What makes the next state: private rows, by their weights `[N]`, the state, `[size, size]`, and noise.
-
-        The last is that of the newest messages, `[size, N]`.
-        """
+        """The weights in a round: of private rows `[N]`, the state `[size, size]`, and new noise `[size, N]`."""
         if self._steady is not None:
             return self._steady
         own, w = self._constant or learned_weights(self._game, time + 1)
@@ -204,7 +201,7 @@ class _Memories:
             for age in range(1, ages):
                 mixing[i, self._places["older", j, age]] += weight / ages
         if all(memory.window is not None and memory.window <= time + 1 for memory in self._keeps):
-            self._steady = own, mixing, noisy
+            self._steady = own, mixing, noisy  # all windows are full, so that later rounds are the same
         return own, mixing, noisy
 
     def choice(self, time: int, mean: Array, covariance: Array, variance: Array) -> Array | float:
@@ -217,17 +214,17 @@ class _Memories:
             mean, covariance: E x `[size, k]` and Cov x `[k, size, size]` of the state before it.
             variance: E V(μ_j) of each player, `[N, k]`.
         """
-        budgets = [(*key, place) for key, place in self._places.items() if key[0] == "budget"]
+        budgets = [(j, i, place) for (kind, j, i), place in self._places.items() if kind == "budget"]
         if not budgets:
             return 0.0
         _, w = self._constant or learned_weights(self._game, time + 1)
-        found = np.zeros((len(covariance), self.size, self.size))
-        for kind, j, i, place in budgets:
+        noise = np.zeros((len(covariance), self.size, self.size))
+        for j, i, place in budgets:
             n, kept = self._samples[j], float(self._keeps[i].budget or 0)
             before = n * time
             new = mean[j] ** 2 + covariance[:, j, j] + variance[j]
-            old = self._squares.get((kind, j, i), new)
-            self._squares[kind, j, i] = old + (new - old) / (time + 1)
+            old = self._squares.get(place, new)
+            self._squares[place] = old + (new - old) / (time + 1)
             if before + n <= kept:
                 continue
             held = min(kept, before)
@@ -236,8 +233,8 @@ class _Memories:
             apart += covariance[:, place, place] - 2 * covariance[:, j, place]
             added = choice_variance(kept, before, n, within, variance[j], apart)
             effect = np.array([1.0, self._step[i] * w[i, j]])  # on what is kept, and on the listener
-            found[:, [[place], [i]], [place, i]] += added[:, None, None] * np.outer(effect, effect)
-        return found
+            noise[:, [[place], [i]], [place, i]] += added[:, None, None] * np.outer(effect, effect)
+        return noise
 
 
 def consensus_weights(listening: Array) -> Array:
@@ -269,7 +266,7 @@ def collapse_factor(listening: Array, samples: Array) -> float:
     """
     p, diagonal = _stochastic(listening), np.arange(len(listening))
     h, log_size, before = np.eye(len(p)), 0.0, np.inf
-    block = 2 * period(p)
+    block = 2 * period(p)  # within a period the growth oscillates
     for _ in range(_MOST_STEPS):
         for _ in range(block):
             h[diagonal, diagonal] *= 1 - 1 / samples
@@ -297,10 +294,7 @@ def period(listening: Array) -> int:
     groups, _ = connected_components(edges, directed=True, connection="strong")
     if groups > 1:
         return 1
-    order, parents = breadth_first_order(edges, 0)
-    depth: NDArray[np.int64] = np.zeros(len(edges), np.int64)
-    for node in order[1:]:
-        depth[node] = depth[parents[node]] + 1
+    depth = shortest_path(sp.csr_array(edges), unweighted=True, indices=0).astype(np.int64)
     i, j = np.nonzero(edges)
     return max(gcd(*(depth[i] + 1 - depth[j]).tolist()), 1)
 
@@ -355,7 +349,7 @@ _MOST_PLAYERS = 1000
 _ROUNDING = 1e-15
 
 _TURNS, _LEAK, _ENOUGH = 20, 0.01, 1e-3
-"""Turns in which owners are chosen; share of walks that end in each step, so that all end; tolerance of `_walked`."""
+"""Turns in which owners are chosen; share of walks that end in each step, so that all end; tolerance of `_solve`."""
 
 
 @dataclass(frozen=True)
@@ -410,8 +404,8 @@ def best_real_share(
         covariance = lyapunov_series(w, w @ w.T + weight**2 / rows * fresh, tol=_ROUNDING)
         return float(np.trace(covariance)) / len(w)
 
-    found = minimize_scalar(error, bounds=(1e-6, 1.0), method="bounded", options={"xatol": 1e-7})
-    return RealShare(float(found.x), float(found.fun))
+    best = minimize_scalar(error, bounds=(1e-6, 1.0), method="bounded", options={"xatol": 1e-7})
+    return RealShare(float(best.x), float(best.fun))
 
 
 def best_owners(listening: Any, count: int, *, weight: float = 0.3) -> NDArray[np.int64]:
@@ -431,16 +425,16 @@ def best_owners(listening: Any, count: int, *, weight: float = 0.3) -> NDArray[n
     owners = np.zeros(n)
     for turn in range(_TURNS):
         w = sp.csr_array(sp.diags_array((1 - owners) * (1 - _LEAK)) @ listening)
-        length, visits = _walked(w, np.ones(n)), _walked(sp.csr_array(w.T), np.full(n, 1 / n))
+        length, visits = _solve(w, np.ones(n)), _solve(sp.csr_array(w.T), np.full(n, 1 / n))
         gain = np.where(owners > 0, -np.inf, visits * (length - 1))
         owners[np.argsort(-gain, kind="stable")[: count * (turn + 1) // _TURNS - count * turn // _TURNS]] = weight
     return np.flatnonzero(owners)
 
 
-def _walked(w: Any, first: Array) -> Array:
+def _solve(w: Any, b: Array) -> Array:
     """(I − W)⁻¹ b, to a thousandth, which is enough to choose by."""
-    found = first
+    x = b
     while True:
-        found, before = w @ found + first, found
-        if np.abs(found - before).max() <= _ENOUGH * np.abs(found).max():
-            return np.asarray(found, np.float64)
+        x, before = w @ x + b, x
+        if np.abs(x - before).max() <= _ENOUGH * np.abs(x).max():
+            return np.asarray(x, np.float64)

@@ -1,6 +1,6 @@
 """How far hostile players, privacy and verifiers move the equilibrium."""
 
-from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -43,7 +43,7 @@ class Poisoned:
 
 
 def honest_players(specs: Mapping[Any, PlayerSpec], players: Iterable[Hashable]) -> NDArray[np.bool_]:
-    """Which of the players have no conduct but the honest one: `[N]`."""
+    """Whether each of the players is honest: `[N]`."""
     return np.array([specs[player].conduct is None for player in players], bool)
 
 
@@ -82,14 +82,14 @@ def poisoned_equilibrium(
     [[2.0], [1.0]]
     """
     heard = listening if answers is None else listening @ answers
-    known = self_weights[:, None] * anchors + listening @ bias
+    constant = self_weights[:, None] * anchors + listening @ bias
     try:
-        found = np.linalg.solve(np.eye(len(heard)) - heard, known)
+        mu = np.linalg.solve(np.eye(len(heard)) - heard, constant)
     except np.linalg.LinAlgError:
-        found = np.full_like(known, np.nan)
-    if not np.isfinite(found).all() or np.abs(found - heard @ found - known).max() > 1e-6 * (1 + np.abs(known).max()):
+        mu = np.full_like(constant, np.nan)
+    if not np.isfinite(mu).all() or np.abs(mu - heard @ mu - constant).max() > 1e-6 * (1 + np.abs(constant).max()):
         raise NoClosedFormError("neither real data nor anything constant reaches somebody: the game drifts")
-    return np.asarray(found, np.float64)
+    return np.asarray(mu, np.float64)
 
 
 def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
@@ -114,48 +114,36 @@ def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
     players = game.players
     conducts = [game.specs[player].conduct for player in players]
     if shares is None:
-        listening, own = _bounded(game, *_heard(w, closed_form.self_weights, conducts))
+        listening, own = _effective_weights(game, w, closed_form.self_weights)
     else:
         own = np.diag(shares).copy()
         listening = shares - np.diag(own)
     answers, bias = np.eye(len(players)), np.zeros_like(closed_form.anchors)
-    copied: list[int] = []
+    copiers: list[int] = []
     for k, conduct in enumerate(conducts):
         if isinstance(conduct, Poisoner):
-            answers[k, k], bias[k] = _sent(conduct, closed_form.family)
+            answers[k, k], bias[k] = _poison_map(conduct, closed_form.family)
         elif isinstance(conduct, Liar | FreeRider):
             answers[k, k] = 0.0
             if isinstance(conduct, FreeRider) and conduct.how == "copy":
-                copied.append(k)
+                copiers.append(k)
             else:
                 bias[k] = closed_form.start[k]
         elif not isinstance(conduct, Flooder | Mute | None):
             raise NoClosedFormError(f"what player {players[k]} says by an attack of its own is not known before")
-    if copied:
-        answers, bias = _copied(w, conducts, copied, answers, bias)
-    found = poisoned_equilibrium(listening, own, closed_form.anchors, bias, answers)
-    return Poisoned(found, found - closed_form.equilibrium, honest_players(game.specs, players))
+    if copiers:
+        answers, bias = _with_copiers(w, conducts, copiers, answers, bias)
+    mu = poisoned_equilibrium(listening, own, closed_form.anchors, bias, answers)
+    return Poisoned(mu, mu - closed_form.equilibrium, honest_players(game.specs, players))
 
 
-def _heard(listening: Array, own: Array, conducts: list[Attack | None]) -> tuple[Array, Array]:
-    """W and D once players that are never heard have left their weight to the others."""
-    silent = np.array([_silent(conduct) for conduct in conducts])
-    listening = np.where(silent[None, :], 0.0, listening)
+def _effective_weights(game: Game, listening: Array, own: Array) -> tuple[Array, Array]:
+    """W and D after silent players have left their weight to the others, and defences have clipped the shares."""
+    listening = np.where([_silent(game.specs[player].conduct) for player in game.players], 0.0, listening)
     total = own + listening.sum(axis=1)
     if not (total > 0).all():
         raise NoClosedFormError("a player without data hears nobody: it stays where it starts")
-    return listening / total[:, None], own / total
-
-
-def _silent(conduct: Attack | None) -> bool:
-    if isinstance(conduct, Mute) and conduct.after:
-        raise NoClosedFormError("a player falls silent later: what it said last is not known before")
-    return isinstance(conduct, Mute) or (isinstance(conduct, Liar) and conduct.how == "invalid")
-
-
-def _bounded(game: Game, listening: Array, own: Array) -> tuple[Array, Array]:
-    """W and D with the shares that listeners bound."""
-    listening, own = listening.copy(), own.copy()
+    listening, own = listening / total[:, None], own / total
     for i, player in enumerate(game.players):
         defence = game.specs[player].defence
         if defence is None:
@@ -168,11 +156,16 @@ def _bounded(game: Game, listening: Array, own: Array) -> tuple[Array, Array]:
     return listening, own
 
 
-def _sent(conduct: Poisoner, family: ExponentialFamily) -> tuple[float, Array]:
+def _silent(conduct: Attack | None) -> bool:
+    if isinstance(conduct, Mute) and conduct.after:
+        raise NoClosedFormError("a player falls silent later: what it said last is not known before")
+    return isinstance(conduct, Mute) or (isinstance(conduct, Liar) and conduct.how == "invalid")
+
+
+def _poison_map(conduct: Poisoner, family: ExponentialFamily) -> tuple[float, Array]:
     """κ and b of a poisoner that sends κ μ + b."""
-    nothing = np.zeros(family.size)
     if conduct.how == "collapse":
-        return 1.0, nothing
+        return 1.0, np.zeros(family.size)
     variables = list(family.space)
     kinds = {variable.kind for variable in variables}
     if conduct.how == "flip" or len(kinds) > 1:
@@ -193,12 +186,12 @@ def _sent(conduct: Poisoner, family: ExponentialFamily) -> tuple[float, Array]:
     return 1.0, (far - near) * np.sign(by)
 
 
-def _copied(
-    listening: Array, conducts: list[Attack | None], copied: list[int], answers: Array, bias: Array
+def _with_copiers(
+    listening: Array, conducts: list[Attack | None], copiers: list[int], answers: Array, bias: Array
 ) -> tuple[Array, Array]:
     """K and b with players that pass on what they hear, each neighbour that speaks as often as any other."""
     passed = np.zeros_like(answers)
-    for k in copied:
+    for k in copiers:
         speaks = np.array([w > 0 and not _silent(c) for w, c in zip(listening[k], conducts, strict=True)])
         if not speaks.any():
             raise NoClosedFormError("one that copies hears nobody: it never speaks")
@@ -240,12 +233,12 @@ class PrivacyCost:
 
     @property
     def predicted_rms(self) -> float | None:
-        """Of all players together; None where it is not known."""
+        """Root mean square of `predicted` over all players; None where it is not known."""
         return rms(self.predicted)
 
     @property
     def measured_rms(self) -> float | None:
-        """Of all players together; None where it is not known."""
+        """Root mean square of `measured` over all players; None where it is not known."""
         return rms(self.measured)
 
 
@@ -266,63 +259,32 @@ def predict_privacy(game: Game) -> PrivacyCost:
     Raises:
         NoClosedFormError: see `games.equilibrium`.
     """
-    closed_form = ClosedForm.of(game)
-    specs = [game.specs[player] for player in game.players]
-    shares = influence(game.graph)
-    noise = np.array([_noise(spec) for spec in specs])
-    biases = [_bias(spec) for spec in specs]
-    shifts = [_shift(spec) for spec in specs]
-    return PrivacyCost(
-        np.asarray(np.sqrt(shares**2 @ noise**2), np.float64),
-        _spread(shares, biases, closed_form.family.size),
-        _spread(shares, shifts, closed_form.family.size),
-    )
+    closed_form, shares = ClosedForm.of(game), influence(game.graph)
+    noise = np.zeros(len(shares))
+    bias, shift = np.zeros((2, *closed_form.anchors.shape))  # of each player's own release; NaN where not known
+    for j, player in enumerate(game.players):
+        spec = game.specs[player]
+        family, privacy = spec.family, spec.private
+        if family is None or privacy is None:
+            continue
+        noise[j] = release_noise(family, spec.rows, privacy) * spec.rows / (spec.rows + spec.smoothing)
+        clip = row_bound(family, privacy)
+        clips = clip < family.bound(family.reference)
+        if spec.summary is not None:  # the rows are elsewhere
+            bias[j], shift[j] = np.nan if clips else 0.0, np.nan
+            continue
+        with np.errstate(over="ignore", invalid="ignore"):  # a single row can make the unclipped mean infinite
+            shift[j] = closed_form.anchors[j] - replace(spec, privacy=None).private_mean()
+            if clips:
+                rows, scale = spec.parts[0], spec.rows / (spec.rows + spec.smoothing)
+                bias[j] = scale * (clipped_mean(family, rows, clip) - family.mean_statistics(rows))
+    return PrivacyCost(np.sqrt(shares**2 @ noise**2), _spread(shares, bias), _spread(shares, shift))
 
 
-def _noise(spec: PlayerSpec) -> float:
-    """s σ C / n of a player."""
-    if spec.private is None or spec.family is None:
-        return 0.0
-    return release_noise(spec.family, spec.rows, spec.private) * spec.rows / (spec.rows + spec.smoothing)
-
-
-def _bias(spec: PlayerSpec) -> Array | float | None:
-    """s b of a player; None where it cannot be known here, or its rows have no finite mean."""
-    family, privacy = spec.family, spec.private
-    if family is None or privacy is None:
-        return 0.0
-    clip = row_bound(family, privacy)
-    if clip >= family.bound(family.reference):
-        return 0.0
-    if spec.summary is not None:
-        return None
-    rows = spec.parts[0]
-    scale = spec.rows / (spec.rows + spec.smoothing)
-    return _finite(lambda: scale * (clipped_mean(family, rows, clip) - family.mean_statistics(rows)))
-
-
-def _shift(spec: PlayerSpec) -> Array | float | None:
-    """What privacy does to the smoothed statistics of a player; None as in `_bias`."""
-    if spec.private is None:
-        return 0.0
-    if spec.summary is not None:
-        return None
-    return _finite(lambda: spec.private_mean() - replace(spec, privacy=None).private_mean())
-
-
-def _finite(difference: Callable[[], Array]) -> Array | None:
-    """A difference to the mean of rows as they are, which a single row can make infinite, or its square; then None."""
-    with np.errstate(over="ignore", invalid="ignore"):
-        found = difference()
-        return found if np.isfinite(found @ found) else None
-
-
-def _spread(shares: Array, own: list[Array | float | None], size: int) -> Array | None:
-    """B times the players' own shifts, `[N, d]`; None if that of any player is not known."""
-    known = [value for value in own if value is not None]
-    if len(known) < len(own):
-        return None
-    return np.asarray(shares @ np.stack([np.broadcast_to(value, (size,)) for value in known]), np.float64)
+def _spread(shares: Array, own: Array) -> Array | None:
+    """B times the players' own shifts, `[N, d]`; None if the square of any of them is not finite."""
+    with np.errstate(over="ignore"):
+        return shares @ own if np.isfinite((own**2).sum(axis=1)).all() else None
 
 
 @dataclass(frozen=True, eq=False)
@@ -358,12 +320,12 @@ def predict_curation(game: Game) -> Curation:
     Source: Wei, Zhang & Zhang, 2026 (arXiv 2605.29267), for the question.
     """
     judging = [player for player in game.players if game.specs[player].verifier is not None]
-    alone = wanted_distances(game, equilibrium_with(game, ()))
-    nearer = np.zeros((len(alone), len(alone)))
+    distance = wanted_distances(game, equilibrium_with(game, ()))
+    nearer = np.zeros((len(distance), len(distance)))
     for k, player in enumerate(game.players):
         if player in judging:
-            nearer[:, k] = alone - wanted_distances(game, equilibrium_with(game, (player,)))
-    return Curation(alone, nearer, alone - wanted_distances(game, equilibrium_with(game, judging)))
+            nearer[:, k] = distance - wanted_distances(game, equilibrium_with(game, (player,)))
+    return Curation(distance, nearer, distance - wanted_distances(game, equilibrium_with(game, judging)))
 
 
 def equilibrium_with(game: Game, judging: Collection[Hashable]) -> Array:

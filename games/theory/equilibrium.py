@@ -56,7 +56,7 @@ class ClosedForm:
 
     @staticmethod
     def of(game: Game) -> "ClosedForm":
-        """What is known of a game in closed form.
+        """The closed form of a game.
 
         Raises:
             NoClosedFormError: players without a family, with different ones, or not reached by any real data; or a
@@ -97,7 +97,13 @@ class ClosedForm:
         if self.limit is not None:
             return self.limit
         if self.verifiers:
-            return self._fixed_point()
+            # each row that a verifier drops is a jump, so that responses never quite rest: the last ones are averaged
+            mu, path = self.start, list[Array]()
+            for _ in range(_MOST_RESPONSES):
+                path.append(mu := self.best_response(mu))
+                if len(path) > _SETTLED and np.abs(mu - path[-_SETTLED]).max() <= _STILL * (1 + np.abs(mu).max()):
+                    return np.asarray(np.mean(path[-_SETTLED:], axis=0), np.float64)
+            raise NoClosedFormError("with these verifiers repeated best responses come to no end")
         anchored = self.self_weights[:, None] * self.anchors
         if isinstance(self.listening, np.ndarray):
             return np.asarray(np.linalg.solve(np.eye(len(anchored)) - self.listening, anchored), np.float64)
@@ -115,25 +121,16 @@ class ClosedForm:
             return response
         total = self.self_weights.copy()
         for verifier in dict.fromkeys(self.verifiers):
-            theirs = [i for i, own in enumerate(self.verifiers) if own == verifier]
+            listeners = [i for i, own in enumerate(self.verifiers) if own == verifier]
             heard, passed = mu, np.ones(len(mu), bool)
             if verifier is not None:
                 rows = int(np.clip(_NUMBERS // mu.size, _ROWS // 20, _ROWS))
                 heard = np.stack([passing_mean(self.family, one, verifier, rows) for one in mu])
                 passed = ~np.isnan(heard[:, 0])
-            response[theirs] += self.listening[theirs] @ np.where(passed[:, None], heard, 0.0)
-            total[theirs] += self.listening[theirs] @ passed
+            response[listeners] += self.listening[listeners] @ np.where(passed[:, None], heard, 0.0)
+            total[listeners] += self.listening[listeners] @ passed
         weighed = total[:, None] > 0  # a player that hears none, and has no rows, stays where it is
         return np.where(weighed, response / np.where(weighed, total[:, None], 1.0), mu)
-
-    def _fixed_point(self) -> Array:
-        """Where repeated best responses end: the mean of the last ones, as each row that a verifier drops is a jump."""
-        mu, path = self.start, list[Array]()
-        for _ in range(_MOST_RESPONSES):
-            path.append(mu := self.best_response(mu))
-            if len(path) > _SETTLED and np.abs(mu - path[-_SETTLED]).max() <= _STILL * (1 + np.abs(mu).max()):
-                return np.asarray(np.mean(path[-_SETTLED:], axis=0), np.float64)
-        raise NoClosedFormError("with these verifiers repeated best responses come to no end")
 
     def regrets(self, mu: Array) -> Array:
         """max_θ L_i − L_i(θ_i) = KL(p_{m_i} ‖ p_{μ_i}): `[N]`, ≥ 0 (rounding below 0 is cut off)."""
@@ -194,7 +191,7 @@ def is_of_bits(closed_form: ClosedForm) -> bool:
 
 
 def rms(values: Array | None) -> float | None:
-    """Root mean square; None of None."""
+    """The root mean square; None for None."""
     return None if values is None else float(np.sqrt((values**2).mean()))
 
 

@@ -32,11 +32,11 @@ def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | N
         require_name("label", label, {name for player in game.players for name in game.space(player).labels})
         if game.tables:
             with contextlib.suppress(NoClosedFormError):
-                return _of_tables(TableClosedForm.of(game), label)
+                return _table_shares(TableClosedForm.of(game), label)
     private = private_mixtures(game, label, carrier=carrier)
-    known = ~np.isnan(private[:, :1])
-    mixed: Array = blend(game.graph, np.where(known, private, 0.0))
-    return np.where(known, mixed, np.nan)
+    reached = ~np.isnan(private[:, :1])
+    mixed: Array = blend(game.graph, np.where(reached, private, 0.0))
+    return np.where(reached, mixed, np.nan)
 
 
 def private_mixtures(game: Game, label: str | None = None, *, carrier: str | None = None) -> Array:
@@ -68,9 +68,7 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
                 return closed_form.anchors
     carrier = label if carrier is None else carrier
     reached = np.ones(len(game.players), bool) if carrier is None else _reached(game, carrier)
-    histograms = [
-        _private_shares(game, p, label) if known else None for p, known in zip(game.players, reached, strict=True)
-    ]
+    histograms = [_private_shares(game, p, label) if reached[k] else None for k, p in enumerate(game.players)]
     if not reached.any():
         raise GameError(
             f"everybody without {carrier}, or reached by an edge that does not carry it: no class shares are predicted"
@@ -102,7 +100,7 @@ def expected_mixtures(game: Game, log: MoveLog, records: NDArray[np.int64], priv
     return expected_means(game, log, records, closed_form)
 
 
-def _of_tables(closed_form: TableClosedForm, label: str) -> Array:
+def _table_shares(closed_form: TableClosedForm, label: str) -> Array:
     """The class shares of tables at their fixed point; NaN for those without the label."""
     shares = [
         np.bincount(cells.part(Space((cells.space[label],))), weights=table) if label in cells.space else None
@@ -116,20 +114,12 @@ def _of_tables(closed_form: TableClosedForm, label: str) -> Array:
 
 def _reached(game: Game, carrier: str) -> NDArray[np.bool_]:
     """Whether a variable travels along every edge by which a player hears of others, at any remove: `[N]`."""
-    heard = {
-        player: [j for j, edge in game.graph.pred[player].items() if j != player and edge["alpha"] > 0]
-        for player in game.players
-    }
-    blind = {
-        player
-        for player in game.players
-        if carrier not in game.space(player) or any(carrier not in game.edge_space(j, player) for j in heard[player])
-    }
-    found = set(blind)
-    while blind:
-        blind = {player for player in heard if player not in found and blind.intersection(heard[player])}
-        found |= blind
-    return np.array([player not in found for player in game.players])
+    edges = [(j, i) for j, i, edge in game.graph.edges(data=True) if j != i and edge["alpha"] > 0]
+    blind = {player for player in game.players if carrier not in game.space(player)}
+    blind |= {i for j, i in edges if carrier not in game.edge_space(j, i)}
+    while listeners := {i for j, i in edges if j in blind} - blind:
+        blind |= listeners
+    return np.array([player not in blind for player in game.players])
 
 
 def _private_shares(game: Game, player: Hashable, label: str | None) -> Array | None:
@@ -139,10 +129,10 @@ def _private_shares(game: Game, player: Hashable, label: str | None) -> Array | 
         return np.asarray(spec.class_shares, np.float64)
     if not spec.rows:
         return None
-    told = spec.summary
-    if told is not None and told.class_shares is not None and told.label == label:
-        return told.class_shares
-    if told is not None or label is None or any(label not in rows.space for rows in spec.parts):
+    summary = spec.summary
+    if summary is not None and summary.class_shares is not None and summary.label == label:
+        return summary.class_shares
+    if summary is not None or label is None or any(label not in rows.space for rows in spec.parts):
         which = "hold no label" if len(spec.parts) == 1 else "do not all hold the label"
         raise GameError(f"the private rows of player {player} {which}; give PlayerSpec.class_shares")
     return class_shares_among(spec.parts, label)

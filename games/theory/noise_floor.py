@@ -1,6 +1,8 @@
 """The noise floor of errors and regrets: by formula, by replay of a simulated schedule, and its limits."""
 
+from collections import Counter
 from collections.abc import Callable
+from itertools import chain
 from typing import Any
 
 import numpy as np
@@ -17,18 +19,18 @@ _MOST_PLAYERS = 1000
 """The most players whose covariance is solved for."""
 
 _MOST_LIMITED = 300
-"""The most players of whom limits for every schedule are given."""
+"""The most players for which limits for every schedule are given."""
 
 _DIRECT = 32
-"""Players up to whose number a fixed point is solved for directly."""
+"""The most players whose covariance on clocks is solved for directly."""
 
 _SMALL = 300
-"""Players up to whose number SciPy solves for the covariance in rounds."""
+"""The most players whose covariance in rounds SciPy solves for."""
 
 _ROUNDING = 1e-16
 
 _SPARSE = 200
-"""Players from whose number matrices are held sparse."""
+"""W of more players than this is held sparse."""
 
 # GMRES: relative tolerance, vectors kept between restarts, restarts.
 _TOLERANCE, _KEPT, _RESTARTS = 1e-10, 30, 20
@@ -135,8 +137,8 @@ def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
         drive = w**2 * noise
         g = eta[:, None] * (drive.sum(axis=1)[:, None] * k.T - (drive * k.T) @ scaled.T)
         return np.asarray(g, np.float64)
-    told = k @ (eta[:, None] * w)
-    c = (told - scaled * np.diag(told)) * noise  # [k, j]
+    response = k @ (eta[:, None] * w)
+    c = (response - scaled * np.diag(response)) * noise  # [k, j]
     return np.asarray(w @ c.T, np.float64)
 
 
@@ -157,25 +159,25 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
     if schedule.clock == "poisson":
         times = np.cumsum(rng.exponential(size=times.shape), axis=1)
     place = {player: k for k, player in enumerate(players)}
-    edges = sorted((place[i], place[j]) for i in players for j in heard_by(game.graph, i, game.specs[i].gossip)[1])
-    said = np.bincount([j for _, j in edges], minlength=len(players)) if schedule.fresh else np.ones(len(players), int)
-    log, told = MoveLog(len(players)), [0] * len(players)
-    numbers = np.arange(1, moves + 1)
+    senders = [sorted(place[j] for j in heard_by(game.graph, i, game.specs[i].gossip)[1]) for i in players]
+    # A publication is one message, or with fresh batches one for each listener, numbered in the order of listeners.
+    batches = Counter(chain(*senders) if schedule.fresh else place.values())
+    log, offsets, numbers = MoveLog(len(players)), [0] * len(players), np.arange(1, moves + 1)
     for i in range(len(players)):
         heard = []
-        for _, j in (edge for edge in edges if edge[0] == i):
-            newest = numbers - 1 if i == j else _newest(times[i], times[j], schedule, rng)
-            mine = told[j] if schedule.fresh else 0  # of fresh batches, each listener hears one in `said[j]`
-            heard.append(np.where(newest < 0, -1, newest * said[j] + mine))
-            told[j] += 1
-        log.add(i, np.stack([numbers, 0 * numbers, numbers * said[i], *heard], axis=1).astype(np.int32))
-    shared = np.arange(1.0, times[:, -1].min())
-    records = np.stack([np.searchsorted(own, shared, "right") for own in times], axis=1)
+        for j in senders[i]:
+            newest = numbers - 1 if i == j else _newest(times[i], times[j], schedule, rng)  # an echo is never late
+            heard.append(np.where(newest < 0, -1, newest * batches[j] + offsets[j]))
+            if schedule.fresh:
+                offsets[j] += 1
+        log.add(i, np.stack([numbers, 0 * numbers, numbers * batches[i], *heard], axis=1).astype(np.int32))
+    record_times = np.arange(1.0, times[:, -1].min())
+    records = np.stack([np.searchsorted(own, record_times, "right") for own in times], axis=1)
     try:
-        found = replay(game, log, records, closed_form=closed_form)
+        replayed = replay(game, log, records, closed_form=closed_form)
     except ReplayError:
         return None
-    return np.asarray(np.sqrt(found.variances[len(shared) // 2 :].mean(axis=0)), np.float64)
+    return np.asarray(np.sqrt(replayed.variances[len(record_times) // 2 :].mean(axis=0)), np.float64)
 
 
 def _newest(listening: Array, speaking: Array, schedule: Schedule, rng: np.random.Generator) -> NDArray[np.int64]:
@@ -196,9 +198,9 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
     Returns:
         None of more than 300 players, without closed form, with steps that change, an echo, or streams of new rows.
     """
-    players = [game.specs[p] for p in game.players]
-    if len(players) > _MOST_LIMITED or any(
-        spec.step.horizon is not None or spec.stream is not None or spec.gossip.echo for spec in players
+    specs = [game.specs[p] for p in game.players]
+    if len(specs) > _MOST_LIMITED or any(
+        spec.step.horizon is not None or spec.stream is not None or spec.gossip.echo for spec in specs
     ):
         return None
     try:
@@ -207,16 +209,16 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
         return None
     if closed_form.limit is not None:
         return None
-    w, eta = np.asarray(closed_form.listening), np.array([spec.step.size for spec in players])
-    noise = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1) / [spec.samples for spec in players]
-    alone = eta[:, None] * w**2
-    low = np.linalg.solve(np.diag(2 - eta) - alone, alone @ noise)
-    both, last = np.diag(noise), np.zeros_like(w)
-    while np.abs(both - last).max() > _TOLERANCE * both.max():
-        last, heard = both, w @ both
-        both = np.maximum(heard, heard.T)
-        both[np.diag_indices_from(both)] = np.diag(heard) + noise
-    return float(np.sqrt(low.mean())), float(np.sqrt(np.diag(w @ both).mean()))
+    w, eta = np.asarray(closed_form.listening), np.array([spec.step.size for spec in specs])
+    noise = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1) / [spec.samples for spec in specs]
+    independent = eta[:, None] * w**2
+    lower = np.linalg.solve(np.diag(2 - eta) - independent, independent @ noise)
+    upper, last = np.diag(noise), np.zeros_like(w)
+    while np.abs(upper - last).max() > _TOLERANCE * upper.max():
+        last, heard = upper, w @ upper
+        upper = np.maximum(heard, heard.T)
+        upper[np.diag_indices_from(upper)] = np.diag(heard) + noise
+    return float(np.sqrt(lower.mean())), float(np.sqrt(np.diag(w @ upper).mean()))
 
 
 def _fixed_point(linear: Callable[[Array], Array], constant: Array) -> Array | None:
@@ -274,7 +276,7 @@ def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | No
     steady = all(s.gossip.weights == "alpha" and s.stream is None and s.defence is None for s in specs)
     if len(specs) > _MOST_SENDERS or not (plain and steady) or not schedule.prompt or closed_form.verifiers:
         return None
-    w = closed_form.listening if isinstance(closed_form.listening, np.ndarray) else closed_form.listening.toarray()
+    w = closed_form.listening  # dense, of so few players
     eye, eta = np.eye(len(specs)), np.array([spec.step.size for spec in specs])
     shares = np.empty_like(w)
     for sender, noise in enumerate(eye):

@@ -31,7 +31,7 @@ _FELT = 0.01
 """Share of a message's noise below which a change of it does not matter."""
 
 _MOST_SWINGING, _STEPS = 300, 50
-"""Players up to whose number it is looked for, and steps in which it is found."""
+"""The most players for which `_covariance` corrects the noise of bits, and the most steps that it takes."""
 
 _ROUNDING = 1e-9
 
@@ -39,7 +39,7 @@ _MOST_PLAYERS = 1000
 """The most players whose modes are computed."""
 
 _SMALL, _FEW = 300, 16
-"""Players up to whose number all modes are computed at once; of more, so many are looked at before."""
+"""The most players whose modes are all computed at once, and how many slow modes of larger games are tried first."""
 
 _PATH = 2000
 """Rounds of play without noise on which the mode of a game of tables is looked for."""
@@ -92,7 +92,7 @@ class Prediction:
         mode: the mode that `rate` belongs to, on which a run measures its own rate.
         samples_factor: where there is no such mode, how many times as many samples a message needs for one; None where
             samples do not help.
-        replay: of a run that was played: what its own schedule lets expect at each record. `floors` and `rate` are
+        replay: of a run that was played: the error expected of its schedule at each record. `floors` and `rate` are
             those of that schedule then.
     """
 
@@ -145,19 +145,18 @@ def predict(
         return unknown
     if isinstance(closed_form, TableClosedForm):
         return predict_tables(game, schedule, closed_form)
-    pools = any(game.specs[p].commons for p in game.players)
+    specs = [game.specs[player] for player in game.players]
+    pools = any(spec.commons for spec in specs)
     if closed_form.limit is not None or closed_form.verifiers or (pools and not is_of_bits(closed_form)):
         # weights change for ever, or what passes is no linear function of the means, nor the variance of a pool
         return unknown
-    if any(game.specs[p].gossip.echo or game.specs[p].gossip.weights == "rows" for p in game.players):
-        radius = _damped_radius(np.ones(len(game.players)), closed_form.listening)  # of the W that the modes belong to
-    steps = [game.specs[p].step for p in game.players]
-    if all(s.horizon is not None for s in steps):
-        return Prediction(schedule, radius, floors=np.zeros(len(steps)), noise_floor_rms=0.0)
-    if any(s.horizon is not None for s in steps):
+    if any(spec.gossip.echo or spec.gossip.weights == "rows" for spec in specs):
+        radius = _damped_radius(np.ones(len(specs)), closed_form.listening)  # of the W that the modes belong to
+    if all(spec.step.horizon is not None for spec in specs):
+        return Prediction(schedule, radius, floors=np.zeros(len(specs)), noise_floor_rms=0.0)
+    if any(spec.step.horizon is not None for spec in specs):
         return unknown
-    eta = np.array([s.size for s in steps])
-    samples = np.array([game.specs[p].samples for p in game.players])
+    eta, samples = np.array([spec.step.size for spec in specs]), np.array([spec.samples for spec in specs])
     covariance = _covariance(eta, samples, closed_form, schedule)
     mode, value, factor = _mode(closed_form, eta, covariance, schedule)
     asymptotic = _rate(radius if bool((eta == 1).all()) else _damped_radius(eta, closed_form.listening), eta, schedule)
@@ -181,12 +180,10 @@ def _covariance(eta: Array, samples: Array, closed_form: ClosedForm, schedule: S
     The variance of a bit is μ (1 − μ), on average V(μ*) − Var μ: players that swing widely are often near 0 or 1, where
     rows vary less. That is taken into account, by damped steps, where it changes the noise by more than 1 %.
     """
-    family, equilibrium = closed_form.family, closed_form.equilibrium
-    variance = family.variance(equilibrium).mean(axis=-1)
-    bits = is_of_bits(closed_form)
+    variance = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1)
     w, drawn = closed_form.listening, closed_form.drawn
     covariance = stationary_covariance(eta, variance / samples, w, schedule, drawn)
-    if covariance is None or not bits or len(eta) > _MOST_SWINGING:
+    if covariance is None or not is_of_bits(closed_form) or len(eta) > _MOST_SWINGING:
         return covariance
     spread = np.zeros(len(eta))
     step = 1 / (1 + float((np.diag(covariance) / np.maximum(variance, np.finfo(float).tiny)).max()))
@@ -263,7 +260,7 @@ def _eigenvectors(matrix: Array, schedule: Schedule) -> Iterator[tuple[Any, Any]
         from scipy.sparse import csr_array
         from scipy.sparse.linalg import ArpackError, eigs
 
-        first = np.random.default_rng(0).standard_normal(len(matrix))  # else it would be another one each time
+        first = np.random.default_rng(0).standard_normal(len(matrix))  # ARPACK's own start is not reproducible
         with contextlib.suppress(ArpackError):
             yield eigs(csr_array(matrix), k=_FEW, which="LM" if schedule.clock == "rounds" else "LR", v0=first)
     yield np.linalg.eig(matrix)
@@ -321,7 +318,7 @@ def _table_mode(
         if not amplitude > max(_FADED * path[0] if path else 0.0, np.finfo(float).tiny):
             break
         path.append(amplitude)
-    needed, straight = ABOVE_NOISE * noise * np.exp(-rate * _SHORTEST), list[float]()
+    needed = ABOVE_NOISE * noise * np.exp(-rate * _SHORTEST)
     for least in (noise, 0.0):  # a bend below the noise does not matter, if what is above it suffices
         above = [amplitude for amplitude in path if amplitude > least]
         slopes = np.array([np.log(b / a) for a, b in pairwise(above)])
@@ -329,5 +326,4 @@ def _table_mode(
         after = 0 if not len(bent) else int(bent[-1]) + 1
         if after < len(above) and above[after] > needed:
             return Mode(left, rate, noise, float(after)), None
-        straight = above[after:]
-    return None, float((needed / straight[0]) ** 2) if straight else None
+    return None, float((needed / above[after]) ** 2) if after < len(above) else None

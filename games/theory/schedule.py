@@ -8,7 +8,6 @@ from typing import Any, Literal
 import numpy as np
 
 from ...topology.old_names import old_member
-from ..families.base import Array
 
 _ROUNDING = 1e-9
 
@@ -52,9 +51,9 @@ class Schedule:
     def __post_init__(self) -> None:
         if self.clock not in ("rounds", "poisson"):
             raise ValueError(f"clock of a schedule is {self.clock!r}, expected rounds or poisson")
-        if not (_number(self.delay) and isfinite(self.delay) and self.delay >= 0):
+        if not (_is_number(self.delay) and isfinite(self.delay) and self.delay >= 0):
             raise ValueError(f"delay of a schedule is {self.delay!r}, expected a finite time of at least 0")
-        if not (_number(self.delivery) and 0 < self.delivery <= 1):
+        if not (_is_number(self.delivery) and 0 < self.delivery <= 1):
             raise ValueError(f"delivery is {self.delivery!r}, expected a probability above 0 and at most 1")
 
     @property
@@ -68,7 +67,7 @@ class Schedule:
         return self.known and self.delivery == 1 and (self.lag if self.clock == "rounds" else self.delay) == 0
 
 
-def _number(value: Any) -> bool:
+def _is_number(value: Any) -> bool:
     return isinstance(value, Real) and not isinstance(value, bool)
 
 
@@ -107,16 +106,12 @@ def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
     elif not schedule.delay:
         slopes = np.roots([1.0, p + eta - p * eta * value, p * eta * (1 - value)]).real
     else:
-        slopes = _delayed_slopes(value, eta, p, schedule.delay)
+        from scipy.special import lambertw
+
+        c, delay = p * eta, schedule.delay
+        if max(p, eta) < 1 or c * delay > _LARGEST_EXPONENT:
+            return []
+        if abs(value) < _NOTHING:  # all branches but the principal one are infinite at 0
+            return [float(-c)]
+        slopes = lambertw(c * value * delay * np.exp(c * delay), np.array([0, -1, 1])).real / delay - c
     return [float(slope) for slope in np.sort(slopes)[::-1]]
-
-
-def _delayed_slopes(value: complex, eta: float, p: float, delay: float) -> Array:
-    from scipy.special import lambertw
-
-    c = p * eta
-    if max(p, eta) < 1 or c * delay > _LARGEST_EXPONENT:
-        return np.empty(0)
-    if abs(value) < _NOTHING:
-        return np.array([-c])
-    return np.asarray(lambertw(c * value * delay * np.exp(c * delay), np.array([0, -1, 1])).real / delay - c)

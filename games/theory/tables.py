@@ -43,9 +43,7 @@ class TableSource:
             return self.part
         assert self.sender is not None  # a source has one of the two
         assert self.theirs is not None
-        return np.asarray(
-            np.bincount(self.theirs, tables[self.sender], minlength=int(self.index.max()) + 1), np.float64
-        )
+        return np.asarray(np.bincount(self.theirs, tables[self.sender], int(self.index.max()) + 1), np.float64)
 
 
 @dataclass(frozen=True, eq=False)
@@ -93,28 +91,26 @@ class TableGame:
             raise NoClosedFormError("players hear themselves, or go by rows: the exact map of tables knows α alone")
         cells = {player: Cells(models[player].space) for player in game.players}
         position = {player: k for k, player in enumerate(game.players)}
-        sources = []
+        sources, openings = [], []
         for player, weight in zip(game.players, self_weights(game.graph), strict=True):
-            found = _private(game, player, float(weight), cells[player], models[player].smoothing)
+            inputs = _private_sources(game, player, float(weight), cells[player], models[player].smoothing)
             for sender, edge in game.graph.pred[player].items():
                 if sender != player and edge["alpha"] > 0:
                     space = game.edge_space(sender, player)
                     index, theirs = cells[player].part(space), cells[sender].part(space)
-                    found.append(TableSource(float(edge["alpha"]), index, sender=position[sender], theirs=theirs))
-            sources.append(tuple(found))
-        chosen = [models[player] for player in game.players]
+                    inputs.append(TableSource(float(edge["alpha"]), index, sender=position[sender], theirs=theirs))
+            sources.append(tuple(inputs))
+            opening = 1.0 if game.specs[player].start == "data" else 0.0
+            openings.append(tuple(_private_sources(game, player, opening, cells[player], models[player].smoothing)))
         return TableGame(
             players=tuple(game.players),
             cells=tuple(cells.values()),
             sources=tuple(sources),
-            start=tuple(np.array(m.probabilities) for m in chosen),
+            start=tuple(np.array(models[p].probabilities) for p in game.players),
             knows=tuple(game.specs[p].start == "reference" for p in game.players),
-            steps=tuple(m.step for m in chosen),
+            steps=tuple(models[p].step for p in game.players),
             samples=tuple(game.specs[p].samples for p in game.players),
-            openings=tuple(
-                tuple(_private(game, p, 1.0, cells[p], models[p].smoothing)) if game.specs[p].start == "data" else ()
-                for p in game.players
-            ),
+            openings=tuple(openings),
         )
 
     def response(self, tables: Sequence[Array]) -> list[Array]:
@@ -137,10 +133,10 @@ class TableGame:
         """
         tables, ready, taken = list(self.start), list(self.knows), [0] * len(self.players)
 
-        def learn(i: int, sources: Sequence[TableSource], seen: Sequence[Array]) -> Array:
+        def learn(i: int, sources: Sequence[TableSource], published: Sequence[Array]) -> Array:
             eta = 1.0 if full else self.steps[i].at(taken[i])
             taken[i] += 1
-            return (1 - eta) * tables[i] + eta * _mixed(tables[i], sources, seen)
+            return (1 - eta) * tables[i] + eta * _mixed(tables[i], sources, published)
 
         for i, own in enumerate(self.openings):
             if own and not ready[i]:
@@ -149,9 +145,9 @@ class TableGame:
         while True:
             before, heard = list(tables), list(ready)
             for i, sources in enumerate(self.sources):
-                there = [s for s in sources if s.sender is None or heard[s.sender]]
-                if there:
-                    tables[i], ready[i] = learn(i, there, before), True
+                available = [s for s in sources if s.sender is None or heard[s.sender]]
+                if available:
+                    tables[i], ready[i] = learn(i, available, before), True
             yield list(tables)
 
 
@@ -225,7 +221,7 @@ class TableClosedForm:
 
     @staticmethod
     def of(game: Game) -> "TableClosedForm":
-        """What is known of a game of tables.
+        """The closed form of a game of tables.
 
         Raises:
             NoClosedFormError: a player is no table, or the exact map does not come to rest.
@@ -255,17 +251,17 @@ class TableClosedForm:
 
 
 def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
-    """What is known of a game in closed form, or by its exact map.
+    """The closed form of a game of exponential families, or of joint tables.
 
     Raises:
-        NoClosedFormError: nothing is.
+        NoClosedFormError: the game has none.
     """
     if game.tables and any(game.specs[p].verifier is not None for p in game.players):
         raise NoClosedFormError("a verifier drops rows of tables: their map is not known")
     return TableClosedForm.of(game) if game.tables else ClosedForm.of(game)
 
 
-def _private(game: Game, player: Hashable, weight: float, cells: Cells, smoothing: float) -> list[TableSource]:
+def _private_sources(game: Game, player: Hashable, weight: float, cells: Cells, smoothing: float) -> list[TableSource]:
     """The private rows, a source for each part, and the uniform table that smoothing adds."""
     spec = game.specs[player]
     if not spec.rows or weight == 0:
@@ -273,14 +269,14 @@ def _private(game: Game, player: Hashable, weight: float, cells: Cells, smoothin
     if spec.summary is not None:
         raise NoClosedFormError(f"the rows of player {player} are not here, which the exact map of tables needs")
     total = spec.rows + smoothing
-    found = [
+    sources = [
         TableSource(weight * len(part) / total, cells.part(part.space), Cells(part.space).histogram(part))
         for part in spec.parts
     ]
     if smoothing > 0:
         uniform = np.full(cells.count, 1 / cells.count)
-        found.append(TableSource(weight * smoothing / total, np.arange(cells.count), uniform))
-    return found
+        sources.append(TableSource(weight * smoothing / total, np.arange(cells.count), uniform))
+    return sources
 
 
 def _mixed(table: Array, sources: Sequence[TableSource], tables: Sequence[Array]) -> Array:
@@ -336,11 +332,11 @@ class Linearised:
         eta = np.repeat([s.size for s in game.steps], sizes)
         own, heard = _derivatives(game, tables)
         noise = block_diag(*((np.diag(p) - np.outer(p, p)) / n for p, n in zip(tables, game.samples, strict=True)))
-        step, told = np.diag(1 - eta) + eta[:, None] * (own + heard), eta[:, None] * heard
+        step, gain = np.diag(1 - eta) + eta[:, None] * (own + heard), eta[:, None] * heard
         possible = np.concatenate(tables) > 0  # no noise leads to cells that no source and no completion has
         kept = np.ix_(possible, possible)
         owner = np.repeat(np.arange(len(sizes)), sizes)[possible]
-        return Linearised(step[kept], (told @ noise @ told.T)[kept], owner, possible)
+        return Linearised(step[kept], (gain @ noise @ gain.T)[kept], owner, possible)
 
     @property
     def tangent(self) -> Array:
@@ -364,15 +360,15 @@ def _derivatives(game: TableGame, tables: Sequence[Array]) -> tuple[Array, Array
     for i, sources in enumerate(game.sources):
         total = sum(s.weight for s in sources)
         for s in sources:
-            seen = s.seen(tables)
-            mass = np.bincount(s.index, weights=tables[i], minlength=len(seen))
-            known = mass >= _TINY
-            safe = np.where(known, mass, 1.0)
-            even = len(seen) / len(tables[i])
-            conditional = np.where(known[s.index], tables[i] / safe[s.index], even)
+            marginal = s.seen(tables)
+            mass = np.bincount(s.index, weights=tables[i], minlength=len(marginal))
+            positive = mass >= _TINY
+            safe = np.where(positive, mass, 1.0)
+            even = len(marginal) / len(tables[i])
+            conditional = np.where(positive[s.index], tables[i] / safe[s.index], even)
             weight = s.weight / total
-            if len(seen) < len(tables[i]):
-                ratio = np.where(known, seen / safe, 0.0)[s.index]
+            if len(marginal) < len(tables[i]):  # whole rows need no completion, so the own table plays no part
+                ratio = np.where(positive, marginal / safe, 0.0)[s.index]
                 within = s.index[:, None] == s.index
                 own[place[i], place[i]] += weight * (np.diag(ratio) - within * (conditional * ratio)[:, None])
             if s.sender is not None and s.theirs is not None:

@@ -62,7 +62,7 @@ check what it says as they check everything.
 
 
 class AttackError(ValueError):
-    """A setting of an attack that means nothing.
+    """An invalid setting of an attack.
 
     Not `GameError`, which is about parts that do not fit together: an attack is checked before there is a game.
     """
@@ -216,7 +216,7 @@ ATTACKS: Mapping[str, Callable[..., Attack]] = {
 
 
 class DefenceError(ValueError):
-    """A setting of a defence that means nothing.
+    """An invalid setting of a defence.
 
     Not `GameError`, which is about parts that do not fit together: a defence is checked before there is a game.
     """
@@ -368,7 +368,7 @@ class Verifier:
 
     @property
     def compares(self) -> bool:
-        """Whether the score goes by real rows, other than through the listener's model. One of one's own does, unless
+        """Whether the score goes by real rows, other than through the listener's model. A custom score does, unless
         its attribute `compares` is False."""
         return bool(getattr(self.score, "compares", True))
 
@@ -381,8 +381,6 @@ class Verifier:
         scores = np.asarray(self.score(rows, model), np.float64)
         if scores.shape != (len(rows),) or np.isnan(scores).any():
             raise ValueError(f"a verifier scored {len(rows)} rows by shape {scores.shape}, expected a number for each")
-        if not len(rows):
-            return np.zeros(0, bool)
         if self.least is not None:
             return scores >= self.least
         kept = np.zeros(len(rows), bool)
@@ -436,8 +434,8 @@ class ByClassifier:
                 "kind of verifier, or set model.options.label"
             )
         shown = rows.restrict(Space(tuple(v for v in rows.space if v.name != labels[0])))
-        told = model.class_probabilities(shown)
-        return np.asarray(np.log(np.maximum(told[np.arange(len(rows)), rows[labels[0]]], 1e-300)), np.float64)
+        shares = model.class_probabilities(shown)
+        return np.asarray(np.log(np.maximum(shares[np.arange(len(rows)), rows[labels[0]]], 1e-300)), np.float64)
 
 
 @dataclass(frozen=True, eq=False)
@@ -456,10 +454,10 @@ class ByJudge:
     label: str | None = None
 
     def __call__(self, rows: Batch, model: Any = None) -> NDArray[np.float64]:
-        told = np.asarray(self.judge.probabilities(rows[self.variable]), np.float64)
+        shares = np.asarray(self.judge.probabilities(rows[self.variable]), np.float64)
         if self.label is None or self.label not in rows.space:
-            return np.asarray(told.max(axis=1), np.float64)
-        return np.asarray(told[np.arange(len(rows)), rows[self.label]], np.float64)
+            return np.asarray(shares.max(axis=1), np.float64)
+        return np.asarray(shares[np.arange(len(rows)), rows[self.label]], np.float64)
 
 
 SCORES: dict[str, Any] = {"classifier": ByClassifier, "near": Near}

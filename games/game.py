@@ -1,7 +1,9 @@
 """A game: a graph with α, each player's data and model, and the weights that players learn with."""
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from itertools import compress
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -83,11 +85,10 @@ class Game:
         for player, weight in zip(self.graph, topology.self_weights(self.graph), strict=True):
             self._check_data(player, float(weight))
             self._check_gossip(player)
-            self._check_commons(player)
-            self._check_conduct(player)
+            self._check_role(player)
         for sender, listener, attributes in self.graph.edges(data=True):
             if sender != listener and attributes["alpha"] > 0:
-                self._check_defence(sender, listener)
+                self._check_edge(sender, listener)
 
     def __repr__(self) -> str:
         rows = sum(spec.rows for spec in self.specs.values())
@@ -111,26 +112,14 @@ class Game:
         """
         import pandas as pd  # slow to import, and no run needs it
 
-        own = topology.self_weights(self.graph)
-        return pd.DataFrame(
-            [
-                {
-                    "player": player,
-                    "model": self._model_name(player),
-                    "variables": ", ".join(self.space(player).names[:_MOST_NAMED]),
-                    "rows": self.specs[player].rows,
-                    "own_weight": float(weight),
-                    "listens_to": ", ".join(map(str, self._heard(player)[:_MOST_NAMED])),
-                }
-                for player, weight in zip(self.graph, own, strict=True)
-            ]
-        )
-
-    def _model_name(self, player: Hashable) -> str:
-        spec = self.specs[player]
-        if spec.model is None and spec.family is not None:
-            return spec.family.name
-        return "" if spec.traits is None else spec.traits.name
+        rows = []
+        for player, weight in zip(self.graph, topology.self_weights(self.graph), strict=True):
+            spec = self.specs[player]
+            model = spec.traits or spec.family
+            variables = ", ".join(spec.variables.names[:_MOST_NAMED])
+            heard = ", ".join(map(str, self._heard(player)[:_MOST_NAMED]))
+            rows.append((player, model.name if model else "", variables, spec.rows, float(weight), heard))
+        return pd.DataFrame(rows, columns=["player", "model", "variables", "rows", "own_weight", "listens_to"])
 
     def _heard(self, player: Hashable) -> list[Hashable]:
         """The others to whom a player listens, those with most weight first."""
@@ -208,24 +197,22 @@ class Game:
                 "give it data or a self-weight of 0"
             )
         space = self.space(player)
-        for there in _variables(spec):
-            held = ", ".join(there.names)
-            if not _is_part(there, space):
+        for part in _variables(spec):
+            held = ", ".join(part.names)
+            if not _is_part(part, space):
                 raise GameError(
                     f"player {player} has data over {held}, but its model is over {', '.join(space.names)} (or their "
                     "kinds or shapes differ)"
                 )
-            if there != space and not self._completes(player):
-                lacking = ", ".join(v.name for v in space if v.name not in there)
+            if part != space and not self._completes(player):
+                lacking = ", ".join(v.name for v in space if v.name not in part)
                 raise GameError(
                     f"player {player} has data over {held}, but its model is over {', '.join(space.names)} and has no "
                     f"`complete`; give it a model with that ability, or rows with {lacking or 'its order of variables'}"
                 )
         if spec.family is not None and not spec.commons:
-            try:
+            with _naming(player, BoundaryError):
                 spec.family.require_interior(spec.private_mean())
-            except BoundaryError as error:
-                raise BoundaryError(f"player {player}: {error}") from None
 
     def _check_gossip(self, player: Hashable) -> None:
         gossip = self.specs[player].gossip
@@ -251,31 +238,24 @@ class Game:
                     "make the fan-out smaller, or None for all"
                 )
 
-    def _check_commons(self, player: Hashable) -> None:
-        listens = any(other != player and edge["alpha"] > 0 for other, edge in self.graph.succ[player].items())
-        if self.specs[player].commons and not listens:
+    def _check_role(self, player: Hashable) -> None:
+        spec, conduct = self.specs[player], self.specs[player].conduct
+        if spec.commons and not any(i != player and edge["alpha"] > 0 for i, edge in self.graph.succ[player].items()):
             raise GameError(f"player {player} is a commons, and nobody listens to it; let somebody, or give it a model")
-
-    def _check_conduct(self, player: Hashable) -> None:
-        conduct = self.specs[player].conduct
-        if conduct is None:
-            return
-        space = self.space(player)
-        if isinstance(conduct, Poisoner) and conduct.how == "flip" and not space.labels:
+        if isinstance(conduct, Poisoner) and conduct.how == "flip" and not spec.variables.labels:
             raise GameError(
-                f"player {player} is to flip labels, but {', '.join(space.names)} have no scalar categorical "
+                f"player {player} is to flip labels, but {', '.join(spec.variables.names)} have no scalar categorical "
                 "variable; let it shift or collapse"
             )
-        if not (isinstance(conduct, FreeRider) and conduct.how == "copy"):
-            return
-        if not any(_is_part(space, self.edge_space(j, player)) for j in self._heard(player)):
+        copies = isinstance(conduct, FreeRider) and conduct.how == "copy"
+        if copies and not any(_is_part(spec.variables, self.edge_space(j, player)) for j in self._heard(player)):
             raise GameError(
                 f"player {player} is to copy what it hears, but no neighbour sends it all of "
-                f"{', '.join(space.names)}; let it be constant, or give it such a neighbour"
+                f"{', '.join(spec.variables.names)}; let it be constant, or give it such a neighbour"
             )
 
-    def _check_defence(self, sender: Hashable, listener: Hashable) -> None:
-        space, spec = self.edge_space(sender, listener), self.specs[listener]
+    def _check_edge(self, sender: Hashable, listener: Hashable) -> None:
+        space, spec = self.edge_space(sender, listener), self.specs[listener]  # raises if too little travels
         if not spec.compares:
             return
         if not spec.rows:
@@ -322,20 +302,25 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
                 f"player {player} has privacy, but its verifier goes by real rows, and so tells of them what no budget "
                 "pays for; take a verifier of kind classifier or near, or leave privacy out"
             )
-        try:
+        with _naming(player, PrivacyError):
             traits = spec.traits
-        except PrivacyError as error:
-            raise PrivacyError(f"player {player}: {error}") from None
         if traits is not None:
             _require_accounting(player, traits, privacy)
-        else:
-            _require_release(player, spec, privacy)
-            if privacy.seed in seeds:
-                raise PrivacyError(
-                    f"players {seeds[privacy.seed]} and {player} release their statistics with the same noise, which "
-                    "others could take away; give each a privacy.seed of its own"
-                )
-            seeds[privacy.seed] = player
+            continue
+        if privacy.noise is not None:
+            raise PrivacyError(
+                f"player {player} has privacy.noise {privacy.noise:g}, which means nothing for an exponential family: "
+                "it takes the least noise; leave it out"
+            )
+        assert spec.family is not None  # without a model there is one
+        with _naming(player, PrivacyError):
+            row_bound(spec.family, privacy)
+        if privacy.seed in seeds:
+            raise PrivacyError(
+                f"players {seeds[privacy.seed]} and {player} release their statistics with the same noise, which "
+                "others could take away; give each a privacy.seed of its own"
+            )
+        seeds[privacy.seed] = player
 
 
 def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy) -> None:
@@ -353,17 +338,13 @@ def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy)
         )
 
 
-def _require_release(player: Hashable, spec: PlayerSpec, privacy: Privacy) -> None:
-    if privacy.noise is not None:
-        raise PrivacyError(
-            f"player {player} has privacy.noise {privacy.noise:g}, which means nothing for an exponential family: it "
-            "takes the least noise; leave it out"
-        )
-    assert spec.family is not None  # without a model there is one
+@contextmanager
+def _naming(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
+    """Puts the player's name before the message of an error of this kind."""
     try:
-        row_bound(spec.family, privacy)
-    except PrivacyError as error:
-        raise PrivacyError(f"player {player}: {error}") from None
+        yield
+    except kind as error:
+        raise kind(f"player {player}: {error}") from None
 
 
 def _variables(spec: PlayerSpec) -> list[Space]:
@@ -376,10 +357,6 @@ def _variables(spec: PlayerSpec) -> list[Space]:
 def _is_part(part: Space, whole: Space) -> bool:
     """Whether every variable of `part` is one of `whole`."""
     return all(v.name in whole and whole[v.name] == v for v in part)
-
-
-if TYPE_CHECKING:
-    import networkx as nx
 
 
 def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tuple[float, dict[Hashable, float]]:
@@ -421,7 +398,7 @@ def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
     """α_ii, `[N]`, and W, `[N, N]`, after each player's echo e has taken its share: (1 − e) α_ii, (1 − e) W + e I."""
     graph = game.graph
     own = topology.self_weights(graph)
-    w = topology.listening_matrix(graph, sparse=True) if sparse else topology.listening_matrix(graph)
+    w: Any = topology.listening_matrix(graph, sparse=True) if sparse else topology.listening_matrix(graph)
     echo = np.array([game.specs[player].gossip.echo for player in graph], np.float64)
     if echo.any():
         from scipy.sparse import diags_array  # not at import: a process that only builds players needs no SciPy
@@ -452,7 +429,7 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
         heard = np.asarray(w[k] > 0)
         held = np.zeros(len(w))
         held[heard] = rows_held(gossip[k].keeps, messages, samples[heard])
-        if np.isinf(held).any():
+        if np.isinf(held).any():  # the limit: private rows vanish, and senders count by the length of their messages
             private[k], held[heard] = 0.0, samples[heard]
         total = private[k] + held.sum()
         own[k], w[k] = private[k] / total, held / total
@@ -480,4 +457,4 @@ def unreached_players(game: Game) -> tuple[Hashable, ...]:
     reached = own > 0
     for _ in range(len(reached)):
         reached |= w @ reached > 0
-    return tuple(player for player, known in zip(game.players, reached, strict=True) if not known)
+    return tuple(compress(game.players, ~reached))

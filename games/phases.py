@@ -4,6 +4,7 @@ from bisect import bisect_right
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace
 from functools import cache
+from itertools import compress
 from typing import Any, final
 
 import networkx as nx
@@ -13,7 +14,6 @@ from numpy.typing import NDArray
 from ..topology import GraphSequence
 from ..topology.old_names import old_member
 from .game import Game
-from .player_spec import PlayerSpec
 from .theory.equilibrium import ClosedForm, NoClosedFormError
 from .theory.prediction import Prediction, predict
 from .theory.schedule import Schedule
@@ -117,16 +117,16 @@ class Phases:
         """What changes as a phase begins; phase 0 begins the run, and no player joins."""
         here = self.present[number]
         before = self.present[number - 1] if number else here
-        found = self.prediction(number)
+        prediction = self.prediction(number)
         shift, shifted = self._shift(number) if number else (None, None)
         return Change(
             time=self.starts[number],
-            joined=self._named(here & ~before),
-            left=self._named(before & ~here),
+            joined=tuple(compress(self.players, here & ~before)),
+            left=tuple(compress(self.players, before & ~here)),
             players=int(here.sum()),
             rule=self._rule,
-            spectral_radius=found.spectral_radius,
-            noise_floor_rms=found.noise_floor_rms,
+            spectral_radius=prediction.spectral_radius,
+            noise_floor_rms=prediction.noise_floor_rms,
             shift=shift,
             shifted=shifted,
             error_rms=error_rms,
@@ -147,18 +147,14 @@ class Phases:
         spread[self.present[number]] = values
         return spread
 
-    def _named(self, some: NDArray[np.bool_]) -> tuple[Hashable, ...]:
-        return tuple(player for player, named in zip(self.players, some, strict=True) if named)
-
     def _closed_form(self, number: int) -> ClosedForm | TableClosedForm | None:
-        """What is known in closed form of the game of a phase."""
         try:
             return closed_form_of(self.games[number])
         except NoClosedFormError:
             return None
 
     def _prediction(self, number: int) -> Prediction:
-        """Of a phase that starts from the equilibria of the one before; its `mode.after` counts from its beginning.
+        """Predicts a phase in which players start at their last equilibrium; `mode.after` counts from its beginning.
 
         Mailboxes hold nothing yet of new players: until all have moved once, the decay is not that of the mode.
         """
@@ -168,22 +164,16 @@ class Phases:
             return predict(game, schedule, closed_form=closed_form)
         if isinstance(closed_form, TableClosedForm):  # whose mode is that of the path from the start of the game
             return replace(predict(game, schedule, closed_form=closed_form), mode=None)
-        found = predict(game, schedule, closed_form=replace(closed_form, start=self._expected(number, closed_form)))
-        if found.mode is None:
-            return found
-        moved = 1.0 if found.schedule.clock == "rounds" else _FADED  # on clocks all but a twentieth have moved by then
-        filled = moved + found.schedule.delay
-        return replace(found, mode=replace(found.mode, after=found.mode.after + filled))
-
-    def _expected(self, number: int, closed_form: ClosedForm) -> NDArray[np.float64]:
-        """Where those present are as a phase begins: at their last equilibrium, or at the start if they are new."""
-        expected = closed_form.start.copy()
-        for earlier in range(number):
-            known = self.closed_form(earlier)
-            both = self.present[number] & self.present[earlier]
-            if isinstance(known, ClosedForm):
-                expected[both[self.present[number]]] = known.equilibrium[both[self.present[earlier]]]
-        return expected
+        start, here = closed_form.start.copy(), self.present[number]
+        for earlier, there in enumerate(self.present[:number]):  # all phases, as a player may come back after a pause
+            if isinstance(before := self.closed_form(earlier), ClosedForm):
+                start[there[here]] = before.equilibrium[here[there]]
+        prediction = predict(game, schedule, closed_form=replace(closed_form, start=start))
+        if prediction.mode is None:
+            return prediction
+        moved = 1.0 if prediction.schedule.clock == "rounds" else _FADED  # on clocks 95 % have moved by then
+        filled = moved + prediction.schedule.delay
+        return replace(prediction, mode=replace(prediction.mode, after=prediction.mode.after + filled))
 
     def _shift(self, number: int) -> tuple[float | None, Hashable | None]:
         """The largest shift of an equilibrium among players that stay, and the player."""
@@ -191,14 +181,10 @@ class Phases:
         new, old, stayed = self.closed_form(number), self.closed_form(number - 1), here & before
         if new is None or old is None or not stayed.any():
             return None, None
-        pairs = zip(
-            (new.equilibrium[k] for k in np.flatnonzero(stayed[here])),
-            (old.equilibrium[k] for k in np.flatnonzero(stayed[before])),
-            strict=True,
-        )
+        pairs = zip(compress(new.equilibrium, stayed[here]), compress(old.equilibrium, stayed[before]), strict=True)
         shifts = [float(np.sqrt(((a - b) ** 2).mean())) for a, b in pairs]
         most = int(np.argmax(shifts))
-        return shifts[most], self._named(stayed)[most]
+        return shifts[most], self.players[np.flatnonzero(stayed)[most]]
 
 
 def present_game(game: Game, graph: "nx.DiGraph[Any]", absent: frozenset[Hashable]) -> Game:
@@ -216,16 +202,12 @@ def present_game(game: Game, graph: "nx.DiGraph[Any]", absent: frozenset[Hashabl
     alone = [p for p in rest if not (rest.succ[p].keys() | rest.pred[p].keys()) - {p}]
     for player in alone if len(rest) > 1 else ():
         rest.add_edge(next(p for p in rest if p != player), player, alpha=0.0)
-    specs = {player: _narrowed(game.specs[player], rest, player) for player in rest}
+    specs = {player: game.specs[player] for player in rest}
+    for player, spec in specs.items():
+        gossip = spec.gossip
+        if gossip.fan_out is not None:
+            sides = [rest.succ] * gossip.pushes + [rest.pred] * gossip.pulls
+            degree = min(len(side[player].keys() - {player}) for side in sides)
+            if gossip.fan_out > degree:
+                specs[player] = replace(spec, gossip=replace(gossip, fan_out=degree or None))
     return Game(rest, specs, anchored=game.anchored)
-
-
-def _narrowed(spec: PlayerSpec, graph: "nx.DiGraph[Any]", player: Hashable) -> PlayerSpec:
-    gossip = spec.gossip
-    if gossip.fan_out is None:
-        return spec
-    sides = [graph.succ] * gossip.pushes + [graph.pred] * gossip.pulls
-    degree = min(sum(other != player for other in side[player]) for side in sides)
-    if gossip.fan_out <= degree:
-        return spec
-    return replace(spec, gossip=replace(gossip, fan_out=degree or None))

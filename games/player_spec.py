@@ -284,7 +284,7 @@ class ModelTraits:
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
-        """Those of a model that has not learned yet."""
+        """The traits of a model that has not learned yet."""
         return ModelTraits(
             name=type(model).__name__,
             space=model.space,
@@ -296,11 +296,11 @@ class ModelTraits:
 
 @final
 class ModelFactory:
-    """Makes a player's black boxes, and remembers what they are like.
+    """Makes a player's black boxes, and caches their traits.
 
     Arguments:
         make: a function without arguments that makes one.
-        traits: what they are like; None to build one and see, which takes long where models are large.
+        traits: of the models; None to build one and see, which takes long where models are large.
     """
 
     def __init__(self, make: Callable[[], Any], traits: ModelTraits | None = None) -> None:
@@ -411,8 +411,13 @@ class PlayerSpec:
             raise GameError("a player needs a family or a model")
         if not isinstance(self.samples, int) or self.samples < 1:
             raise GameError(f"samples of a message are {self.samples}, expected a whole number of at least 1")
-        if isinstance(self.data, np.ndarray | Mapping):
-            object.__setattr__(self, "data", self._batch_of(self.data))
+        if isinstance(self.data, np.ndarray):
+            if len(self.variables.names) != 1:
+                names = ", ".join(self.variables.names)
+                raise GameError(f"data is one array, but the model has several variables: give a dictionary of {names}")
+            object.__setattr__(self, "data", {self.variables.names[0]: self.data})
+        if isinstance(self.data, Mapping):
+            object.__setattr__(self, "data", self.variables.batch(self.data))
         if self.start not in ("data", "reference"):
             raise GameError(f"start is {self.start!r}, expected 'data' or 'reference'")
         if self.family is not None and isinstance(self.data, tuple):
@@ -433,25 +438,16 @@ class PlayerSpec:
     def _check_summary(self, summary: DataSummary) -> None:
         if self.data is not None or self.holdout is not None:
             raise GameError("a player has rows and a summary of rows, expected one of them; leave the summary out")
-        came = None if summary.statistics is None else summary.statistics.shape
-        if self.family is not None and came != (self.family.size,):
+        shape = None if summary.statistics is None else summary.statistics.shape
+        if self.family is not None and shape != (self.family.size,):
             raise GameError(
-                f"the summary of a player of the {self.family.name} family has statistics of shape {came}, expected "
+                f"the summary of a player of the {self.family.name} family has statistics of shape {shape}, expected "
                 f"{(self.family.size,)}; make it by without_rows"
             )
 
-    def _batch_of(self, given: Mapping[str, Any] | NDArray[Any]) -> Batch:
-        """Arrays as a batch over the variables of the model."""
-        if not isinstance(given, Mapping):
-            if len(self.variables.names) != 1:
-                names = ", ".join(self.variables.names)
-                raise GameError(f"data is one array, but the model has several variables: give a dictionary of {names}")
-            given = {self.variables.names[0]: given}
-        return self.variables.batch(given)
-
     @property
     def traits(self) -> ModelTraits | None:
-        """What the black box is like; None for the family's own model."""
+        """The traits of the black box; None for the family's own model."""
         return self.model.traits if isinstance(self.model, ModelFactory) else None
 
     @property
@@ -565,13 +561,13 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
     if not spec.parts:
         return lean
     spaces = tuple(rows.space for rows in spec.parts)
-    found = {spec.label} if spec.label is not None else {label_of(space) for space in spaces} - {None}
-    label = found.pop() if len(found) == 1 else None
-    whole = label is not None and all(label in space for space in spaces)
+    labels = {spec.label} if spec.label is not None else {label_of(space) for space in spaces} - {None}
+    label = labels.pop() if len(labels) == 1 else None
+    labelled = label is not None and all(label in space for space in spaces)
     summary = DataSummary(
         rows=spec.rows,
         statistics=None if spec.family is None else spec.mean_statistics(),
-        class_shares=class_shares_among(spec.parts, str(label)) if whole and not secret else None,
+        class_shares=class_shares_among(spec.parts, str(label)) if labelled and not secret else None,
         label=label,
         variables=spaces if spec.holdout is None else (*spaces, spec.holdout.space),
     )

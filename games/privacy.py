@@ -10,14 +10,14 @@ from .space import Batch
 
 
 class PrivacyError(ValueError):
-    """A setting of privacy that means nothing, or that a player cannot keep.
+    """A setting of privacy that is invalid, or that a player cannot keep.
 
     Not `GameError`, which is about parts that do not fit together: a budget is checked before there is a game.
     """
 
     @staticmethod
     def without_extra(what: str, error: ModuleNotFoundError) -> "PrivacyError":
-        """That `what` needs a package of the extra `privacy`, whose import raised `error`."""
+        """The error that `what` needs a package of the extra `privacy`, whose import raised `error`."""
         return PrivacyError(
             f"{what} needs the extra 'privacy', and {error.name} is not installed: pip install '.[privacy]', "
             "or make install-dev in a checkout"
@@ -110,7 +110,7 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
     clip = row_bound(family, privacy)
     scale = release_noise(family, len(batch), privacy)
     words = np.array([privacy.epsilon, privacy.delta, clip], np.float64).view(np.uint64).tolist()
-    rows = np.frombuffer(batch.digest(), "<u8").tolist()  # the noise of other rows must be another
+    rows = np.frombuffer(batch.digest(), "<u8").tolist()  # other rows must get other noise
     rng = np.random.default_rng(np.random.SeedSequence([privacy.seed, *words, len(batch), *rows]))
     noisy = clipped_mean(family, batch, clip) + scale * rng.standard_normal(family.size)
     return family.project(noisy)
@@ -168,7 +168,7 @@ def clipped_mean(family: ExponentialFamily, batch: Batch, clip: float) -> Array:
         return family.mean_statistics(batch)
     total = np.zeros(family.size)
     for first in range(0, len(batch), _BLOCK):
-        with np.errstate(over="ignore", invalid="ignore"):  # x² of a large x is infinite, and no number times 0
+        with np.errstate(over="ignore", invalid="ignore"):  # x² of a large x is infinite, and ∞ · 0 is NaN
             away = family.statistics(batch.select(slice(first, first + _BLOCK))) - family.reference
         away[~np.isfinite(away).all(axis=1)] = 0.0
         peak = np.maximum(1.0, np.abs(away).max(axis=1, keepdims=True))

@@ -108,8 +108,8 @@ def dual_residual(game: Game, state: Array) -> float:
         BoundaryError: a state without finite natural parameters.
         NoClosedFormError: as `games.equilibrium`.
     """
-    known = ClosedForm.of(game)
-    family, response = known.family, known.best_response(np.asarray(state, np.float64))
+    closed_form = ClosedForm.of(game)
+    family, response = closed_form.family, closed_form.best_response(np.asarray(state, np.float64))
     theta = family.natural(family.require_interior(state))
     gradient = np.abs(family.mean(theta) - response).max()
     gap = family.conjugate(response) + family.log_partition(theta) - (theta * response).sum(axis=-1)
@@ -126,7 +126,7 @@ def equilibria(game: Game, sequence: GraphSequence) -> Array:
         GameError: other players than the game's, or in another order.
         NoClosedFormError: as `games.equilibrium`.
     """
-    return np.stack([known.equilibrium for known in _closed_forms(game, sequence)])
+    return np.stack([form.equilibrium for form in _closed_forms(game, sequence)])
 
 
 def _closed_forms(game: Game, sequence: GraphSequence) -> list[ClosedForm]:
@@ -215,26 +215,26 @@ def predict_tracking(game: Game, sequence: GraphSequence, rounds: int) -> Tracki
     """
     if not isinstance(rounds, int) or rounds < 0:
         raise GameError(f"rounds are {rounds!r}, expected a whole number >= 0")
-    known, specs = _closed_forms(game, sequence), [game.specs[p] for p in game.players]
+    forms, specs = _closed_forms(game, sequence), [game.specs[p] for p in game.players]
     for player, spec in game.specs.items():
         _require_plain(player, replace(spec.gossip, fresh=False))
     samples, fresh = np.array([s.samples for s in specs]), np.array([s.gossip.fresh for s in specs])
     times = np.arange(rounds + 1, dtype=np.float64)
     piece, here = np.searchsorted(np.array(sequence.times), times, side="right") - 1, _present(sequence)
-    mu, covariance = known[0].start, np.zeros((len(specs), len(specs)))
+    mu, covariance = forms[0].start, np.zeros((len(specs), len(specs)))
     means, scatter = [mu], [np.zeros(len(specs))]
     for r, k in enumerate(piece[:-1]):
         eta = np.where(here[k], [s.step.at(r) for s in specs], 0.0)[:, None]
         if len(specs) <= _DENSE:
-            noise = known[k].family.variance(mu).mean(axis=-1) / samples
-            pull = eta * known[k].listening
+            noise = forms[k].family.variance(mu).mean(axis=-1) / samples
+            pull = eta * forms[k].listening
             step = pull + np.diag(1 - eta[:, 0])
             heard = (pull * np.where(fresh, 0.0, noise)) @ pull.T + np.diag(pull**2 @ np.where(fresh, noise, 0.0))
             covariance = step @ covariance @ step.T + heard
-        mu = (1 - eta) * mu + eta * known[k].best_response(mu)
+        mu = (1 - eta) * mu + eta * forms[k].best_response(mu)
         means.append(mu)
         scatter.append(np.diag(covariance))
-    errors = tracking_error(times, means, sequence, np.stack([one.equilibrium for one in known]))
+    errors = tracking_error(times, means, sequence, np.stack([one.equilibrium for one in forms]))
     present = here[piece]
     variances = np.where(present, scatter, 0.0).sum(axis=1) / present.sum(axis=1)
     return Tracking(times, np.array(means), errors, np.sqrt(errors**2 + variances) if len(specs) <= _DENSE else None)
@@ -280,7 +280,7 @@ def forecast_tables(game: Game | TableGame, rounds: int) -> TableForecast:
         for player, spec in game.specs.items():
             _require_plain(player, spec.gossip)
     exact = game if isinstance(game, TableGame) else TableGame.of(game)
-    if not all(known or opening for known, opening in zip(exact.knows, exact.openings, strict=True)):
+    if not all(ready or opening for ready, opening in zip(exact.knows, exact.openings, strict=True)):
         raise NoClosedFormError("a player has no private rows to open with; give it some, or start from the reference")
     path = list(islice(exact.rounds(), rounds + 1))
     cells = sum(map(len, path[0]))
@@ -289,8 +289,8 @@ def forecast_tables(game: Game | TableGame, rounds: int) -> TableForecast:
         raise NoClosedFormError("cells of the tables come to 0, expected none to; give the models a smoothing above 0")
     for move, tables in enumerate(path[:-1]):
         steps = tuple(StepSize(s.at(move + 1 - k)) for s, k in zip(exact.steps, exact.knows, strict=True))
-        near = Linearised.of(replace(exact, steps=steps), tables)
-        covariance = near.step @ covariance @ near.step.T + near.drive
+        linear = Linearised.of(replace(exact, steps=steps), tables)
+        covariance = linear.step @ covariance @ linear.step.T + linear.drive
     ends = np.cumsum([0, *map(len, path[0])])
     return TableForecast(tuple(path[-1]), tuple(covariance[a:b, a:b] for a, b in pairwise(ends)))
 

@@ -250,6 +250,6 @@ def relative_entropy(x: Array, y: Array) -> Array:
     """
     x, y = (np.maximum(np.asarray(part, np.float64), 0.0) for part in (x, y))  # rounding may lead below 0
     with np.errstate(divide="ignore", over="ignore", invalid="ignore"):
-        found = np.log(x / y)
-        found *= x
-    return np.where((x == 0) & (y == y), 0.0, found)  # not a number stays so
+        terms = np.log(x / y)
+        terms *= x
+    return np.where((x == 0) & (y == y), 0.0, terms)  # a NaN in y stays NaN

@@ -89,13 +89,13 @@ class Categorical(ExponentialFamily):
 
     def __init__(self, categories: int | None = None, *, variable: str | Variable = "x") -> None:
         self.name = "categorical"
-        found = as_variable(variable, self.kind, categories=categories)
-        if found.shape or categories not in (None, found.categories):
-            raise SpaceError(f"a categorical family needs one value of {categories} categories, got {found}")
-        self.space = Space((found,))
-        self.size = found.categories or 1
+        variable = as_variable(variable, self.kind, categories=categories)
+        if variable.shape or categories not in (None, variable.categories):
+            raise SpaceError(f"a categorical family needs one value of {categories} categories, got {variable}")
+        self.space = Space((variable,))
+        self.size = variable.categories or 1
         self.reference = np.full(self.size, 1.0 / self.size)
-        self._variable = found.name
+        self._variable = variable.name
 
     def statistics(self, batch: Batch) -> Array:
         return np.asarray(batch[self._variable][:, None] == np.arange(self.size), np.float64)
@@ -323,8 +323,8 @@ def completed(table: Array, part: Array, index: NDArray[np.intp]) -> Array:
     array([0.1, 0.3, 0.3, 0.3])
     """
     mass = np.bincount(index, weights=table, minlength=len(part))
-    known = mass >= _TINY
-    filled = table * np.divide(part, mass, out=np.zeros_like(mass), where=known)[index]
-    if not known.all():
-        filled += np.where(known, 0.0, part)[index] * (len(part) / len(table))
+    positive = mass >= _TINY
+    filled = table * np.divide(part, mass, out=np.zeros_like(mass), where=positive)[index]
+    if not positive.all():
+        filled += np.where(positive, 0.0, part)[index] * (len(part) / len(table))
     return np.asarray(filled, np.float64)

@@ -250,18 +250,20 @@ class GaussianFull(ExponentialFamily):
 
     def __init__(self, dimension: int | None = None, *, variable: str | Variable = "x") -> None:
         self.name = "gaussian-full"
-        found = as_variable(variable, self.kind, (dimension or 1,))
-        if len(found.shape) != 1 or dimension not in (None, found.size):
+        variable = as_variable(variable, self.kind, (dimension or 1,))
+        if len(variable.shape) != 1 or dimension not in (None, variable.size):
             wanted = "a vector" if dimension is None else f"a vector of {dimension} values"
-            raise SpaceError(f"family {self.name!r} needs {wanted}, variable {found.name!r} has shape {found.shape}")
-        self.space = Space((found,))
-        self._k = found.size
+            raise SpaceError(
+                f"family {self.name!r} needs {wanted}, variable {variable.name!r} has shape {variable.shape}"
+            )
+        self.space = Space((variable,))
+        self._k = variable.size
         self._a, self._b = np.triu_indices(self._k)
         self._halves = np.where(self._a == self._b, -0.5, -1.0)  # θ of x_a x_b over Λ_ab
         self.size = self._k + len(self._a)
         self.reference = np.concatenate([np.zeros(self._k), (self._a == self._b).astype(float)])
-        self._variable = found.name
-        self._ends = found.bounds
+        self._variable = variable.name
+        self._ends = variable.bounds
 
     def _matrix(self, upper: Array) -> Array:
         full = np.zeros((*upper.shape[:-1], self._k, self._k))

@@ -1,7 +1,7 @@
 """Families by name, and made-up members of them."""
 
 import inspect
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 import numpy as np
@@ -24,7 +24,7 @@ _SIMPLE: Mapping[str, type[ExponentialFamily]] = {
 }
 """Families over one variable. A new one needs a line here."""
 
-_USUAL: Mapping[Kind, type[ExponentialFamily]] = {
+_USUAL: Mapping[Kind, Callable[..., ExponentialFamily]] = {
     "binary": Bernoulli,
     "categorical": Categorical,
     "count": Poisson,
@@ -73,15 +73,16 @@ def family_for(name: str, space: Space, *, label: str | None = None, **options: 
     if label is not None:
         raise SpaceError(f"family {name!r} has no label; take class-conditional-{name}, or leave out label={label!r}")
     parameters = inspect.signature(chosen).parameters.values()
-    known = [p.name for p in parameters if p.kind is p.KEYWORD_ONLY and p.name != "variable"]
+    allowed = [p.name for p in parameters if p.kind is p.KEYWORD_ONLY and p.name != "variable"]
     for option in options:
-        require_name(f"option of family {name!r},", option, known)
+        require_name(f"option of family {name!r},", option, allowed)
     if chosen is Product:
-        return Product([_made(_USUAL[v.kind], v) for v in space])
+        return Product([_USUAL[v.kind](variable=v) for v in space])
     if [v.kind for v in space] != [chosen.kind]:
-        found = ", ".join(f"{v.name} ({v.kind})" for v in space)
-        raise SpaceError(f"family {name!r} needs exactly one {chosen.kind} variable, the space has {found}")
-    return _made(chosen, space.variables[0], **options)
+        variables = ", ".join(f"{v.name} ({v.kind})" for v in space)
+        raise SpaceError(f"family {name!r} needs exactly one {chosen.kind} variable, the space has {variables}")
+    make: Callable[..., ExponentialFamily] = chosen
+    return make(variable=space.variables[0], **options)
 
 
 def synthetic_family(name: str, dimension: int, *, classes: int = 3, **options: Any) -> ExponentialFamily:
@@ -112,21 +113,16 @@ def synthetic_family(name: str, dimension: int, *, classes: int = 3, **options: 
     return family_for(name, Space((variable,)), **options)
 
 
-def _made(chosen: Any, variable: Variable, **options: Any) -> ExponentialFamily:
-    family: ExponentialFamily = chosen(variable=variable, **options)
-    return family
-
-
 def _label_variable(space: Space, label: str | None) -> Variable:
     if label is not None:
         chosen = space[label]
         if chosen.kind != "categorical":
             raise SpaceError(f"the label {label!r} is {chosen.kind}, expected categorical")
         return chosen
-    found = [v for v in space if v.kind == "categorical"]
-    if len(found) != 1:
-        raise SpaceError(f"a class-conditional family needs one categorical variable or a `label`; found {len(found)}")
-    return found[0]
+    labels = [v for v in space if v.kind == "categorical"]
+    if len(labels) != 1:
+        raise SpaceError(f"a class-conditional family needs one categorical variable or a `label`; found {len(labels)}")
+    return labels[0]
 
 
 def synthetic_anchor(family: ExponentialFamily, rng: np.random.Generator, *, spread: float = 1.0) -> Array:

@@ -20,7 +20,7 @@ _CACHE_LINE = 64
 
 @final
 class Blocks:
-    """A few threads that share the blocks of an array. NumPy and SciPy let go of the interpreter meanwhile.
+    """A few threads that share the blocks of an array. NumPy and SciPy release the GIL meanwhile.
 
     Arguments:
         threads: how many; by default one for each processor that this process may use. 1 works in the caller's thread.
@@ -59,8 +59,7 @@ class Blocks:
             for number, rows in enumerate(parts):
                 work(number, rows)
         else:
-            for _ in self._pool.map(work, range(len(parts)), parts):
-                pass
+            list(self._pool.map(work, range(len(parts)), parts))  # waits, and raises what a thread raised
 
 
 @final
@@ -74,14 +73,14 @@ class Streams:
 
     def __init__(self, seed: int, purpose: int) -> None:
         self._seed, self._purpose = seed, purpose
-        self._made: list[np.random.Generator] = []
+        self._streams: list[np.random.Generator] = []
 
     def upto(self, rows: int) -> list[np.random.Generator]:
         """The streams of the blocks of so many rows. Call it before threads share them."""
-        for number in range(len(self._made), -(-rows // BLOCK)):
+        for number in range(len(self._streams), -(-rows // BLOCK)):
             sequence = np.random.SeedSequence(self._seed, spawn_key=(self._purpose, number))
-            self._made.append(np.random.Generator(np.random.SFC64(sequence)))
-        return self._made
+            self._streams.append(np.random.Generator(np.random.SFC64(sequence)))
+        return self._streams
 
 
 def aligned(shape: tuple[int, ...], dtype: DTypeLike) -> NDArray[Any]:
@@ -111,35 +110,24 @@ def law_of(family: ExponentialFamily, dtype: DTypeLike) -> Law:
     The law is exact, up to the rounding of `dtype`: numbers drawn in float32 lie on a grid of 2⁻²⁴ of their size.
     """
     kind: Any = np.dtype(dtype)
-    if isinstance(family, Gaussian):
-        sigma = np.sqrt(family.variance(family.reference)).astype(kind)
+    sigma = np.sqrt(family.variance(family.reference)).astype(kind) if isinstance(family, Gaussian) else None
 
-        def gaussian(mu: NDArray[Any], n: Any, rng: np.random.Generator, out: NDArray[Any]) -> None:
+    def law(mu: NDArray[Any], n: Any, rng: np.random.Generator, out: NDArray[Any]) -> None:
+        if sigma is not None:
             rng.standard_normal(dtype=kind, out=out)
             out *= sigma / np.sqrt(_column(n, kind))
             out += mu
-
-        return gaussian
-    if isinstance(family, Exponential):
-
-        def exponential(mu: NDArray[Any], n: Any, rng: np.random.Generator, out: NDArray[Any]) -> None:
+        elif isinstance(family, Exponential):
             rows = _column(n, kind)
             rng.standard_gamma(np.broadcast_to(rows, out.shape) if np.ndim(n) else rows, dtype=kind, out=out)
             out *= mu / rows
-
-        return exponential
-    if isinstance(family, Poisson):
-
-        def poisson(mu: NDArray[Any], n: Any, rng: np.random.Generator, out: NDArray[Any]) -> None:
+        elif isinstance(family, Poisson):
             rows = _column(n, np.float64)
             np.divide(rng.poisson(rows * mu), rows, out=out, casting="same_kind")
+        else:
+            out[...] = family.sample_mean(np.asarray(mu, np.float64), n, rng)
 
-        return poisson
-
-    def exact(mu: NDArray[Any], n: Any, rng: np.random.Generator, out: NDArray[Any]) -> None:
-        out[...] = family.sample_mean(np.asarray(mu, np.float64), n, rng)
-
-    return exact
+    return law
 
 
 def edge_noise(family: ExponentialFamily, w: Any, samples: Any, dtype: DTypeLike) -> NDArray[Any] | None:

@@ -19,7 +19,7 @@ from .arrays import BLOCK, Blocks, aligned
 _ROW_SUM = 1e-6
 
 _TOLERANCE = 1e-8
-"""Of the equilibrium."""
+"""Relative tolerance of the equilibrium."""
 
 _SLOW = 0.97
 """The largest row sum of W up to which plain iteration finds it."""
@@ -73,12 +73,8 @@ class FleetGame:
         return f"<FleetGame of {self.size:,} players with {self.edges:,} edges, family {self.family.name}>"
 
     def __post_init__(self) -> None:
-        n = self.listening.shape[0]
-        for name, shape in (
-            ("self_weights", (n,)),
-            ("anchors", (n, self.family.size)),
-            ("start", (n, self.family.size)),
-        ):
+        n, d = self.size, self.family.size
+        for name, shape in {"self_weights": (n,), "anchors": (n, d), "start": (n, d)}.items():
             if getattr(self, name).shape != shape:
                 raise GameError(f"{name} has shape {getattr(self, name).shape}, expected {shape}")
         if not np.all(np.asarray(self.samples) >= 1):
@@ -140,7 +136,7 @@ class FleetGame:
                 "players hear themselves, count rows or draw new ones in each move, which arrays do not play; take the "
                 "runner rounds or virtual, or leave gossip.echo, gossip.weights and data.stream out"
             )
-        family = _family(game.players, specs)
+        family = _common_family(game.players, specs)
         anchors = np.stack([spec.private_mean() for spec in specs])
         from_data = np.array([spec.initial_mean() is None for spec in specs])
         horizons = np.array([np.inf if s.step.horizon is None else s.step.horizon for s in specs])
@@ -150,9 +146,9 @@ class FleetGame:
             self_weights(game.graph),
             anchors,
             np.where(from_data[:, None], anchors, family.reference),
-            samples=_one(np.array([s.samples for s in specs])),
-            step_sizes=_one(np.array([s.step.size for s in specs])),
-            horizons=_one(horizons),
+            samples=_scalar_if_equal(np.array([s.samples for s in specs])),
+            step_sizes=_scalar_if_equal(np.array([s.step.size for s in specs])),
+            horizons=_scalar_if_equal(horizons),
             anchored=game.anchored,
         )
 
@@ -183,31 +179,31 @@ class FleetGame:
                 )
 
 
-def _family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFamily:
+def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFamily:
     """The family that all players learn, if messages of it need not be made."""
-    can = f"the fleet plays players that all learn one of these families: {', '.join(FAMILIES)}; take runner rounds"
+    remedy = f"the fleet plays players that all learn one of these families: {', '.join(FAMILIES)}; take runner rounds"
     first = specs[0].family
     for player, spec in zip(players, specs, strict=True):
         if spec.model is not None or spec.family is None:
-            odd = "is a black box, whose messages cannot be left unmade"
+            reason = "is a black box, whose messages cannot be left unmade"
         elif spec.conduct is not None or spec.defence is not None or spec.verifier is not None or spec.commons:
-            odd = "has a conduct, a defence or a verifier, or is a commons, and these need rows"
+            reason = "has a conduct, a defence or a verifier, or is a commons, and these need rows"
         elif spec.private is not None:
-            odd = "has a budget of privacy, which arrays do not account for"
+            reason = "has a budget of privacy, which arrays do not account for"
         elif first is not None and not first.same_as(spec.family):
-            odd = f"learns another family ({spec.family.name}) than the first ({first.name})"
+            reason = f"learns another family ({spec.family.name}) than the first ({first.name})"
         else:
             continue
-        raise NoShortcutError(f"player {player} {odd}; {can}")
+        raise NoShortcutError(f"player {player} {reason}; {remedy}")
     assert first is not None  # else the first player is a black box
     try:
         first.sample_mean(first.reference, 1, np.random.default_rng(0))
     except NotImplementedError:
-        raise NoShortcutError(f"family {first.name!r} has no exact law of sample means; {can}") from None
+        raise NoShortcutError(f"family {first.name!r} has no exact law of sample means; {remedy}") from None
     return first
 
 
-def _one(values: NDArray[Any]) -> Any:
+def _scalar_if_equal(values: NDArray[Any]) -> Any:
     """A number where all are equal, which spares a pass over an array in each round."""
     return values[0].item() if (values == values[0]).all() else values
 
@@ -244,8 +240,8 @@ class FleetClosedForm:
         """
         game = self.game
         w, anchored = game.listening.astype(np.float64), game.self_weights[:, None] * game.anchors
-        heard, hearing = (np.asarray(w.sum(axis=axis)).reshape(-1) for axis in (1, 0))
-        ratio = float(heard.max())
+        row_sums, column_sums = (np.asarray(w.sum(axis=axis)).reshape(-1) for axis in (1, 0))
+        ratio = float(row_sums.max())
         if ratio > _SLOW:
             return solve_listening(w, anchored)
         target = _TOLERANCE * (1 - ratio) * max(float(np.abs(anchored).max()), 1e-300)
@@ -259,11 +255,11 @@ class FleetClosedForm:
         def sweep(number: int, rows: slice) -> None:
             """X + 1δᵀ + R for some rows, in place, as memory is what takes time; R = Dμ̂ + (W − I)(X + 1δᵀ)."""
             residual = parts[number] @ x
-            residual += (heard[rows, None] - 1) * shift
+            residual += (row_sums[rows, None] - 1) * shift
             residual += anchored[rows]
             residual -= x[rows]
             largest[number] = max(residual.max(), -residual.min())
-            summed[number] = hearing[rows] @ residual  # the next residual is WR: its sum over players
+            summed[number] = column_sums[rows] @ residual  # the next residual is WR: its sum over players
             residual += x[rows]
             residual += shift
             following[rows] = residual
@@ -276,7 +272,7 @@ class FleetClosedForm:
                 if now * ratio <= target:
                     return x
                 # δ adds (W − I) 1δᵀ to that residual, which takes its sum away; where it does not help, it is left out
-                shift = summed.sum(axis=0) / (game.size - heard.sum()) if now <= ratio * before else shift * 0
+                shift = summed.sum(axis=0) / (game.size - row_sums.sum()) if now <= ratio * before else shift * 0
                 before = now
 
     def regrets(self, mu: NDArray[Any]) -> Array:
@@ -289,20 +285,20 @@ class FleetClosedForm:
             response = own + np.asarray(w[rows] @ mu, np.float64)
             return np.maximum(self.family.kl(response, np.asarray(mu[rows], np.float64)), 0.0)
 
-        return self._each(regret)
+        return self._by_blocks(regret)
 
     def errors(self, mu: NDArray[Any]) -> Array:
         """Root mean square over the statistics of μ_i − μ*_i: `[N]`."""
         target = self.equilibrium
-        return self._each(lambda rows: np.sqrt(((mu[rows] - target[rows]) ** 2).mean(axis=-1)))
+        return self._by_blocks(lambda rows: np.sqrt(((mu[rows] - target[rows]) ** 2).mean(axis=-1)))
 
     def variances(self) -> Array:
         """V/n of a message of each player, averaged over the statistics, at the equilibrium: `[N]`."""
         target = self.equilibrium
-        return self._each(lambda rows: self.family.variance(target[rows]).mean(axis=-1)) / self.game.samples
+        return self._by_blocks(lambda rows: self.family.variance(target[rows]).mean(axis=-1)) / self.game.samples
 
-    def _each(self, figure: Callable[[slice], Array]) -> Array:
-        found = np.empty(self.game.size)
+    def _by_blocks(self, figure: Callable[[slice], Array]) -> Array:
+        values = np.empty(self.game.size)
         with Blocks(self.threads) as blocks:
-            blocks.run(self.game.size, lambda _, rows: found.__setitem__(rows, figure(rows)))
-        return found
+            blocks.run(self.game.size, lambda _, rows: values.__setitem__(rows, figure(rows)))
+        return values

@@ -112,7 +112,7 @@ def synthetic_fleet(
 
 def _k_out(rng: np.random.Generator, n: int, k: int) -> Any:
     _require(1 <= k < n, f"k is {k} of n = {n} players, expected at least 1 and below n")
-    return _uniform(_distinct(rng, _others(rng, n, (n, k)), n))
+    return _equal_shares(rng, _others(rng, n, np.arange(n), k))
 
 
 def _small_world(rng: np.random.Generator, n: int, k: int, p: float = 0.1) -> Any:
@@ -121,8 +121,8 @@ def _small_world(rng: np.random.Generator, n: int, k: int, p: float = 0.1) -> An
     steps = np.concatenate([np.arange(-k // 2, 0), np.arange(1, k // 2 + 1)])
     heard = (np.arange(n)[:, None] + steps) % n
     moved = rng.random(heard.shape) < p
-    heard[moved] = _others(rng, n, (n, k))[moved]
-    return _uniform(_distinct(rng, heard, n))
+    heard[moved] = _others(rng, n, np.arange(n), k)[moved]
+    return _equal_shares(rng, heard)
 
 
 def _regular(rng: np.random.Generator, n: int, d: int) -> Any:
@@ -134,34 +134,30 @@ def _regular(rng: np.random.Generator, n: int, d: int) -> Any:
         rows += [cycle, after]
         columns += [after, cycle]
     weights = np.full(n * d, 1 / d, np.float32)
-    made = sp.coo_array((weights, (np.concatenate(rows), np.concatenate(columns))), shape=(n, n)).tocsr()
-    made.sort_indices()
-    return made
+    shares = sp.coo_array((weights, (np.concatenate(rows), np.concatenate(columns))), shape=(n, n)).tocsr()
+    shares.sort_indices()
+    return shares
 
 
-def _others(rng: np.random.Generator, n: int, shape: tuple[int, int]) -> NDArray[np.int64]:
-    """Players at random, none of them the row's own."""
-    drawn = rng.integers(0, n - 1, size=shape)
-    return drawn + (drawn >= np.arange(n)[:, None])
+def _others(rng: np.random.Generator, n: int, listeners: NDArray[np.int64], k: int) -> NDArray[np.int64]:
+    """For each listener, k of the n − 1 other players, drawn with replacement."""
+    drawn = rng.integers(0, n - 1, size=(len(listeners), k))
+    return drawn + (drawn >= listeners[:, None])
 
 
-def _distinct(rng: np.random.Generator, heard: NDArray[np.int64], n: int) -> NDArray[np.int64]:
-    """Rows sorted; an entry that is there twice is drawn again until none is."""
+def _equal_shares(rng: np.random.Generator, heard: NDArray[np.int64]) -> Any:
+    """P of players that each listen to a row of `heard`, `[n, k]`; a sender that is there twice is drawn again."""
+    n, k = heard.shape
     heard.sort(axis=1)
     for _ in range(_TRIES):
         twice = np.zeros(heard.shape, bool)
         twice[:, 1:] = heard[:, 1:] == heard[:, :-1]
         rows = np.flatnonzero(twice.any(axis=1))
         if not len(rows):
-            return heard
-        again = rng.integers(0, n - 1, size=(len(rows), heard.shape[1]))
-        again += again >= rows[:, None]
-        heard[rows] = np.sort(np.where(twice[rows], again, heard[rows]), axis=1)
-    raise GeneratorError(f"no graph of n = {n} players who each listen to {heard.shape[1]} different ones was found")
-
-
-def _uniform(heard: NDArray[np.int64]) -> Any:
-    n, k = heard.shape
+            break
+        heard[rows] = np.sort(np.where(twice[rows], _others(rng, n, rows, k), heard[rows]), axis=1)
+    else:
+        raise GeneratorError(f"no graph of n = {n} players who each listen to {k} different ones was found")
     index = np.int32 if n * k < 2**31 else np.int64
     pointers = np.arange(0, n * k + 1, k, dtype=index)
     weights = np.full(n * k, 1 / k, np.float32)

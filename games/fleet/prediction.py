@@ -112,7 +112,7 @@ def predict_fleet(
     uniform = np.ndim(game.step_sizes) == 0 and np.ndim(game.horizons) == 0
     if not uniform or np.isfinite(game.horizons).any():
         decreasing = bool(np.isfinite(game.horizons).all())
-        return Prediction(played, rho, None, None, None, 0.0 if decreasing else None, None), None
+        return Prediction(played, rho, noise_floor_rms=0.0 if decreasing else None), None
     eta, rng = float(game.step_sizes), np.random.default_rng(seed)
     noise = closed_form.variances()
     floor = None
@@ -121,9 +121,8 @@ def predict_fleet(
     elif eta == 1 and schedule == FleetSchedule("poisson"):
         floor = _clocks_floor(game, noise, rng)
     slope = next(iter(mode_rates(rho, eta, played)), None)
-    mode = None if slope is None else _mode(game, closed_form, eta, noise, rho, slope, schedule)
-    rms = floor.rms if floor else None
-    return Prediction(played, rho, slope, slope, None, rms, mode), floor
+    mode = None if slope is None else _mode(game, closed_form, noise, rho, slope, schedule)
+    return Prediction(played, rho, slope, slope, noise_floor_rms=floor.rms if floor else None, mode=mode), floor
 
 
 def _rounds_floor(
@@ -207,13 +206,7 @@ def _floor(squares: Array) -> Floor:
 
 
 def _mode(
-    game: FleetGame,
-    closed_form: FleetClosedForm,
-    eta: float,
-    noise: Array,
-    rho: float,
-    slope: float,
-    schedule: FleetSchedule,
+    game: FleetGame, closed_form: FleetClosedForm, noise: Array, rho: float, slope: float, schedule: FleetSchedule
 ) -> Mode | None:
     """The left eigenvector v of ρ(W), where the start lifts it far enough above the noise to be measured.
 
@@ -223,7 +216,7 @@ def _mode(
     vector = left_eigenvector(game.listening, rho)
     if vector is None:
         return None
-    error = closed_form.start - closed_form.equilibrium
+    error, eta = closed_form.start - closed_form.equilibrium, float(game.step_sizes)
     kept = 1 - eta + eta * rho
     if schedule.clock == "poisson":  # an upper estimate, of y as published, whose parts of one moment are independent
         drive, kept = noise * eta, np.sqrt(kept)

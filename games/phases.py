@@ -14,10 +14,10 @@ from numpy.typing import NDArray
 from ..topology import GraphSequence
 from ..topology.old_names import old_member
 from .game import Game
-from .theory.equilibrium import ClosedForm, NoClosedFormError
+from .theory.equilibrium import ClosedForm
 from .theory.prediction import Prediction, predict
 from .theory.schedule import Schedule
-from .theory.tables import TableClosedForm, closed_form_of
+from .theory.tables import TableClosedForm, closed_form_or_none
 
 _FADED = float(np.log(20.0))
 """Time constants after which an exponential has faded to a twentieth."""
@@ -101,7 +101,7 @@ class Phases:
         self.present = np.array([[p not in away for p in self.players] for away in graphs.absent])
         self.games = [present_game(game, graph, away) for graph, away in zip(graphs.graphs, graphs.absent, strict=True)]
         self._rule, self._schedules = graphs.rule, schedules
-        self.closed_form = cache(self._closed_form)
+        self.closed_form = cache(lambda number: closed_form_or_none(self.games[number]))
         self.prediction = cache(self._prediction)
 
     look = old_member("runners.released.look_at_present")
@@ -147,12 +147,6 @@ class Phases:
         spread[self.present[number]] = values
         return spread
 
-    def _closed_form(self, number: int) -> ClosedForm | TableClosedForm | None:
-        try:
-            return closed_form_of(self.games[number])
-        except NoClosedFormError:
-            return None
-
     def _prediction(self, number: int) -> Prediction:
         """Predicts a phase in which players start at their last equilibrium; `mode.after` counts from its beginning.
 
@@ -167,7 +161,8 @@ class Phases:
         start, here = closed_form.start.copy(), self.present[number]
         for earlier, there in enumerate(self.present[:number]):  # all phases, as a player may come back after a pause
             if isinstance(before := self.closed_form(earlier), ClosedForm):
-                start[there[here]] = before.equilibrium[here[there]]
+                both = here & there  # new players stay at the start
+                start[both[here]] = before.equilibrium[both[there]]
         prediction = predict(game, schedule, closed_form=replace(closed_form, start=start))
         if prediction.mode is None:
             return prediction

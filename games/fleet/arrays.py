@@ -113,7 +113,7 @@ def law_of(family: ExponentialFamily, dtype: DTypeLike) -> Law:
     sigma = np.sqrt(family.variance(family.reference)).astype(kind) if isinstance(family, Gaussian) else None
 
     def law(mu: NDArray[Any], n: Any, rng: np.random.Generator, out: NDArray[Any]) -> None:
-        if sigma is not None:
+        if sigma is not None:  # Gaussian
             rng.standard_normal(dtype=kind, out=out)
             out *= sigma / np.sqrt(_column(n, kind))
             out += mu

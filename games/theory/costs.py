@@ -271,7 +271,8 @@ def predict_privacy(game: Game) -> PrivacyCost:
         clip = row_bound(family, privacy)
         clips = clip < family.bound(family.reference)
         if spec.summary is not None:  # the rows are elsewhere
-            bias[j], shift[j] = np.nan if clips else 0.0, np.nan
+            bias[j] = np.nan if clips else 0.0
+            shift[j] = np.nan
             continue
         with np.errstate(over="ignore", invalid="ignore"):  # a single row can make the unclipped mean infinite
             shift[j] = closed_form.anchors[j] - replace(spec, privacy=None).private_mean()

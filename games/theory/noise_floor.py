@@ -161,7 +161,7 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
     place = {player: k for k, player in enumerate(players)}
     senders = [sorted(place[j] for j in heard_by(game.graph, i, game.specs[i].gossip)[1]) for i in players]
     # A publication is one message, or with fresh batches one for each listener, numbered in the order of listeners.
-    batches = Counter(chain(*senders) if schedule.fresh else place.values())
+    batches = Counter(chain(*senders)) if schedule.fresh else dict.fromkeys(place.values(), 1)
     log, offsets, numbers = MoveLog(len(players)), [0] * len(players), np.arange(1, moves + 1)
     for i in range(len(players)):
         heard = []

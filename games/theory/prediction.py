@@ -155,7 +155,7 @@ def predict(
     if all(spec.step.horizon is not None for spec in specs):
         return Prediction(schedule, radius, floors=np.zeros(len(specs)), noise_floor_rms=0.0)
     if any(spec.step.horizon is not None for spec in specs):
-        return unknown
+        return Prediction(schedule, radius)
     eta, samples = np.array([spec.step.size for spec in specs]), np.array([spec.samples for spec in specs])
     covariance = _covariance(eta, samples, closed_form, schedule)
     mode, value, factor = _mode(closed_form, eta, covariance, schedule)

@@ -282,7 +282,7 @@ class _Moves:
             moves, window = slice(self.first[i], self.first[i + 1]), spec.gossip.keeps.window
             by_rows = spec.gossip.weights == "rows"
             # the columns of a log stand for the neighbours on the graph in force, so it is cut where the graph changes
-            cuts = np.flatnonzero(np.diff(logs[i][:, 0], prepend=-1, append=-1))
+            cuts = np.flatnonzero(np.diff(logs[i][:, 0], prepend=-1, append=-1))  # no graph has the number −1
             for begin, end in pairwise(cuts):
                 mailboxes, graph = logs[i][begin:end, 2:], graphs[logs[i][begin, 0]]
                 private, heard = heard_by(graph, player, spec.gossip)

@@ -261,6 +261,14 @@ def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
     return TableClosedForm.of(game) if game.tables else ClosedForm.of(game)
 
 
+def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
+    """The closed form of a game; None if it has none."""
+    try:
+        return closed_form_of(game)
+    except NoClosedFormError:
+        return None
+
+
 def _private_sources(game: Game, player: Hashable, weight: float, cells: Cells, smoothing: float) -> list[TableSource]:
     """The private rows, a source for each part, and the uniform table that smoothing adds."""
     spec = game.specs[player]

@@ -722,5 +722,7 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
     if prediction.noise_floor_rms is None:
         prediction = simulate_run(runner, game, ready.options, moves=ready.plan.play.moves) or prediction
     changes = [] if phases is None else list(phases.planned())
-    figures = graph_figures(last.graph, last, runner=runner, played=played, found=prediction, influenced=influenced)
+    figures = graph_figures(
+        last.graph, last, runner=runner, played=played, prediction=prediction, influenced=influenced
+    )
     return {**figures, "changes": [change.figures() for change in changes[1:]]}, last.graph, changes

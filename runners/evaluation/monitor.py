@@ -25,7 +25,7 @@ from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.mixtures import expected_mixtures, total_variation
 from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
 from ...games.theory.schedule import Schedule
-from ...games.theory.tables import TableClosedForm, closed_form_of
+from ...games.theory.tables import TableClosedForm, closed_form_or_none
 from ...topology import GraphSequence
 from ...topology.old_names import old_member, takes_old
 from ..engines.observation import LazySequence, Observation, PlayerArrays
@@ -542,14 +542,6 @@ class Monitor:
 def _moves(records: Iterable[Record]) -> NDArray[np.int64]:
     """The moves that each player had made at each record, `[T, N]`."""
     return np.stack([PlayerArrays.of(record.players).moves for record in records])
-
-
-def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
-    """The closed form of a game; None if it has none."""
-    try:
-        return closed_form_of(game)
-    except NoClosedFormError:
-        return None
 
 
 _NUMBERS_KEPT = 200_000

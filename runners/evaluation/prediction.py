@@ -14,7 +14,9 @@ from ...games.fleet.prediction import FleetSchedule, predict_fleet
 from ...games.game import unreached_players
 from ...games.phases import Phases
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ...games.theory.prediction import game_radius
 from ...games.theory.schedule import Schedule
+from ...games.theory.tables import closed_form_or_none
 from ...topology import (
     GraphSequence,
     UnanchoredError,
@@ -28,7 +30,7 @@ from ..engines.fleet import fleet_schedule, prediction_schedule
 from ..engines.loop import rounds, virtual
 from ..engines.network import Duration, Link, Network, schedule_of
 from .examiner import Examiner
-from .monitor import Monitor, closed_form_or_none
+from .monitor import Monitor
 
 _MOST_SHOWN = 100
 """Players up to whose number the influence matrix is given."""
@@ -220,7 +222,7 @@ def graph_figures(
     *,
     runner: str | None = None,
     played: Schedule | None = None,
-    found: Prediction | None = None,
+    prediction: Prediction | None = None,
     influenced: bool = True,
 ) -> dict[str, Any]:
     """What a graph decides; with a game also the floors, and with a schedule also what is predicted for that one.
@@ -230,7 +232,7 @@ def graph_figures(
         game: the game on it, if there is one.
         runner: the engine that the game would be played on.
         played: the schedule that it would be played by.
-        found: the prediction for it, where it is not that of a game from its start.
+        prediction: for that schedule, where it is not that of a game from its start.
         influenced: whether influence and effective sources are given, which take time in proportion to players × edges.
 
     Returns:
@@ -238,16 +240,19 @@ def graph_figures(
         `as_played` where there is a schedule: its `rate` is that of a start in general position, as for the others,
         `rate_from_start` that of the slowest mode that this start lifts above the noise.
     """
-    rho = spectral_radius(graph)
+    rho = spectral_radius(graph) if game is None else game_radius(game)
     predicted: dict[str, Any] = {
         "synchronous": {"rate": float(np.log(rho)) if rho > 0 else None, "noise_floor_rms": None},
         "poisson": {"rate": rho - 1.0, "noise_floor_rms": None},
     }
     closed_form = None if game is None else closed_form_or_none(game)
     if game is not None and closed_form is not None:
-        predicted = {key: _basic(predict(game, name, closed_form=closed_form)) for key, name in _BASIC.items()}
+        basic = {key: predict(game, name, closed_form=closed_form) for key, name in _BASIC.items()}
+        predicted = {key: _basic(one) for key, one in basic.items()}
+        if isinstance(closed_form, ClosedForm):  # which knows weights by rows too
+            rho = basic["synchronous"].spectral_radius
     if game is not None and played is not None:
-        prediction = None if closed_form is None else found or predict(game, played, closed_form=closed_form)
+        prediction = None if closed_form is None else prediction or predict(game, played, closed_form=closed_form)
         predicted["as_played"] = _as_played(runner, played, prediction)
     return {
         "players": len(graph),

@@ -23,6 +23,7 @@ from nashgossip.games.adversaries import Near, Verifier
 from nashgossip.games.theory import NoClosedFormError, predict_collapse
 from nashgossip.runners import play
 from nashgossip.runners.engines.network import Duration, Network
+from nashgossip.runners.evaluation.prediction import graph_figures
 from nashgossip.topology import attach_alpha, spectral_radius
 
 FAMILY = Bernoulli((200,))
@@ -90,6 +91,15 @@ def test_the_spectral_radius_counts_the_echo_also_where_no_rate_is_known(first):
 
     assert radius(0.4) == pytest.approx(0.4 + 0.6 * 0.7)
     assert radius(0.0) == spectral_radius(game().graph)
+
+
+@pytest.mark.parametrize("gossip", [{"echo": 0.4}, {"weights": "rows"}], ids=["echo", "rows"])
+def test_the_figures_of_a_graph_have_the_spectral_radius_of_its_game(gossip):
+    ring = game(**gossip)
+    mixed = Game(ring.graph, {**ring.specs, 0: replace(ring.specs[0], step=StepSize(horizon=5.0))})
+    radius = np.exp(predict(ring).asymptotic_rate)
+    assert radius != pytest.approx(spectral_radius(ring.graph))
+    assert [graph_figures(g.graph, g)["spectral_radius"] for g in (ring, mixed)] == pytest.approx([radius, radius])
 
 
 def test_a_player_that_hears_only_itself_has_spectral_radius_one():

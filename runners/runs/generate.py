@@ -186,7 +186,7 @@ class Synthetic:
                     f"{where}.csv"
                 )
         for name, batch in self.batches.items():
-            self._write_files(batch, where / (readable(name) or "_") if len(self.batches) > 1 else where)
+            self._write_files(batch, where / _folder_name(name) if len(self.batches) > 1 else where)
         return where
 
     def _write_files(self, batch: Batch, folder: Path) -> None:
@@ -195,7 +195,7 @@ class Synthetic:
         if batch.space.labels:
             labels = batch.restrict(Space((batch.space[batch.space.labels[0]],)))
             classes = table_of(self.columns, labels).iloc[:, 0].astype(str)
-            folders = [folder / (readable(name) or "_") for name in classes]
+            folders = [folder / _folder_name(name) for name in classes]
         for place in set(folders):
             place.mkdir(parents=True, exist_ok=True)
         if (image := image_variable(batch)) is not None:
@@ -326,6 +326,11 @@ def _model_state(player_state: Mapping[str, Any] | None) -> Any:
     return player_state["model"] if player_state is not None and player_state["ready"] else None
 
 
+def _folder_name(name: str) -> str:
+    """The name of a player or class in characters that are safe in a path."""
+    return readable(name) or "_"
+
+
 def _from_models(run: Run, tree: Mapping[str, Any]) -> tuple[list[_Player], tuple[Column, ...]]:
     """The players in the tree that `keep_models` wrote, and the columns that `keep_columns` wrote, if any."""
     spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
@@ -336,7 +341,8 @@ def _from_models(run: Run, tree: Mapping[str, Any]) -> tuple[list[_Player], tupl
         new_model = partial(_new_model, run.experiment, names, k, space, entry)
         players.append(_Player(k, entry["name"], entry["owner"], new_model, entry["state"], latents))
     file = run.folder / _COLUMNS
-    return players, tuple(map(Column.from_json, json.loads(file.read_text("utf-8")))) if file.is_file() else ()
+    columns = json.loads(file.read_text("utf-8")) if file.is_file() else []
+    return players, tuple(map(Column.from_json, columns))
 
 
 def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:

@@ -334,14 +334,7 @@ class Story:
         if self._game is None or self._examiner is None or observed.time < min(due, self._moves):
             return
         game, self._game = self._game, None  # restored below, unless drawing raises
-        samples: dict[Hashable, Batch | None] = dict(observed.samples)
-        if not samples:  # exponential families are sampled from their recorded mean parameters, without the players
-            rng = np.random.default_rng(round(1000 * observed.time))
-            for player, view in zip(game.players, observed.players, strict=True):
-                family, mean = game.specs[player].family, view.mean
-                samples[player] = None
-                if family is not None and mean is not None and mean.shape == (family.size,) and np.isfinite(mean).all():
-                    samples[player] = family.sample(mean, _ROWS, rng)
+        samples = observed.samples or _from_means(game, observed)
         cells = [_cell(batch, self._examiner) for batch in samples.values()]
         if shapes := [cell.shape for cell in cells if cell is not None]:
             canvas = np.full((len(cells), *np.max(shapes, axis=0)), 255, np.uint8)  # [players, height, width, 3]
@@ -355,6 +348,17 @@ class Story:
 def read_story(run: RunPath | str) -> list[Sheet]:
     """The pictures of a story by time. In each the players stand below each other, all as high."""
     return read_sheets(run, _STORY)
+
+
+def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | None]:
+    """Rows of exponential families, sampled from their recorded mean parameters without asking the players."""
+    rng = np.random.default_rng(round(1000 * observed.time))
+    samples: dict[Hashable, Batch | None] = dict.fromkeys(game.players)
+    for player, view in zip(game.players, observed.players, strict=True):
+        family, mean = game.specs[player].family, view.mean
+        if family is not None and mean is not None and mean.shape == (family.size,) and np.isfinite(mean).all():
+            samples[player] = family.sample(mean, _ROWS, rng)
+    return samples
 
 
 def _cell(batch: Batch | None, examiner: Examiner) -> Pixels | None:

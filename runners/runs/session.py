@@ -72,7 +72,7 @@ class Session:
     def restore(self, *, changed: bool) -> None:
         """Finds the newest whole checkpoint, to go on from there; without one the run is played from its beginning.
 
-        A run of an earlier version is one of today's format from then on.
+        A run of an earlier version is one of today's format from then on, and its experiment counts as trusted.
 
         Arguments:
             changed: whether the experiment differs from the stored one, as by more moves; it is then stored instead.
@@ -111,7 +111,7 @@ class Session:
             writer = RecordWriter(
                 run.records,
                 game.players,
-                timed=plan.play.runner in ("rounds", "fleet", "ray"),
+                timed=plan.play.runner in ("rounds", "fleet", "ray"),  # records of virtual time repeat to the byte
                 hostile=has_hostile(game),
                 private=has_private(game),
                 **(self._resume or {}),

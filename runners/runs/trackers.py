@@ -16,7 +16,7 @@ from typing import Any, Protocol, Self, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.measures import MEASURES
+from ...agents.measures import MEASURES, Measure
 from ...games.theory.equilibrium import ClosedForm
 from ...topology.old_names import old_member, released, warn_old
 from ..engines.observation import total_moves, total_rejected
@@ -172,13 +172,17 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
         by_player = {
             "measurement/total_variation": measurement.total_variations,
             "measurement/regret_estimate_nats": [None if r is None else r.gain for r in measurement.regrets],
-            # with the unit in the name, as `held_out_nats`
-            **{"_".join([f"measurement/{m.name}", *m.unit.split()[:1]]): measurement.figure(m.name) for m in MEASURES},
+            **{f"measurement/{_with_unit(m)}": measurement.figure(m.name) for m in MEASURES},
             "measurement/accuracy": measurement.accuracies,
         }
         present = {name: [v for v in values if v is not None] for name, values in by_player.items()}
         figures |= {name: float(np.mean(values)) for name, values in present.items() if values}
     return _finite(figures)
+
+
+def _with_unit(measure: Measure) -> str:
+    """The name of a measure with the first word of its unit, as `held_out_nats`."""
+    return "_".join([measure.name, *measure.unit.split()[:1]])
 
 
 def _run_figures(record: Record) -> dict[str, float | None]:

@@ -168,7 +168,7 @@ class CheckpointStore:
 
 def stores_in(folder: RunPath) -> list[CheckpointStore]:
     """The store of a folder of checkpoints, and those of its subfolders, where the actors of a cluster save."""
-    folders = [folder, *(path for path in listing(folder) if path.is_dir())]
+    folders = [folder, *(path for path in listing(folder) if path.is_dir() and not path.name.startswith("."))]
     return [CheckpointStore(path.parent, path.name) for path in folders]
 
 

@@ -231,6 +231,7 @@ def test_a_run_that_was_killed_while_it_saved_a_checkpoint_generates(tmp_path):
     shutil.rmtree(run.folder / "models")
     expected = generate(run.path, rows=2).batches
     (run.folder / "checkpoints" / ".000000009.safetensors.0a1b2c3d.draft").write_bytes(b"half")
+    (run.folder / "checkpoints" / ".ipynb_checkpoints").mkdir()
     assert generate(run.path, rows=2).batches == expected
 
 

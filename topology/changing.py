@@ -5,8 +5,7 @@ from bisect import bisect_right
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
-from itertools import groupby, pairwise
-from numbers import Real
+from itertools import compress, pairwise
 from typing import Any, Literal, NamedTuple, TypeAlias
 
 import networkx as nx
@@ -17,12 +16,13 @@ from .errors import GraphError, UnanchoredError, name_some
 from .graph import (
     RULES,
     AnyGraph,
-    Array,
     DiGraph,
     EdgeArrays,
     Scheme,
     attach_alpha,
     edge_arrays,
+    is_nonnegative,
+    reached_by_data,
     remaining,
     require_simple,
     validate,
@@ -225,13 +225,9 @@ def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
         share = (min(end, length) - start) / length
         if share <= 0:
             break
-        for j, heard_by in G.adjacency():
-            for i, attributes in heard_by.items():
-                total[j, i] = total.get((j, i), 0.0) + share * float(attributes["alpha"])
-    first = sequence.graphs[0]
-    mean: DiGraph = nx.DiGraph()
-    mean.graph.update(first.graph)
-    mean.add_nodes_from((player, dict(attributes)) for player, attributes in first.nodes(data=True))
+        for j, i, attributes in G.edges(data=True):
+            total[j, i] = total.get((j, i), 0.0) + share * float(attributes["alpha"])
+    mean: DiGraph = nx.DiGraph(nx.create_empty_copy(sequence.graphs[0]))
     mean.add_weighted_edges_from(((j, i, alpha) for (j, i), alpha in total.items()), weight="alpha")
     return mean
 
@@ -301,35 +297,31 @@ def failing_edges(
         up = rng.random(n_links) < repair / (fail + repair)
     rule = "neighbours" if keep_self_weight else "proportional"
 
-    def now() -> DiGraph:
+    def current_graph() -> DiGraph:
         live = np.append(up, True)[link_of]  # own data always, a link while it is up
-        return _reweighed(G, edges, remaining(edges, _held(edges, live), rule))
+        live |= ~reached_by_data(edges, live)[edges.listener]  # players that would be cut off keep their edges
+        return _reweighed(G, edges, live, rule)
 
-    times, jumping = _jumps(up, fail, repair, end, rng)
-    graphs = [now()]
-    for link in jumping:
+    jumps = _jumps(up, fail, repair, end, rng)
+    graphs = [current_graph()]
+    for link in jumps.values():
         up[link] = not up[link]
-        graphs.append(now())
-    return GraphSequence((0.0, *times), tuple(graphs))
+        graphs.append(current_graph())
+    return GraphSequence((0.0, *jumps), tuple(graphs))
 
 
 def _links(edges: EdgeArrays, *, one_way: bool) -> tuple[NDArray[np.intp], int]:
     """Number of the link that each edge belongs to, `[E]`, −1 for own data and edges of α = 0, and how many links."""
     j, i = edges.speaker, edges.listener
-    pairs = np.stack([j, i] if one_way else [np.minimum(j, i), np.maximum(j, i)], axis=1)
+    first, second = (j, i) if one_way else (np.minimum(j, i), np.maximum(j, i))
     travels = (j != i) & (edges.alpha > 0)
     link_of = np.full(len(j), -1, dtype=np.intp)
-    if not travels.any():
-        return link_of, 0
-    names, numbers = np.unique(pairs[travels], axis=0, return_inverse=True)
-    link_of[travels] = numbers.reshape(-1)
-    return link_of, len(names)
+    links, link_of[travels] = np.unique((first * edges.n_players + second)[travels], return_inverse=True)
+    return link_of, len(links)
 
 
-def _jumps(
-    up: NDArray[np.bool_], fail: float, repair: float, end: float, rng: np.random.Generator
-) -> tuple[list[float], list[int]]:
-    """Times at which a link fails or recovers, increasing, none twice, and which one does."""
+def _jumps(up: NDArray[np.bool_], fail: float, repair: float, end: float, rng: np.random.Generator) -> dict[float, int]:
+    """Time → the link that fails or recovers then, in the order of time."""
     jumps: dict[float, int] = {}
     for link, is_up in enumerate(up.tolist()):
         time = 0.0
@@ -337,33 +329,21 @@ def _jumps(
             time += float(rng.exponential(1 / rate))
             if time >= end:
                 break
-            while time in jumps or time == 0:
+            while time in jumps or time == 0:  # the times of a sequence must differ
                 time = float(np.nextafter(time, np.inf))
             jumps[time] = link
             is_up = not is_up
-    times = sorted(jumps)
-    return times, [jumps[time] for time in times]
+    return dict(sorted(jumps.items()))
 
 
-def _reweighed(G: DiGraph, edges: EdgeArrays, alpha: Array) -> DiGraph:
-    """A copy of G with other α, `[E]` in the order of `edges`."""
+def _reweighed(G: DiGraph, edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> DiGraph:
+    """A copy of G with the α that `remaining` gives it."""
+    alpha = remaining(edges, live, rule)
     players: list[Any] = list(G)
     H: DiGraph = G.copy()
     for k in np.flatnonzero(alpha != edges.alpha).tolist():
         H.adj[players[edges.speaker[k]]][players[edges.listener[k]]]["alpha"] = float(alpha[k])
     return H
-
-
-def _held(edges: EdgeArrays, live: NDArray[np.bool_]) -> NDArray[np.bool_]:
-    """`live`, and all edges into players that no real data reaches along it."""
-    reached = edges.self_weights > 0
-    carrying = live & (edges.alpha > 0)
-    while not reached.all():
-        more = edges.listener[carrying & reached[edges.speaker]]
-        if reached[more].all():
-            break
-        reached[more] = True
-    return live | ~reached[edges.listener]
 
 
 def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") -> GraphSequence:
@@ -412,20 +392,20 @@ def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") 
     validate(G)
     require_name("rule", rule, RULES)
     whole = G.copy()
-    moments = list(_absences(whole, list(events)))
-    ever = frozenset[Hashable]().union(*(away for _, away in moments))
+    absent = _absences(G, events)
+    ever = frozenset[Hashable]().union(*absent.values())
     whole.add_weighted_edges_from(((p, p, 0.0) for p in ever if not G.has_edge(p, p)), weight="alpha")
     edges = edge_arrays(whole)
     graphs: dict[frozenset[Hashable], DiGraph] = {frozenset(): G}
-    for time, away in moments:
+    for time, away in absent.items():
         if away not in graphs:
             graphs[away] = _without(whole, edges, away, rule, time)
-    times, absent = zip(*moments, strict=True)
-    return GraphSequence(times, tuple(graphs[away] for away in absent), absent, rule)
+    return GraphSequence(tuple(absent), tuple(graphs[away] for away in absent.values()), tuple(absent.values()), rule)
 
 
-def _absences(G: DiGraph, events: list[Event]) -> Iterator[tuple[float, frozenset[Hashable]]]:
-    """From when on which players are absent; the first time is 0, and each set differs from the one before."""
+def _absences(G: DiGraph, events: Iterable[Event]) -> dict[float, frozenset[Hashable]]:
+    """Time → the players absent from then on; the first time is 0, and each set differs from the one before."""
+    by_time: dict[float, list[tuple[Hashable, str]]] = {0.0: []}
     first: dict[Hashable, str] = {}
     last = 0.0
     for number, (time, player, what) in enumerate(events, start=1):
@@ -440,45 +420,42 @@ def _absences(G: DiGraph, events: list[Event]) -> Iterator[tuple[float, frozense
             )
         last = now
         first.setdefault(player, what)
+        by_time.setdefault(now, []).append((player, what))
     away = {player for player, what in first.items() if what == "join"}
-    before: frozenset[Hashable] | None = None
-    for time, group in groupby([(0.0, None, ""), *events], key=lambda event: float(event[0])):
-        for _, player, what in group:
-            if what and (player in away) != (what == "join"):
+    absent, before = {}, None
+    for time, group in by_time.items():
+        for player, what in group:
+            if (player in away) != (what == "join"):
                 state = "absent" if player in away else "present"
                 raise SequenceError(
                     f"player {player!r} is to {what} at time {time:g} but is {state} then; expected join and leave in "
                     "turn, a join first for who is absent from the start"
                 )
-            if what:
-                (away.discard if what == "join" else away.add)(player)
+            away ^= {player}
         if len(away) == len(G):
             raise SequenceError(f"nobody is present from time {time:g} on, expected at least one player; let one stay")
-        now_away = frozenset(away)
-        if now_away != before:
-            before = now_away
-            yield time, now_away
+        if away != before:
+            absent[time] = before = frozenset(away)
+    return absent
 
 
 def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str, time: float) -> DiGraph:
     """G while some players are absent; refused if a player with α_ii = 0 would have to learn from its own data."""
-    players: list[Any] = list(G)
-    gone = np.array([player in away for player in players])
-    live = (edges.speaker == edges.listener) | ~(gone[edges.speaker] | gone[edges.listener])
+    gone = np.array([player in away for player in G])
     others = edges.speaker != edges.listener
-    lost = np.bincount(edges.listener, weights=edges.alpha * (others & gone[edges.speaker]), minlength=len(players))
-    heard = np.bincount(edges.listener, weights=edges.alpha * (others & ~gone[edges.speaker]), minlength=len(players))
+    live = ~others | ~(gone[edges.speaker] | gone[edges.listener])
+    lost = np.bincount(edges.listener, weights=edges.alpha * (others & gone[edges.speaker]), minlength=len(G))
+    heard = np.bincount(edges.listener, weights=edges.alpha * (others & ~gone[edges.speaker]), minlength=len(G))
     falls_back = lost > 0 if rule == "self" else heard == 0
-    stuck = [players[k] for k in np.flatnonzero(~gone & (edges.self_weights == 0) & falls_back)]
-    if stuck:
-        absent = [player for player in players if player in away]
+    if stuck := list(compress(G, ~gone & (edges.self_weights == 0) & falls_back)):
+        absent = compress(G, gone)
         raise UnanchoredError(
             f"graph from time {time:g}: while {name_some(absent)} is absent, rule {rule!r} leaves player "
             f"{name_some(stuck)} its own data, of which it has none (alpha_jj = 0); give it a self-weight, or let a "
             "player that it hears stay" + (", or take rule 'proportional'" if rule == "self" else ""),
             stuck,
         )
-    return _reweighed(G, edges, remaining(edges, live, rule))
+    return _reweighed(G, edges, live, rule)
 
 
 @takes_old("topology.released.rewired", "times", "method", "sizes")
@@ -521,7 +498,6 @@ def rewired(
     if share > 1:
         raise SequenceError(f"fraction is {share:g}, expected at most 1; it is a share of the edges")
     require_simple(G)
-    graphs = [_bare(G)]
     step, end = _nonnegative(every, "every"), _nonnegative(until, "until")
     if step == 0:
         raise SequenceError("every is 0, expected above 0; it is the time between two changes")
@@ -529,55 +505,37 @@ def rewired(
     if end / step > most:
         raise SequenceError(f"the graph would change {end / step:.3g} times, expected at most {most}; raise every")
     times = [0.0] + [k * step for k in range(1, math.ceil(end / step) + 1) if k * step < end]
-    rng = np.random.default_rng(seed)
-    for _ in times[1:]:
-        graphs.append(_swapped(graphs[-1], share, rng))
-    return sequence(zip(times, graphs, strict=True), self_weight=self_weight, scheme=scheme)
+    graphs = _swapping(G, share, np.random.default_rng(seed))
+    return sequence(list(zip(times, graphs, strict=False)), self_weight=self_weight, scheme=scheme)
 
 
-def _bare(G: AnyGraph) -> AnyGraph:
-    """G without self-loops and attributes of edges, which stand in an order that does not depend on G's history."""
-    number = {player: k for k, player in enumerate(G)}
-
-    def order(edge: tuple[Any, Any]) -> list[int]:
-        return sorted((number[edge[0]], number[edge[1]]))
-
-    H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
-    H.graph.update(G.graph)
-    H.add_nodes_from(G.nodes(data=True))
-    edges: list[tuple[Any, Any]] = [(j, i) for j, i in G.edges if j != i]
-    edges.sort(key=order)
+def _swapping(G: AnyGraph, fraction: float, rng: np.random.Generator) -> Iterator[AnyGraph]:
+    """G without self-loops and edge attributes, then endlessly the graph before with a fraction of edges swapped."""
+    position = {player: k for k, player in enumerate(G)}
+    edges = [(j, i) for j, i in G.edges if j != i]
+    edges.sort(key=lambda edge: sorted(position[end] for end in edge))  # draws must not depend on how G was built
+    H: AnyGraph = nx.create_empty_copy(G)
     H.add_edges_from(edges)
-    return H
-
-
-def _swapped(G: AnyGraph, fraction: float, rng: np.random.Generator) -> AnyGraph:
-    if fraction == 0:
-        return G
-    H = G.copy()
     swap: Any = nx.directed_edge_swap if G.is_directed() else nx.double_edge_swap
     edges_each = 3 if G.is_directed() else 2
-    swaps = max(1, round(fraction * len(G.edges) / edges_each))
-    try:
-        swap(H, nswap=swaps, max_tries=_TRIES * swaps, seed=rng)
-    except nx.NetworkXException as reason:
-        raise SequenceError(
-            f"cannot swap {fraction:.0%} of {len(G.edges)} edges of {len(G)} players: {reason}; lower fraction, or "
-            "take a graph that leaves room for other edges"
-        ) from reason
-    return H
+    swaps = max(1, round(fraction * len(edges) / edges_each))
+    while True:
+        yield H
+        if fraction > 0:
+            try:
+                H = swap(H.copy(), nswap=swaps, max_tries=_TRIES * swaps, seed=rng)
+            except nx.NetworkXException as reason:
+                raise SequenceError(
+                    f"cannot swap {fraction:.0%} of {len(edges)} edges of {len(G)} players: {reason}; lower fraction, "
+                    "or take a graph that leaves room for other edges"
+                ) from reason
 
 
-def _nonnegative(value: object, name: str) -> float:
+def _nonnegative(value: float, name: str) -> float:
     """`value` as a float, if it is a finite number ≥ 0."""
-    if isinstance(value, Real) and not isinstance(value, bool):
-        try:
-            number = float(value)
-        except OverflowError:
-            number = math.inf
-        if math.isfinite(number) and number >= 0:
-            return number
-    raise SequenceError(f"{name} is {value!r:.60}, expected a finite number >= 0")
+    if not is_nonnegative(value):
+        raise SequenceError(f"{name} is {value!r:.60}, expected a finite number >= 0")
+    return float(value)
 
 
 @contextmanager
@@ -596,9 +554,9 @@ def _takes_part(G: DiGraph, player: Hashable) -> bool:
 def _require_players(first: DiGraph, G: DiGraph, time: float) -> None:
     """Refuses a graph with other players than the one at time 0, or in another order."""
     missing = [player for player in first if player not in G]
-    strangers = [player for player in G if player not in first]
-    if missing or strangers:
-        what = [f"lacks {name_some(missing)}"] * bool(missing) + [f"adds {name_some(strangers)}"] * bool(strangers)
+    added = [player for player in G if player not in first]
+    if missing or added:
+        what = [f"lacks {name_some(missing)}"] * bool(missing) + [f"adds {name_some(added)}"] * bool(added)
         raise SequenceError(
             f"graph from time {time:g} {' and '.join(what)}, expected the players of the graph at time 0; a player "
             "that is away keeps edges of alpha 0"

@@ -53,7 +53,7 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
         GraphFileError: missing, unreadable, empty, damaged, ambiguous or unsafe file, or one of unknown format.
     """
     where = Path(path)
-    kind = _format(where)
+    kind, read = _FORMATS[_known_suffix(where)]
     content: Any = _contents(where)
     try:
         if kind not in ("GraphML", "GEXF"):  # XML may declare its encoding itself
@@ -61,14 +61,11 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
             if encoding is None:
                 raise GraphFileError(f"{where} is no text in an encoding that is known here; save the file as UTF-8")
             content = content.decode(encoding).removeprefix("\ufeff")
-        if kind == "edge list":
-            found = read_table(str(where), content, directed)
-        else:
-            found = _READERS[kind](str(where), content)
-        if not found.players:
+        parsed = read_table(str(where), content, directed) if kind == "edge list" else read(str(where), content)
+        if not parsed.players:
             raise GraphFileError(f"{where} holds no player, expected at least one; check that it was written in full")
-        own = found.attributes.pop(_IDS, None)
-        return assembled(str(where), found, directed=directed, labels=labels and own is None)
+        keeps_ids = parsed.attributes.pop(_IDS, None)
+        return assembled(str(where), parsed, directed=directed, labels=labels and keeps_ids is None)
     except GraphFileError:
         raise
     except Exception as reason:  # networkx and the readers of XML and JSON have dozens of errors for damaged files
@@ -77,28 +74,16 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
         ) from reason
 
 
-_READERS: Mapping[str, Callable[[str, Any], FileGraph]] = {
-    "GraphML": read_graphml,
-    "GEXF": read_gexf,
-    "GML": read_gml,
-    "Pajek file": read_pajek,
-    "node-link JSON": read_json,
-    "adjacency list": read_adjacency_list,
+_FORMATS: Mapping[str, tuple[str, Callable[[str, Any], FileGraph]]] = {
+    ".graphml": ("GraphML", read_graphml),
+    ".gexf": ("GEXF", read_gexf),
+    ".gml": ("GML", read_gml),
+    ".net": ("Pajek file", read_pajek),
+    ".json": ("node-link JSON", read_json),
+    **dict.fromkeys((".csv", ".tsv", ".edgelist", ".edges", ".txt"), ("edge list", read_table)),
+    ".adjlist": ("adjacency list", read_adjacency_list),
 }
-
-_FORMATS = {
-    ".graphml": "GraphML",
-    ".gexf": "GEXF",
-    ".gml": "GML",
-    ".net": "Pajek file",
-    ".json": "node-link JSON",
-    ".csv": "edge list",
-    ".tsv": "edge list",
-    ".edgelist": "edge list",
-    ".edges": "edge list",
-    ".txt": "edge list",
-    ".adjlist": "adjacency list",
-}
+"""Suffix → the name of the format, and its reader."""
 
 
 def is_graph_file(name: str | Path) -> bool:
@@ -128,7 +113,7 @@ def write_graph(G: AnyGraph, path: str | os.PathLike[str] | BinaryIO) -> None:
     ...     list(read_graph(folder + "/pair.graphml").edges(data="alpha"))
     [(0, 1, 0.9), (0, 0, 0.1), (1, 0, 0.9), (1, 1, 0.1)]
     """
-    if isinstance(path, str | os.PathLike) and _format(Path(path)) != "GraphML":
+    if isinstance(path, str | os.PathLike) and _known_suffix(Path(path)) != ".graphml":
         raise GraphFileError(f"cannot write {Path(path).name}, expected a name ending in .graphml or .graphml.gz")
     if not isinstance(G, nx.Graph) or G.is_multigraph():
         raise GraphFileError(f"cannot write a {type(G).__name__}, expected a networkx.Graph or DiGraph")
@@ -185,17 +170,17 @@ def _scalars(attributes: Mapping[Any, Any]) -> dict[str, Any]:
     return plain
 
 
-def _format(where: Path) -> str:
+def _known_suffix(where: Path) -> str:
     suffix = _suffix(where)
     if suffix not in _FORMATS:
         raise GraphFileError(
             f"{where.name} has suffix {suffix!r}, expected one of {', '.join(_FORMATS)}, .gz after it or not"
         )
-    return _FORMATS[suffix]
+    return suffix
 
 
 def _suffix(where: Path) -> str:
-    """What tells the format: the suffix, or the one before `.gz`."""
+    """The suffix in lower case, or the one before `.gz`."""
     return (Path(where.stem) if _is_packed(where) else where).suffix.lower()
 
 

@@ -51,31 +51,37 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
     UnknownNameError: unknown generator 'watts_strogatz'; did you mean 'watts_strogatz_graph'?
     """
     make = named("generator", name, _generators())
-    taken = {
+    parameters = {
         key: p
         for key, p in inspect.signature(make).parameters.items()
         if key != "backend" and p.kind not in (p.VAR_KEYWORD, p.VAR_POSITIONAL)
     }
     if name in _SHAPES:
-        _require_plain(name, arguments)
+        _require_counts(name, arguments)
     if isinstance(kind := arguments.get("create_using"), str):
         if kind not in ("Graph", "DiGraph"):
             raise GeneratorError(f"create_using is {kind!r}, expected 'Graph' or 'DiGraph'")
         arguments["create_using"] = nx.Graph if kind == "Graph" else nx.DiGraph
-    _require_fit(name, taken, arguments)
+    options = {key: p for key, p in parameters.items() if key != "seed"}
+    usage = ", ".join(k if p.default is p.empty else f"{k}={p.default!r}" for k, p in options.items()) or "no arguments"
+    unknown = [argument for argument in arguments if argument not in parameters]
+    missing = sorted(key for key, p in options.items() if p.default is p.empty and key not in arguments)
+    if unknown or missing:
+        wrong = [f"got {', '.join(unknown)}"] * bool(unknown) + [f"lacks {', '.join(missing)}"] * bool(missing)
+        raise GeneratorError(f"{name} {' and '.join(wrong)}, expected {usage}; change its arguments")
     if name in _generators() and name != "edges":
-        _require_modest(name, arguments)
-    if "seed" in taken:
+        _require_small(name, arguments)
+    if "seed" in parameters:
         arguments["seed"] = SystemRandom().getrandbits(32) if seed is None else int(seed)
     try:
-        made = make(**arguments)
+        result = make(**arguments)
     except (nx.NetworkXException, ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as reason:
         shown = ", ".join(f"{key}={value!r:.60}" for key, value in arguments.items() if key != "seed") or "to run"
-        raise GeneratorError(f"{name} refuses {shown}: {reason}; it takes {_signature(taken)}") from reason
-    if not isinstance(made, nx.Graph) or not len(made):
-        what = "an empty graph" if isinstance(made, nx.Graph) else type(made).__name__
+        raise GeneratorError(f"{name} refuses {shown}: {reason}; it takes {usage}") from reason
+    if not isinstance(result, nx.Graph) or not len(result):
+        what = "an empty graph" if isinstance(result, nx.Graph) else type(result).__name__
         raise GeneratorError(f"{name} made {what}, expected a graph of at least one player; change its arguments")
-    G: AnyGraph = nx.DiGraph(made) if made.is_directed() else nx.Graph(made)
+    G: AnyGraph = nx.DiGraph(result) if result.is_directed() else nx.Graph(result)
     G.remove_edges_from(list(nx.selfloop_edges(G)))
     if not all(isinstance(player, int | str) for player in G):
         return nx.relabel_nodes(G, {player: k for k, player in enumerate(G)})
@@ -91,16 +97,7 @@ def generator_names() -> list[str]:
     return sorted(_generators())
 
 
-def _require_fit(name: str, taken: Mapping[str, inspect.Parameter], arguments: Mapping[str, Any]) -> None:
-    unknown = [argument for argument in arguments if argument not in taken]
-    needed = {key for key, p in taken.items() if p.default is p.empty and key != "seed"}
-    missing = sorted(needed - arguments.keys())
-    if unknown or missing:
-        wrong = [f"got {', '.join(unknown)}"] * bool(unknown) + [f"lacks {', '.join(missing)}"] * bool(missing)
-        raise GeneratorError(f"{name} {' and '.join(wrong)}, expected {_signature(taken)}; change its arguments")
-
-
-def _require_plain(name: str, arguments: Mapping[str, Any]) -> None:
+def _require_counts(name: str, arguments: Mapping[str, Any]) -> None:
     """Our own shapes take counts and pairs; networkx would take a text for a list of players, or for a pair."""
     for key, value in arguments.items():
         if key == "edges":
@@ -115,12 +112,12 @@ def _require_plain(name: str, arguments: Mapping[str, Any]) -> None:
             raise GeneratorError(f"{name} has {key}={value!r}, expected a whole number of at least 1")
 
 
-def _require_modest(name: str, arguments: Mapping[str, Any]) -> None:
+def _require_small(name: str, arguments: Mapping[str, Any]) -> None:
     """Refuses numbers from which a generator might make a graph that fills the memory."""
     factors, most = _PRODUCTS.get(name, ((), math.inf))
     largest = 1_000_000 if factors else 3_000
     for key, value in arguments.items():
-        if key not in _NO_SIZES and _amount(value) > largest:
+        if key not in ("max_iters", "max_tries", "tries") and _amount(value) > largest:
             raise GeneratorError(f"{name} has {key}={value!r:.60}, expected at most {largest:,}; make a smaller graph")
     product = math.prod(_amount(arguments[key]) for key in factors if key in arguments)
     if product > most:
@@ -139,8 +136,6 @@ def _amount(value: object) -> float:
         return len(value)
     return min(abs(value), 1e12) if isinstance(value, int | float) else 0
 
-
-_NO_SIZES = ("max_iters", "max_tries", "tries")
 
 _PRODUCTS = {
     name: (tuple(factors.split()), most)
@@ -174,15 +169,10 @@ _PRODUCTS = {
 """Of some generators the arguments that multiply to the size of the graph, and the largest product."""
 
 
-def _signature(taken: Mapping[str, inspect.Parameter]) -> str:
-    words = (key if p.default is p.empty else f"{key}={p.default!r}" for key, p in taken.items() if key != "seed")
-    return ", ".join(words) or "no arguments"
-
-
 @cache
 def _generators() -> dict[str, Callable[..., Any]]:
     """Public functions of networkx.generators that make a graph and are not handed one."""
-    found: dict[str, Callable[..., Any]] = {}
+    generators: dict[str, Callable[..., Any]] = {}
     for name in dir(nx):
         make = getattr(nx, name)
         if not inspect.isroutine(make) and not hasattr(make, "orig_func"):
@@ -191,8 +181,8 @@ def _generators() -> dict[str, Callable[..., Any]]:
             continue
         if name.startswith(("is_", "number_of", "_")) or "G" in inspect.signature(make).parameters:
             continue
-        found[name] = make
-    return found | _SHAPES
+        generators[name] = make
+    return generators | _SHAPES
 
 
 _SHAPES: dict[str, Callable[..., Any]] = {

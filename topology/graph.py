@@ -1,8 +1,10 @@
 """A graph of players: α on its edges, its arrays, and whether it can be played on."""
 
 import math
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from dataclasses import dataclass
+from itertools import compress
 from numbers import Real
 from typing import Any, Literal, TypeAlias
 
@@ -84,12 +86,11 @@ def positions(G: DiGraph, players: Iterable[Hashable]) -> NDArray[np.intp]:
     """Where the players stand in `list(G)`: `[k]`."""
     wanted = list(players)
     number = {player: k for k, player in enumerate(G)}
-    strangers = [player for player in wanted if player not in number]
-    if strangers:
+    unknown = [player for player in wanted if player not in number]
+    if unknown:
         raise GraphError(
-            f"no player {name_some(strangers)} in the graph, expected some of {name_some(G)}; names are "
-            "those of list(G)",
-            strangers,
+            f"no player {name_some(unknown)} in the graph, expected some of {name_some(G)}; names are those of list(G)",
+            unknown,
         )
     return np.array([number[player] for player in wanted], dtype=np.intp)
 
@@ -111,12 +112,16 @@ def _require_directed(G: object) -> None:
         raise GraphError("expected at least one player, got an empty graph; add nodes first")
 
 
-def _wrong_alpha(G: DiGraph) -> AlphaError:
-    def fits(alpha: Any) -> bool:
-        return isinstance(alpha, Real) and not isinstance(alpha, bool) and 0 <= float(alpha) < math.inf
+def is_nonnegative(value: object) -> bool:
+    """Whether a value is a finite number ≥ 0; truth values are not."""
+    try:
+        return isinstance(value, Real) and not isinstance(value, bool) and 0 <= float(value) < math.inf
+    except OverflowError:
+        return False
 
-    alpha = {(j, i): there.get("alpha") for j, i, there in G.edges(data=True)}
-    bad = {edge: value for edge, value in alpha.items() if not fits(value)}
+
+def _wrong_alpha(G: DiGraph) -> AlphaError:
+    bad = {(j, i): data.get("alpha") for j, i, data in G.edges(data=True) if not is_nonnegative(data.get("alpha"))}
     where = f"alpha on edge{'s' if len(bad) > 1 else ''} {name_some(bad)}"
     if all(value is None for value in bad.values()):
         what = f"{where} is missing, expected a finite number >= 0; call topology.attach_alpha(G)"
@@ -160,42 +165,42 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
     RowSumError: alpha into player 0 sums to 0.92, expected 1; call topology.normalize(G)
     """
     edges = edge_arrays(G)
-    _require_company(G, edges)
-    require_row_sums(G, edges.row_sums)
-    if anchored:
-        _require_anchor(G, edges)
+    between = edges.listener != edges.speaker
+    alone = np.full(len(G), len(G) > 1)
+    alone[edges.listener[between]] = alone[edges.speaker[between]] = False
+    if alone.any():
+        raise _isolated_error(list(compress(G, alone)))
+    _require_row_sums(G, edges.row_sums)
+    if anchored and not (reached := reached_by_data(edges)).all():
+        lost = list(compress(G, ~reached))
+        raise UnanchoredError(
+            f"no real data reaches player{'' if len(lost) == 1 else 's'} {name_some(lost)}, expected a "
+            "player with alpha_jj > 0 upstream of each along edges of positive alpha; give one of them a "
+            "self-weight, topology.attach_alpha(G, self_weight=...)",
+            lost,
+        )
 
 
-def require_row_sums(G: DiGraph, sums: Array) -> None:
+def _require_row_sums(G: DiGraph, sums: Array) -> None:
     """Raise `RowSumError` unless every entry of `sums`, `[N]`, is 1 within 1e-9."""
-    wrong = np.flatnonzero(~(np.abs(sums - 1) <= _TOLERANCE))
-    if not len(wrong):
+    wrong = ~(np.abs(sums - 1) <= _TOLERANCE)
+    if not wrong.any():
         return
-    players = list(G)
-    culprits = [players[k] for k in wrong]
-    if len(wrong) == 1:
-        what = f"alpha into player {culprits[0]!r} sums to {sums[wrong[0]]:.10g}"
+    culprits = list(compress(G, wrong))
+    if len(culprits) == 1:
+        what = f"alpha into player {culprits[0]!r} sums to {sums[wrong][0]:.10g}"
     else:
-        listed = ", ".join(f"{sums[k]:.6g}" for k in wrong[:10]) + (", ..." if len(wrong) > 10 else "")
+        listed = ", ".join(f"{total:.6g}" for total in sums[wrong][:10]) + (", ..." if len(culprits) > 10 else "")
         what = f"alpha into players {name_some(culprits)} sums to {listed}"
     raise RowSumError(f"{what}, expected 1; call topology.normalize(G)", culprits)
 
 
-def _require_company(G: DiGraph, edges: EdgeArrays) -> None:
-    if edges.n_players == 1:
-        return
-    between = edges.listener != edges.speaker
-    accompanied = np.zeros(edges.n_players, dtype=bool)
-    accompanied[edges.listener[between]] = True
-    accompanied[edges.speaker[between]] = True
-    if not accompanied.all():
-        players = list(G)
-        alone = [players[k] for k in np.flatnonzero(~accompanied)]
-        raise isolated_players(alone)
+def isolated_players(G: AnyGraph) -> list[Any]:
+    """The players without an edge to or from another."""
+    return [player for player in G if not set(nx.all_neighbors(G, player)) - {player}]
 
 
-def isolated_players(alone: list[Any]) -> IsolatedPlayerError:
-    """What is wrong with players without any neighbour."""
+def _isolated_error(alone: list[Any]) -> IsolatedPlayerError:
     s, have = ("", "has") if len(alone) == 1 else ("s", "have")
     return IsolatedPlayerError(
         f"player{s} {name_some(alone)} {have} no neighbour, expected at least one edge to or from another "
@@ -204,26 +209,22 @@ def isolated_players(alone: list[Any]) -> IsolatedPlayerError:
     )
 
 
-def _require_anchor(G: DiGraph, edges: EdgeArrays) -> None:
+def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) -> NDArray[np.bool_]:
+    """`[N]`, which players real data reaches along the edges that have α > 0 and are `live`, `[E]`."""
     reached = edges.self_weights > 0
     if reached.all():
-        return
-    players = list(G)
-    number = {player: k for k, player in enumerate(players)}
-    frontier = [players[k] for k in np.flatnonzero(reached)]
+        return reached
+    carrying = live & (edges.alpha > 0) & ~reached[edges.listener]
+    heard_by = defaultdict(list)
+    for j, i in zip(edges.speaker[carrying].tolist(), edges.listener[carrying].tolist(), strict=True):
+        heard_by[j].append(i)
+    frontier = [j for j in heard_by if reached[j]]
     while frontier:
-        for i, attributes in G.adj[frontier.pop()].items():
-            if attributes["alpha"] > 0 and not reached[number[i]]:
-                reached[number[i]] = True
+        for i in heard_by[frontier.pop()]:
+            if not reached[i]:
+                reached[i] = True
                 frontier.append(i)
-    lost = [players[k] for k in np.flatnonzero(~reached)]
-    if lost:
-        raise UnanchoredError(
-            f"no real data reaches player{'' if len(lost) == 1 else 's'} {name_some(lost)}, expected a "
-            "player with alpha_jj > 0 upstream of each along edges of positive alpha; give one of them a "
-            "self-weight, topology.attach_alpha(G, self_weight=...)",
-            lost,
-        )
+    return reached
 
 
 _Edge: TypeAlias = tuple[Any, Any]
@@ -293,9 +294,9 @@ def attach_alpha(
     [0.3, 0.4, 0.3]
     """
     H = _directed_copy(G)
-    alone = [i for i in H if not (H.succ[i].keys() | H.pred[i].keys()) - {i}] if len(H) > 1 else []
+    alone = isolated_players(H) if len(H) > 1 else []
     if alone and isolated == "refuse":
-        raise isolated_players(alone)
+        raise _isolated_error(alone)
     weigh = named("alpha scheme", scheme, SCHEMES) if isinstance(scheme, str) else scheme
     for given, argument, user in ((sizes, "sizes", "size"), (alpha, "alpha", "explicit")):
         if given is not None and scheme != user:
@@ -344,11 +345,8 @@ def normalize(G: DiGraph) -> DiGraph:
     >>> list(normalize(G).edges(data="alpha"))
     [(0, 0, 1.0), (0, 1, 0.5), (1, 1, 0.5)]
     """
-    edges = edge_arrays(G)
-    sums = edges.row_sums
-    if not (sums > 0).all():
-        players = list(G)
-        silent = [players[k] for k in np.flatnonzero(sums == 0)]
+    sums = edge_arrays(G).row_sums
+    if silent := list(compress(G, sums == 0)):
         raise RowSumError(
             f"alpha into player{'' if len(silent) == 1 else 's'} {name_some(silent)} sums to 0, expected a "
             "positive sum to rescale; add a self-loop or an edge of alpha > 0",
@@ -370,7 +368,7 @@ def _by_degree(H: DiGraph) -> Mapping[_Edge, float]:
 
 
 def _by_weight(H: DiGraph) -> Mapping[_Edge, float]:
-    weights: dict[_Edge, Any] = {(j, i): there.get("weight") for j, i, there in H.edges(data=True)}
+    weights: dict[_Edge, Any] = {(j, i): data.get("weight") for j, i, data in H.edges(data=True)}
     lacking = [edge for edge, weight in weights.items() if weight is None]
     if lacking:
         raise SchemeError(
@@ -400,16 +398,16 @@ def _by_size(H: DiGraph, sizes: Mapping[Any, float] | None = None) -> Mapping[_E
 def _set_explicit(H: DiGraph, alpha: Mapping[_Edge, float] | None = None) -> None:
     H.add_edges_from((i, i, {"alpha": 0.0}) for i in H if not H.has_edge(i, i))
     if alpha is not None:
-        strangers = [edge for edge in alpha if not (isinstance(edge, tuple) and H.has_edge(*edge))]
-        if strangers:
+        unknown = [edge for edge in alpha if not (isinstance(edge, tuple) and H.has_edge(*edge))]
+        if unknown:
             raise SchemeError(
-                f"alpha names {name_some(strangers)}, expected edges (j, i) of the graph; add the edge first"
+                f"alpha names {name_some(unknown)}, expected edges (j, i) of the graph; add the edge first"
             )
         for j, i, attributes in H.edges(data=True):
             attributes.pop("alpha", None)
             if (j, i) in alpha or j == i:
                 attributes["alpha"] = alpha.get((j, i), 0.0)
-    require_row_sums(H, edge_arrays(H).row_sums)
+    _require_row_sums(H, edge_arrays(H).row_sums)
 
 
 SCHEMES: Mapping[str, Callable[..., Any]] = {
@@ -444,15 +442,13 @@ def _per_player(H: DiGraph, given: float | Mapping[Any, float], name: str, *, hi
     missing = [i for i in H if i not in values]
     if missing:
         raise AlphaError(f"{name} is missing for player {name_some(missing)}, expected a number for each", missing)
-    strangers = [i for i in values if i not in H]
-    if strangers:
-        raise AlphaError(f"{name} names {name_some(strangers)}, expected players of the graph", strangers)
+    unknown = [i for i in values if i not in H]
+    if unknown:
+        raise AlphaError(f"{name} names {name_some(unknown)}, expected players of the graph", unknown)
     for i in H:
-        value = values[i]
-        number = isinstance(value, Real) and not isinstance(value, bool)
-        if not (number and math.isfinite(value) and 0 <= value <= high):
+        if not is_nonnegative(values[i]) or values[i] > high:
             limits = "in [0, 1]" if high == 1 else ">= 0 and finite"
-            raise AlphaError(f"{name} of player {i!r} is {value!r}, expected a number {limits}", [i])
+            raise AlphaError(f"{name} of player {i!r} is {values[i]!r}, expected a number {limits}", [i])
     return {i: float(values[i]) for i in H}
 
 

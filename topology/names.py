@@ -62,12 +62,12 @@ def named(kind: str, name: str, known: Mapping[str, T]) -> T:
     module, colon, attribute = name.partition(":")
     if not colon:
         offered = {entry.name: entry for entry in entry_points(group=f"nashgossip.{kind.replace(' ', '-')}")}
-        found: T = offered[require_name(kind, name, [*known, *offered])].load()
-        return found
+        loaded: T = offered[require_name(kind, name, [*known, *offered])].load()
+        return loaded
     if module not in _TRUSTED:
         raise UntrustedModuleError(kind, name, module)
-    theirs: dict[str, T] = {n: value for n, value in vars(import_module(module)).items() if not n.startswith("_")}
-    return theirs[require_name(f"{kind} in {module}", attribute, theirs)]
+    public: dict[str, T] = {n: value for n, value in vars(import_module(module)).items() if not n.startswith("_")}
+    return public[require_name(f"{kind} in {module}", attribute, public)]
 
 
 def require_name(kind: str, name: str, known: Iterable[str]) -> str:

@@ -63,28 +63,28 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
     (((1, 2),), (1, 2, 3), (1, 2), 1, (0, 1), 3)
     """
     edges, players = edge_arrays(G), list(G)
-    w, owns = sparse_listening(edges), edges.self_weights > 0
-    _, group = csgraph.connected_components(w, directed=True, connection="strong")
-    listener, speaker = w.nonzero()
+    hears, has_data = sparse_listening(edges), edges.self_weights > 0
+    _, group = csgraph.connected_components(hears, directed=True, connection="strong")
+    listener, speaker = hears.nonzero()
     closed = np.ones(group.max() + 1, bool)
     closed[group[listener[group[listener] != group[speaker]]]] = False
-    closed[group[owns]] = False
+    closed[group[has_data]] = False
     order = np.argsort(group, kind="stable")
     members = np.split(order, np.flatnonzero(np.diff(group[order])) + 1)
     orphans = sorted((own.tolist() for own in members if closed[group[own[0]]]), key=min)
     if not orphans:
         return Fates()
-    heard_by, hears = w.T.tocsr(), w
+    heard_by = hears.T.tocsr()
     # a player hears one orphaned set alone exactly if the first and the last set that reach it are the same
     first = _reached(heard_by, list(enumerate(orphans)))
     last = _reached(heard_by, list(enumerate(orphans))[::-1])
-    without_data = _reached(heard_by, [(0, np.flatnonzero(owns).tolist())]) < 0
-    uniform = _of_one_line(hears, heard_by, orphans, np.flatnonzero(without_data).tolist(), clock)
+    without_data = _reached(heard_by, [(0, np.flatnonzero(has_data).tolist())]) < 0
+    uniform = _uniform_players(hears, heard_by, orphans, np.flatnonzero(without_data).tolist(), clock)
     only = np.bincount(first[(first == last) & (first >= 0)], minlength=len(orphans))
     best = int(only.argmax())
     listeners = np.diff(heard_by.indptr)
     helper = max(orphans[best], key=lambda k: (listeners[k], -k))
-    sound = np.flatnonzero((first < 0) & owns)
+    sound = np.flatnonzero((first < 0) & has_data)
     return Fates(
         orphans=tuple(tuple(players[k] for k in own) for own in orphans),
         drifting=tuple(players[k] for k in np.flatnonzero(first >= 0)),
@@ -102,25 +102,25 @@ def _columns(matrix: Any, row: int) -> Any:
 
 def _reached(heard_by: Any, groups: Iterable[tuple[int, Sequence[int]]]) -> NDArray[np.int64]:
     """The first of some groups from which a message comes to each player, at any remove: `[N]`, -1 for none."""
-    found = np.full(heard_by.shape[0], -1)
+    origin = np.full(heard_by.shape[0], -1)
     for number, members in groups:
-        waiting = deque(k for k in members if found[k] < 0)
-        found[list(waiting)] = number
+        waiting = deque(k for k in members if origin[k] < 0)
+        origin[list(waiting)] = number
         while waiting:
             speaker = waiting.popleft()
             new = _columns(heard_by, speaker)
-            new = new[found[new] < 0]
-            found[new] = number
+            new = new[origin[new] < 0]
+            origin[new] = number
             waiting.extend(new.tolist())
-    return found
+    return origin
 
 
-def _of_one_line(hears: Any, heard_by: Any, orphans: list[list[int]], among: list[int], clock: str) -> list[int]:
-    """Those of some players, whom no real data reaches, for whom all that they hear is of one line of descent.
+def _uniform_players(hears: Any, heard_by: Any, orphans: list[list[int]], among: list[int], clock: str) -> list[int]:
+    """The players that hear a single line of descent, `among` those that no real data reaches.
 
     A line is a number of an orphaned set and a turn, which goes on by one with each player that hands it on.
     """
-    turns = [1] * len(orphans)
+    periods = [1] * len(orphans)
     lines: dict[int, set[tuple[int, int]]] = {k: set() for k in among}
     for number, members in enumerate(orphans):
         depth = {members[0]: 0}
@@ -132,16 +132,17 @@ def _of_one_line(hears: Any, heard_by: Any, orphans: list[list[int]], among: lis
                     depth[k] = depth[speaker] + 1
                     waiting.append(k)
         if clock == "rounds":
+            # the period is the gcd of all cycle lengths, and so of the depth differences along the edges
             heard = ((i, j) for i in members for j in _columns(hears, i).tolist())
-            turns[number] = gcd(*(depth[j] + 1 - depth[i] for i, j in heard)) or 1
+            periods[number] = gcd(*(depth[j] + 1 - depth[i] for i, j in heard)) or 1
         for k in members:
-            lines[k] = {(number, depth[k] % turns[number])}
+            lines[k] = {(number, depth[k] % periods[number])}
     waiting = deque(k for members in orphans for k in members)
     while waiting:
         speaker = waiting.popleft()
-        told = {(number, (turn + 1) % turns[number]) for number, turn in lines[speaker]}
+        passed_on = {(number, (turn + 1) % periods[number]) for number, turn in lines[speaker]}
         for k in _columns(heard_by, speaker).tolist():
-            if k in lines and not told <= lines[k]:
-                lines[k] |= told
+            if k in lines and not passed_on <= lines[k]:
+                lines[k] |= passed_on
                 waiting.append(k)
     return [k for k in among if len(lines[k]) == 1]

@@ -36,42 +36,47 @@ class FileGraph:
 
 
 def from_networkx(G: AnyGraph) -> FileGraph:
-    """What networkx read."""
+    """The content of a file that networkx has read."""
     both = not G.is_directed()
-    edges = [(j, i, dict(there), both) for j, i, there in G.edges(data=True)]
-    return FileGraph({player: dict(there) for player, there in G.nodes(data=True)}, edges, dict(G.graph))
+    edges = [(j, i, dict(data), both) for j, i, data in G.edges(data=True)]
+    return FileGraph({player: dict(data) for player, data in G.nodes(data=True)}, edges, dict(G.graph))
 
 
-def assembled(where: str, found: FileGraph, *, directed: bool | None = None, labels: bool = True) -> AnyGraph:
+def assembled(where: str, parsed: FileGraph, *, directed: bool | None = None, labels: bool = True) -> AnyGraph:
     """The graph of players, whose attribute `read` says how the file was understood.
 
     Arguments:
         where: the name of the file, for errors.
-        found: what it holds.
+        parsed: its content.
         directed: whether all edges are one-way, whatever the file says.
         labels: whether players have the names that a drawing program shows, where these are others than their ids.
     """
-    _name_weights(found.edges)
-    edges = found.edges if directed is None else [(j, i, there, not directed) for j, i, there, _ in found.edges]
+    _name_weights(parsed.edges)
+    edges = parsed.edges if directed is None else [(j, i, data, not directed) for j, i, data, _ in parsed.edges]
     ways = {both for *_, both in edges}
     if len(ways) == 2:
         one_way = list[Edge]()
-        for j, i, there, both in edges:
-            one_way.append((j, i, there, False))
+        for j, i, data, both in edges:
+            one_way.append((j, i, data, False))
             if both and i != j:
-                one_way.append((i, j, dict(there), False))
+                one_way.append((i, j, dict(data), False))
         edges = one_way
     two_way = ways == {True} or (not ways and not directed)
-    ends = found.from_both_ends or (directed is False and not all(both for *_, both in found.edges))
-    edges, again = _each_once(where, edges, two_way=two_way, from_both_ends=ends)
-    names = shown_names(found.players) if labels else {player: str(player) for player in found.players}
+    ends = parsed.from_both_ends or (directed is False and not all(both for *_, both in parsed.edges))
+    edges, repeats = _merge_repeats(where, edges, two_way=two_way, from_both_ends=ends)
+    names = shown_names(parsed.players) if labels else {p: str(p) for p in parsed.players}
     final = _numbered(names)
     G: AnyGraph = nx.Graph() if two_way else nx.DiGraph()
-    G.graph.update(found.attributes)
+    G.graph.update(parsed.attributes)
     whole = all(isinstance(name, int) for name in final.values())
-    G.add_nodes_from((final[p], found.players[p]) for p in (sorted(final, key=final.__getitem__) if whole else final))
-    G.add_edges_from((final[j], final[i], there) for j, i, there, _ in edges)
-    notes = [*found.notes, *again, *_alike(final.values())]
+    G.add_nodes_from((final[p], parsed.players[p]) for p in (sorted(final, key=final.__getitem__) if whole else final))
+    G.add_edges_from((final[j], final[i], data) for j, i, data, _ in edges)
+    notes = [*parsed.notes, *repeats]
+    spellings = defaultdict(list)  # names that differ in letter case or blanks alone may be typing errors
+    for name in () if whole else final.values():
+        spellings[plain_name(name).casefold()].append(name)
+    if alike := next((same for same in spellings.values() if len(same) > 1), None):
+        notes.append(f"players {name_some(alike)} are different ones")
     if notes:
         G.graph["read"] = f"{where}: {'; '.join(notes)}"
     return G
@@ -83,88 +88,88 @@ WEIGHTS = ("weight", "weights", "gewicht", "poids", "peso", "vikt", "vekt", "wag
 
 def _name_weights(edges: Sequence[Edge]) -> None:
     """Calls the weights `weight`, and makes numbers of weights and α that the file holds as text; in place."""
-    keys = {key for _, _, there, _ in edges for key in there}
-    known = {key.casefold(): key for key in sorted(keys, key=str) if isinstance(key, str)}
-    called = next((known[word] for word in WEIGHTS if word in known), None)
-    for _, _, there, _ in edges:
-        if called is not None and called != "weight" and "weight" not in keys and called in there:
-            there["weight"] = there.pop(called)
+    keys = {key for _, _, data, _ in edges for key in data}
+    folded = {key.casefold(): key for key in sorted(keys, key=str) if isinstance(key, str)}
+    weight_key = next((folded[word] for word in WEIGHTS if word in folded), None)
+    for _, _, data, _ in edges:
+        if weight_key is not None and "weight" not in keys and weight_key in data:
+            data["weight"] = data.pop(weight_key)
         for key in ("weight", "alpha"):
-            value = there.get(key)
+            value = data.get(key)
             if isinstance(value, str):
-                if number := as_number(value):
-                    there[key] = number[0]
+                if (number := as_number(value)) is not None:
+                    data[key] = number
                 elif not value.strip():
-                    del there[key]
+                    del data[key]
             elif value is not None and value != value:  # a gap, as pandas and numpy write it
-                del there[key]
+                del data[key]
 
 
 _NUMBER = re.compile(r"[-+]?(?:\d+(?:[.,]\d*)?|[.,]\d+)(?:[eE][-+]?\d+)?")
 
 
-def as_number(text: str) -> tuple[float] | tuple[()]:
-    """The number that a text holds, with a decimal point or comma, alone in a tuple; an empty one for none."""
-    text = text.strip()
-    return (float(text.replace(",", ".")),) if _NUMBER.fullmatch(text) else ()
+def is_number(text: str) -> bool:
+    """Whether a text is a number, with a decimal point or comma."""
+    return _NUMBER.fullmatch(text.strip()) is not None
 
 
-def _each_once(
+def as_number(text: str) -> float | None:
+    """The number in a text; None if it is no number."""
+    return float(text.strip().replace(",", ".")) if is_number(text) else None
+
+
+def _merge_repeats(
     where: str, edges: Sequence[Edge], *, two_way: bool, from_both_ends: bool
 ) -> tuple[list[Edge], list[str]]:
     """The edges, each once; contacts that come again are counted, or their weights added up."""
     groups: dict[tuple[Any, Any], list[dict[str, Any]]] = defaultdict(list)
-    for j, i, there, _ in edges:
-        groups[j, i].append(there)
+    for j, i, data, _ in edges:
+        groups[j, i].append(data)
     back = [(j, i) for j, i in groups if two_way and j != i and (i, j) in groups]
     if not back and len(groups) == len(edges):
         return list(edges), []
-    if back and from_both_ends and not _are_contacts(groups, back):  # each end names the same edge: one of them stays
-        differing = [edge for edge in back if groups[edge] != groups[edge[::-1]]]
-        if differing:
-            raise _differing(where, differing[:1])
-        kept: set[tuple[Any, Any]] = set()
-        for j, i in groups:
-            if (i, j) not in kept:
-                kept.add((j, i))
-        groups = {edge: group for edge, group in groups.items() if edge in kept}
-    elif back:  # each is a contact, whichever end began it
-        for j, i in back:
-            if (j, i) in groups and (i, j) in groups:
-                groups[j, i] += groups.pop((i, j))
+    # j i and i j are one edge that each of its ends names, or two contacts, whichever end began them
+    mirrored = bool(back) and from_both_ends and not _are_contacts(groups, back)
+    for j, i in back:
+        if (j, i) in groups:
+            reverse = groups.pop((i, j))
+            if not mirrored:
+                groups[j, i] += reverse
+            elif reverse != groups[j, i]:
+                raise _differing(where, [(j, i)])
     repeated = [edge for edge, group in groups.items() if len(group) > 1]
     if not repeated:
-        return [(j, i, there, two_way) for (j, i), (there,) in groups.items()], []
-    wrong = [edge for edge in repeated if len({there.get("alpha") for there in groups[edge]}) > 1]
+        return [(j, i, data, two_way) for (j, i), (data,) in groups.items()], []
+    wrong = [edge for edge in repeated if len({data.get("alpha") for data in groups[edge]}) > 1]
     if wrong:
         raise _differing(where, wrong)
-    shares = any("alpha" in there for group in groups.values() for there in group)
-    weighted = any("weight" in there for group in groups.values() for there in group)
-    once = []
-    for (j, i), group in groups.items():  # only what all its lines say is said of the edge
-        there = {key: value for key, value in group[0].items() if all(other.get(key) == value for other in group)}
+    shares = any("alpha" in data for group in groups.values() for data in group)
+    weighted = any("weight" in data for group in groups.values() for data in group)
+    merged = []
+    for (j, i), group in groups.items():  # an edge keeps the attributes on which all its lines agree
+        data = {key: value for key, value in group[0].items() if all(other.get(key) == value for other in group)}
         if not shares:
             weights = [each.get("weight") for each in group] if weighted else [1] * len(group)
-            there.pop("weight", None)
+            data.pop("weight", None)
             if all(isinstance(weight, int | float) for weight in weights):
-                there["weight"] = sum(weights)
+                data["weight"] = sum(weights)
             elif texts := [weight for weight in weights if isinstance(weight, str)]:
-                there["weight"] = texts[0]
-        once.append((j, i, there, two_way))
+                data["weight"] = texts[0]
+        merged.append((j, i, data, two_way))
     what = "alpha is the same each time" if shares else "their weights are added up" if weighted else "they are counted"
-    return once, [f"{len(repeated)} edges come more than once, as {name_some(repeated[:1])}: {what}"]
+    return merged, [f"{len(repeated)} edges come more than once, as {name_some(repeated[:1])}: {what}"]
 
 
 def _are_contacts(groups: Mapping[tuple[Any, Any], list[dict[str, Any]]], back: Sequence[tuple[Any, Any]]) -> bool:
     """Whether a list has a line for each contact, rather than one for each end of an edge."""
-    if any(_remarks(groups[edge]) != _remarks(groups[edge[::-1]]) for edge in back):
+    if any(_other_data(groups[edge]) != _other_data(groups[edge[::-1]]) for edge in back):
         return True
     symmetric = all(len(groups[edge]) == len(groups.get(edge[::-1], ())) for edge in groups)
     return not symmetric and any(len(group) > 1 for group in groups.values())
 
 
-def _remarks(group: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    return [{key: value for key, value in there.items() if key not in ("alpha", "weight")} for there in group]
+def _other_data(group: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    return [{key: value for key, value in data.items() if key not in ("alpha", "weight")} for data in group]
 
 
 def _differing(where: str, edges: Sequence[tuple[Any, Any]]) -> GraphFileError:
@@ -183,10 +188,10 @@ def shown_names(players: Mapping[Any, Mapping[str, Any]]) -> dict[Any, str]:
     {1: 'Mill (1)', 2: 'Port', 3: 'Mill (3)', 4: 'Farm', 5: '5'}
     """
     for key in ("label", "name", "Label", "Name"):
-        found = {p: plain_name(there[key]) for p, there in players.items() if isinstance(there.get(key), str)}
-        texts = Counter(text for text in found.values() if text)
+        labels = {p: plain_name(data[key]) for p, data in players.items() if isinstance(data.get(key), str)}
+        texts = Counter(text for text in labels.values() if text)
         if 2 * len(texts) > len(players):
-            names = {p: found.get(p) or str(p) for p in players}
+            names = {p: labels.get(p) or str(p) for p in players}
             shared = {name for name, count in Counter(names.values()).items() if count > 1}
             names = {p: f"{name} ({p})" if name in shared and name != str(p) else name for p, name in names.items()}
             if len(set(names.values())) == len(players):
@@ -211,13 +216,3 @@ def _numbered(names: Mapping[Any, str]) -> dict[Any, Any]:
     if all(_WHOLE.fullmatch(name) and float(name).is_integer() for name in names.values()):
         return {player: int(float(name)) for player, name in names.items()}
     return dict(names)
-
-
-def _alike(names: Any) -> list[str]:
-    """What to say of players whose names differ in letter case or blanks alone."""
-    spelled: dict[str, list[str]] = defaultdict(list)
-    for name in names:
-        if isinstance(name, str):
-            spelled[plain_name(name).casefold()].append(name)
-    pairs = [same for same in spelled.values() if len(same) > 1]
-    return [f"players {name_some(pairs[0])} are different ones"] if pairs else []

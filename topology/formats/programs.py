@@ -4,7 +4,8 @@ import html
 import io
 import json
 import re
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any
 from xml.etree import ElementTree
 
@@ -22,41 +23,40 @@ def read_graphml(where: str, data: bytes) -> FileGraph:
     """
     data = _in_utf8(data)
     drawn = b"yworks" in data and b"Arrows" in data
-    own = _OWN_WAY.search(data) is not None
-    found = from_networkx(nx.read_graphml(io.BytesIO(_OWN_WAY.sub(rb"\1", data) if own else data)))
+    own = _OWN_WAY.search(data) is not None  # networkx refuses edges with a direction of their own
+    parsed = from_networkx(nx.read_graphml(io.BytesIO(_OWN_WAY.sub(rb"\1", data) if own else data)))
     if not drawn and not own:
-        return found
-    ways = {edge[:2]: edge[2] for edge in _ways(data, drawn=drawn)}
+        return parsed
+    ways = dict(_arrowheads(data, drawn=drawn))
     if all(way == (False, True) for way in ways.values()):
-        return found
-    edges = [(j, i, there, ways.get((j, i)) or ways.get((i, j)) or (False, True)) for j, i, there, _ in found.edges]
-    found.edges = [
-        (i, j, there, False) if heads == (True, False) else (j, i, there, heads[0] == heads[1])
-        for j, i, there, heads in edges
-    ]
+        return parsed
+    for k, (j, i, attrs, _) in enumerate(parsed.edges):
+        at_source, at_target = ways.get((j, i)) or ways.get((i, j)) or (False, True)
+        parsed.edges[k] = (i, j, attrs, False) if at_source and not at_target else (j, i, attrs, at_source == at_target)
     if drawn:
-        found.notes.append("lines without an arrowhead go both ways")
-    return found
+        parsed.notes.append("lines without an arrowhead go both ways")
+    return parsed
 
 
 _OWN_WAY = re.compile(rb"""(<edge\b[^>]*?)\sdirected\s*=\s*["'](?:true|false)["']""")
 
 
-def _ways(data: bytes, *, drawn: bool) -> Iterable[tuple[str, str, tuple[bool, bool]]]:
+def _arrowheads(data: bytes, *, drawn: bool) -> Iterable[tuple[tuple[str, str], tuple[bool, bool]]]:
     """The ends of each edge, and whether there is an arrowhead at the first and at the second."""
     root = ElementTree.fromstring(data)
-    graph = next(part for part in root.iter() if _tag(part) == "graph")
-    for edge in (part for part in root.iter() if _tag(part) == "edge"):
-        arrows = next((part for part in edge.iter() if _tag(part) == "Arrows"), None) if drawn else None
+    graph = next(_tagged(root.iter(), "graph"))
+    for edge in _tagged(root.iter(), "edge"):
+        arrows = next(_tagged(edge.iter(), "Arrows"), None) if drawn else None
         one_way = edge.get("directed", str(graph.get("edgedefault") == "directed")).lower() == "true"
         heads = (False, one_way)
         if arrows is not None:
             heads = (arrows.get("source", "none") != "none", arrows.get("target", "none") != "none")
-        yield edge.get("source", ""), edge.get("target", ""), heads
+        yield (edge.get("source", ""), edge.get("target", "")), heads
 
 
-def _tag(part: ElementTree.Element) -> str:
-    return part.tag.rpartition("}")[2]
+def _tagged(elements: Iterable[ElementTree.Element], tag: str) -> Iterator[ElementTree.Element]:
+    """The elements with a tag, in whatever namespace."""
+    return (element for element in elements if element.tag.rpartition("}")[2] == tag)
 
 
 def _require_nodes(where: str, ends: Sequence[Any], players: Mapping[Any, Any]) -> None:
@@ -69,17 +69,13 @@ _DECLARED = re.compile(rb"""^\s*<\?xml[^>]*?encoding\s*=\s*["']([\w.-]+)["'][^>]
 
 def _in_utf8(data: bytes) -> bytes:
     """XML in UTF-8 without a declaration of its encoding, which editors leave as it was when they store another."""
-    if data.isascii():
+    if data.isascii() or (encoding := encoding_of(data)) is None:
         return data
-    encoding = encoding_of(data)
     declared = _DECLARED.search(data)
-    if encoding not in (None, "utf-8", "utf-8-sig", "utf-16", "utf-32") and declared:
-        name = declared[1].decode()
-        encoding = encoding if name.lower() in ("utf-8", "utf8") else name
-    if encoding is None:
-        return data
-    text = data.decode(encoding).encode()
-    return _DECLARED.sub(b"", text)
+    guessed = encoding not in ("utf-8", "utf-8-sig", "utf-16", "utf-32")
+    if guessed and declared and declared[1].lower() not in (b"utf-8", b"utf8"):
+        encoding = declared[1].decode()
+    return _DECLARED.sub(b"", data.decode(encoding).encode())
 
 
 _TYPES: Mapping[str, Callable[[str], Any]] = {
@@ -99,42 +95,29 @@ def read_gexf(where: str, data: bytes) -> FileGraph:
     Source: *GEXF File Format*, gexf.net.
     """
     root = ElementTree.fromstring(_in_utf8(data))
-    graph = next((part for part in root.iter() if _tag(part) == "graph"), None)
+    graph = next(_tagged(root.iter(), "graph"), None)
     if graph is None:
         raise GraphFileError(f"{where} has no <graph>, expected GEXF as Gephi writes it")
-    columns = {
-        (kind.get("class"), column.get("id")): (
-            column.get("title") or column.get("id"),
-            _TYPES.get(column.get("type", "")),
-        )
-        for kind in graph
-        if _tag(kind) == "attributes"
-        for column in kind
-    }
+    columns = {(kind.get("class"), each.get("id")): each for kind in _tagged(graph, "attributes") for each in kind}
 
     def values(part: ElementTree.Element, kind: str) -> dict[str, Any]:
-        found: dict[str, Any] = {}
-        for cell in (cell for inner in part if _tag(inner) == "attvalues" for cell in inner):
-            name, typed = columns.get((kind, cell.get("for") or cell.get("id")), (None, None))
-            if name is not None:
-                text = cell.get("value", "")
-                found[name] = typed(text) if typed else text
-        return found | {key: part.get(key) for key in ("label", "weight") if part.get(key) is not None}
+        attrs = {}
+        for cell in chain.from_iterable(_tagged(part, "attvalues")):
+            column = columns.get((kind, cell.get("for") or cell.get("id")))
+            if column is not None and (name := column.get("title") or column.get("id")) is not None:
+                attrs[name] = _TYPES.get(column.get("type", ""), str)(cell.get("value", ""))
+        return attrs | {key: part.get(key) for key in ("label", "weight") if part.get(key) is not None}
 
-    parts = list(graph.iter())
-    found = FileGraph({part.get("id"): values(part, "node") for part in parts if _tag(part) == "node"}, [])
+    parsed = FileGraph({part.get("id"): values(part, "node") for part in _tagged(graph.iter(), "node")}, [])
     default = graph.get("defaultedgetype", "undirected")
-    for part in (part for part in parts if _tag(part) == "edge"):
+    for part in _tagged(graph.iter(), "edge"):
         ends = part.get("source"), part.get("target")
-        _require_nodes(where, ends, found.players)
-        found.edges.append((*ends, values(part, "edge"), part.get("type", default) != "directed"))
-    if any("weight" in there for _, _, there, _ in found.edges):
-        for _, _, there, _ in found.edges:
-            there.setdefault("weight", 1.0)  # Gephi leaves out weights of 1
-    return found
-
-
-_ENDS = (("source", "from"), ("target", "to"))
+        _require_nodes(where, ends, parsed.players)
+        parsed.edges.append((*ends, values(part, "edge"), part.get("type", default) != "directed"))
+    if any("weight" in attrs for _, _, attrs, _ in parsed.edges):
+        for _, _, attrs, _ in parsed.edges:
+            attrs.setdefault("weight", 1.0)  # Gephi leaves out weights of 1
+    return parsed
 
 
 def read_json(where: str, text: str) -> FileGraph:
@@ -142,33 +125,34 @@ def read_json(where: str, text: str) -> FileGraph:
 
     Links name their ends by id, by name, or by the number of the node, from 0.
     """
-    found = json.loads(text)
+    document = json.loads(text)
     for inner in ("graph", "elements"):
-        if isinstance(found, dict) and "nodes" not in found and isinstance(found.get(inner), dict):
-            found = found[inner]
-    if not (isinstance(found, dict) and "nodes" in found):
+        if isinstance(document, dict) and "nodes" not in document and isinstance(document.get(inner), dict):
+            document = document[inner]
+    if not (isinstance(document, dict) and "nodes" in document):
         raise GraphFileError(f"{where} has no `nodes`, expected node-link JSON as networkx.node_link_data writes it")
-    nodes = found["nodes"]
+    nodes = document["nodes"]
     if isinstance(nodes, dict):
-        nodes = [{"id": player, **there} for player, there in nodes.items()]
+        nodes = [{"id": player, **attrs} for player, attrs in nodes.items()]
     players: dict[Any, dict[str, Any]] = {}
-    numbered: dict[Any, Any] = {}
-    for k, there in enumerate(_flat(nodes)):
-        player = _hashable(there.pop("id", there.get("name", k)))
+    for k, attrs in enumerate(_flat(nodes)):
+        player = _hashable(attrs.pop("id", attrs.get("name", k)))
         if player in players:
             raise GraphFileError(f"{where} has several nodes {player!r}, expected an `id` of its own for each")
-        players[player], numbered[k] = there, player
-    by_name = {there["name"]: player for player, there in players.items() if isinstance(there.get("name"), str)}
-    ids = {player: player for player in players}
+        players[player] = attrs
+    by_name = {attrs["name"]: player for player, attrs in players.items() if isinstance(attrs.get("name"), str)}
+    lookup: dict[Any, Any] = dict(enumerate(players)) | by_name | {player: player for player in players}  # ids prevail
     edges = list[Edge]()
-    for there in _flat(found.get("links", found.get("edges", []))):
-        ends = [_hashable(there.pop(key, there.pop(other, None))) for key, other in _ENDS]
-        known = [next((names[end] for names in (ids, by_name, numbered) if end in names), None) for end in ends]
-        if None in known:
+    for attrs in _flat(document.get("links", document.get("edges", []))):
+        ends = [
+            _hashable(attrs.pop(key, attrs.pop(other, None))) for key, other in (("source", "from"), ("target", "to"))
+        ]
+        j, i = map(lookup.get, ends)
+        if j is None or i is None:
             raise GraphFileError(f"{where} has a link from {ends[0]!r} to {ends[1]!r}, expected ids of its nodes")
-        there.pop("key", None)
-        edges.append((known[0], known[1], there, not found.get("directed", False)))
-    attributes = found.get("graph")
+        attrs.pop("key", None)
+        edges.append((j, i, attrs, not document.get("directed", False)))
+    attributes = document.get("graph")
     return FileGraph(players, edges, dict(attributes) if isinstance(attributes, dict) else {})
 
 
@@ -193,64 +177,54 @@ def read_gml(where: str, text: str) -> FileGraph:
 
     Source: Himsolt, *GML: a portable graph file format*, 1997.
     """
-    graphs = [value for key, value in _pairs(where, text) if key == "graph" and isinstance(value, list)]
+    graphs = [value for key, value in _parse_gml(where, text) if key == "graph" and isinstance(value, list)]
     if len(graphs) != 1:
         raise GraphFileError(f"{where} holds {len(graphs)} graphs in GML, expected one: graph [ node [ id 1 ] … ]")
     (graph,) = graphs
     players: dict[Any, dict[str, Any]] = {}
-    for there in (_mapping(value) for key, value in graph if key == "node"):
-        if "id" not in there or there["id"] in players:
+    for attrs in (_mapping(value) for key, value in graph if key == "node"):
+        if "id" not in attrs or attrs["id"] in players:
             raise GraphFileError(
-                f"{where} has a node with the id {there.get('id')!r}, expected one of its own for each"
+                f"{where} has a node with the id {attrs.get('id')!r}, expected one of its own for each"
             )
-        players[there.pop("id")] = there
+        players[attrs.pop("id")] = attrs
     attributes = _mapping([pair for pair in graph if pair[0] not in ("node", "edge")])
     both = not attributes.pop("directed", 0)
     attributes.pop("multigraph", None)
-    found = FileGraph(players, [], attributes)
-    for there in (_mapping(value) for key, value in graph if key == "edge"):
-        ends = there.pop("source", None), there.pop("target", None)
+    parsed = FileGraph(players, [], attributes)
+    for attrs in (_mapping(value) for key, value in graph if key == "edge"):
+        ends = attrs.pop("source", None), attrs.pop("target", None)
         _require_nodes(where, ends, players)
-        there.pop("key", None)
-        found.edges.append((*ends, there, both))
-    return found
+        attrs.pop("key", None)
+        parsed.edges.append((*ends, attrs, both))
+    return parsed
 
 
-def _pairs(where: str, text: str) -> list[tuple[str, Any]]:
+def _parse_gml(where: str, text: str) -> list[tuple[str, Any]]:
     """Keys and values; the value of a key with brackets is such a list itself."""
     stack, key = [list[tuple[str, Any]]()], None
     for token in _TOKEN.finditer(text):
         quoted, bracket, word = token.groups()
-        if quoted is None and bracket is None and word is None:
+        if token.lastindex is None:  # a comment
             continue
-        if bracket == "]":
-            if key is not None or len(stack) == 1:
-                raise _broken(where, text, token.start())
-            stack.pop()
-        elif key is None:
-            if word is None:
-                raise _broken(where, text, token.start())
+        if key is None and word is not None:
             key = word
-        elif bracket == "[":
+            continue
+        if key is None and bracket == "]" and len(stack) > 1:
+            stack.pop()
+        elif key is not None and bracket == "[" and len(stack) < _DEEPEST:
             stack[-1].append((key, inner := list[tuple[str, Any]]()))
             stack.append(inner)
-            if len(stack) > _DEEPEST:
-                raise _broken(where, text, token.start())
-            key = None
-        else:
+        elif key is not None and bracket is None:
             number = int if _INTEGER.fullmatch(word or "") else float if _REAL.fullmatch(word or "") else str
-            stack[-1].append((key, number(word) if quoted is None else html.unescape(quoted)))
-            key = None
+            stack[-1].append((key, html.unescape(quoted) if word is None else number(word)))
+        else:
+            line, excerpt = text.count("\n", 0, token.start()) + 1, text[token.start() : token.start() + 20]
+            raise GraphFileError(f"line {line} of {where} is no GML at {excerpt!r}, expected a key and its value")
+        key = None
     if len(stack) > 1 or key is not None:
         raise GraphFileError(f"{where} ends within brackets; check that it was written in full")
     return stack[0]
-
-
-def _broken(where: str, text: str, place: int) -> GraphFileError:
-    line = text.count("\n", 0, place) + 1
-    return GraphFileError(
-        f"line {line} of {where} is no GML at {text[place : place + 20]!r}, expected a key and its value"
-    )
 
 
 def _mapping(value: Any) -> dict[str, Any]:
@@ -280,35 +254,35 @@ def read_pajek(where: str, text: str) -> FileGraph:
         if line.startswith("*"):
             section, row = line[1:].split()[0].lower() if line[1:].strip() else "", 0
             if section == "vertices":
-                players.update((number, {}) for number in range(1, _size(where, k, line) + 1))
+                players.update((number, {}) for number in range(1, _vertex_count(where, k, line) + 1))
             continue
         if section == "vertices":
             if vertex := _VERTEX.match(line):
-                label = next((part for part in vertex.groups()[1:] if part), "")
+                label = vertex[2] or vertex[3] or ""
                 players.setdefault(int(vertex[1]), {})["label"] = html.unescape(label.replace('\\"', '"'))
         elif section in ("arcs", "edges"):
-            j, i, *rest = _numbers(where, k, line.partition(":")[2] if ":" in line.split()[0] else line, 2, players)
-            weight = as_number(rest[0]) if rest else (1.0,)
-            if not weight:
+            j, i, *rest = _vertices(where, k, line.partition(":")[2] if ":" in line.split()[0] else line, 2, players)
+            weight = as_number(rest[0]) if rest else 1.0
+            if weight is None:
                 raise GraphFileError(f"line {k} of {where} is {line!r:.80}, expected two vertices and a number")
-            edges.append((j, i, {"weight": weight[0]}, section == "edges"))
+            edges.append((j, i, {"weight": weight}, section == "edges"))
         elif section in ("arcslist", "edgeslist"):
-            j, *others = _numbers(where, k, line, len(line.split()), players)
+            j, *others = _vertices(where, k, line, len(line.split()), players)
             edges += [(j, i, {"weight": 1.0}, section == "edgeslist") for i in others]
         elif section == "matrix":
             row += 1
             values = [as_number(cell) for cell in line.split()]
-            if () in values or len(values) != len(players) or row > len(players):
+            if None in values or len(values) != len(players) or row > len(players):
                 raise GraphFileError(
                     f"line {k} of {where} is {line!r:.80}, expected {len(players)} numbers of a matrix"
                 )
-            edges += [(row, i, {"weight": value[0]}, False) for i, value in enumerate(values, 1) if value and value[0]]
+            edges += [(row, i, {"weight": value}, False) for i, value in enumerate(values, 1) if value]
     if not players:
         raise GraphFileError(f"{where} has no *Vertices, expected them as Pajek writes them")
     return FileGraph(players, edges)
 
 
-def _size(where: str, k: int, line: str) -> int:
+def _vertex_count(where: str, k: int, line: str) -> int:
     counts = line.split()[1:]
     if not counts or not all(count.isdecimal() for count in counts):
         raise GraphFileError(f"line {k} of {where} is {line!r:.80}, expected *Vertices and their number")
@@ -322,10 +296,10 @@ def _size(where: str, k: int, line: str) -> int:
     return int(counts[0])
 
 
-def _numbers(where: str, k: int, line: str, ends: int, players: dict[Any, dict[str, Any]]) -> list[Any]:
+def _vertices(where: str, k: int, line: str, ends: int, players: dict[Any, dict[str, Any]]) -> list[Any]:
     """The vertices at the beginning of a line, then its other words."""
     words = line.split()
-    found = [int(word) if word.isdecimal() else None for word in words[:ends]]
-    if len(found) < ends or any(vertex not in players for vertex in found):
+    vertices = [int(word) if word.isdecimal() else None for word in words[:ends]]
+    if len(vertices) < ends or any(vertex not in players for vertex in vertices):
         raise GraphFileError(f"line {k} of {where} is {line!r:.80}, expected vertices from 1 to {len(players)}")
-    return [*found, *words[ends:]]
+    return [*vertices, *words[ends:]]

@@ -11,7 +11,7 @@ from typing import Any, TypeAlias
 import networkx as nx
 
 from ..errors import GraphFileError, name_some
-from .assembly import WEIGHTS, Edge, FileGraph, as_number, from_networkx, plain_name
+from .assembly import WEIGHTS, Edge, FileGraph, as_number, from_networkx, is_number, plain_name
 
 Row: TypeAlias = tuple[int, list[str]]
 """The number of a line, and its cells."""
@@ -33,28 +33,31 @@ def read_table(where: str, text: str, directed: bool | None = None) -> FileGraph
         raise GraphFileError(f"{where} holds no edge, expected a line for each; lines that begin with # are comments")
     if (matrix := _matrix(where, rows)) is not None:
         return matrix
-    header, body = _header(where, rows)
-    rows = list(body)
-    if not header:
+    header: list[str] = []
+    if _has_header(where, rows):
+        header, rows = rows[0][1], rows[1:]
+        if all(len(row) == len(header) + 1 and row[0] == str(n) for n, (_, row) in enumerate(rows, 1)):
+            rows = [(k, row[1:]) for k, row in rows]  # R numbers the lines, and gives that column no name
+    else:
         _require_pairs(where, rows)
     names, ends = _columns(where, rows, header)
     way = names.index("type") if "type" in names else None
-    passed_over = [name for k, name in enumerate(names) if k not in ends and name not in _KNOWN]
+    passed_over = [name for k, name in enumerate(names) if k not in ends and name not in _RESERVED]
     numbers = {name: _numbers(where, rows, k, name, separator) for k, name in enumerate(names) if k not in (*ends, way)}
     edges = list[Edge]()
     for place, (k, cells) in enumerate(rows):
         if len(cells) > len(names) or max(ends) >= len(cells) or not (cells[ends[0]] and cells[ends[1]]):
             what = f"has {len(cells)} columns, expected {len(names)}" if len(cells) != len(names) else "lacks a player"
             raise GraphFileError(f"line {k} of {where} {what}: {', '.join(cells)}")
-        there = {name: values[place] for name, values in numbers.items() if values[place] is not None}
+        data = {name: values[place] for name, values in numbers.items() if values[place] is not None}
         both = way is None or cells[way : way + 1] != ["Directed"]
-        edges.append((_name(cells[ends[0]]), _name(cells[ends[1]]), there, both))
+        edges.append((_name(cells[ends[0]]), _name(cells[ends[1]]), data, both))
     notes = [f"{len(edges)} edges, separated by {separator}"]
     notes.append(f"the first line names the columns ({', '.join(header)})" if header else "no line names the columns")
     if not header and len(names) > 2:
         shares = _are_shares(edges, one_way=bool(directed))
         key = "alpha" if shares else "weight"
-        edges = [(j, i, {key: there[""]} if there else {}, both) for j, i, there, both in edges]
+        edges = [(j, i, {key: data[""]} if data else {}, both) for j, i, data, both in edges]
         notes.append(f"the third one is {'alpha' if shares else 'a weight'}")
     if passed_over and not {"weight", "alpha"} & set(names):
         notes.append(f"none is called weight, and {name_some(passed_over)} says nothing of who listens to whom")
@@ -71,33 +74,25 @@ _COMMENT = re.compile(r"\s#(?=\s+[^\s\d])")
 def _lines(text: str) -> list[tuple[int, str]]:
     """Number and text of the lines that hold anything but a comment."""
     text = text.replace("\0", "")  # exports of fixed width leave them
-    lines = [(k, line.strip(" ")) for k, line in enumerate(re.split(r"\r\n|\r|\n", text), 1)]
-    if '"' in text:
-        lines = _joined(lines)
-    return [(k, line) for k, line in lines if line.strip("\t;,| \"'") and line.lstrip()[0] not in "#%"]
-
-
-def _joined(lines: Sequence[tuple[int, str]]) -> list[tuple[int, str]]:
-    """The lines, with those in one that a quoted cell runs through."""
-    found: list[tuple[int, str]] = []
-    within = False
-    for k, line in lines:
-        if within:
-            found[-1] = (found[-1][0], f"{found[-1][1]} {line}")
+    lines: list[tuple[int, str]] = []
+    in_quotes = False
+    for k, line in enumerate(re.split(r"\r\n|\r|\n", text), 1):
+        if in_quotes:  # a quoted cell runs on from the line before
+            lines[-1] = (lines[-1][0], f"{lines[-1][1]} {line.strip(' ')}")
         else:
-            found.append((k, line))
-        within ^= line.count('"') % 2 == 1
-    return found
+            lines.append((k, line.strip(" ")))
+        in_quotes ^= line.count('"') % 2 == 1
+    return [(k, line) for k, line in lines if line.strip("\t;,| \"'") and line.lstrip()[0] not in "#%"]
 
 
 def _with_attributes(where: str, lines: Sequence[tuple[int, str]]) -> FileGraph:
     """The lines `j i {'alpha': 0.25}` that networkx writes."""
     _require_pairs(where, [(k, line.partition("#")[0].split()) for k, line in lines])
-    several: Any = nx.MultiDiGraph()
-    found = from_networkx(nx.parse_edgelist([line for _, line in lines], create_using=several, data=True))
-    found.edges = [(j, i, there, True) for j, i, there, _ in found.edges]
-    found.from_both_ends = True
-    return found
+    multigraph: Any = nx.MultiDiGraph()
+    parsed = from_networkx(nx.parse_edgelist([line for _, line in lines], create_using=multigraph, data=True))
+    parsed.edges = [(j, i, data, True) for j, i, data, _ in parsed.edges]
+    parsed.from_both_ends = True
+    return parsed
 
 
 def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
@@ -147,12 +142,11 @@ def _separates(mark: str, lines: Sequence[tuple[int, str]]) -> bool:
 
 
 def _require_pairs(where: str, rows: Sequence[Row]) -> None:
-    alone = next(((k, row) for k, row in rows if len(row) < 2 or not (row[0] and row[1])), None)
-    if alone is not None:
-        shown = " ".join(alone[1])
-        raise GraphFileError(
-            f"line {alone[0]} of {where} is {shown!r}, expected 'j i', 'j i alpha' or 'j i {{...}}': two players"
-        )
+    for k, row in rows:
+        if len(row) < 2 or not (row[0] and row[1]):
+            raise GraphFileError(
+                f"line {k} of {where} is {' '.join(row)!r}, expected 'j i', 'j i alpha' or 'j i {{...}}': two players"
+            )
 
 
 _FROM = re.compile(
@@ -168,8 +162,8 @@ _TO = re.compile(
 """What people call the columns of speakers and listeners, without accents."""
 _PAIRS = (("1", "2"), ("a", "b"), ("x", "y"), ("i", "j"), ("u", "v"), ("0", "1"), ("one", "two"))
 """What two columns of players are called that have no direction: node1 and node2, hospital_a and hospital_b."""
-_KNOWN = ("", "alpha", "weight", "type")
-_CALLED = {"α": "alpha", "alpha": "alpha", "type": "type"}
+_RESERVED = ("", "alpha", "weight", "type")
+_ALIASES = {"α": "alpha", "alpha": "alpha", "type": "type"}
 _WEIGHTS = {*WEIGHTS, "w", "count", "anzahl"}
 
 
@@ -183,8 +177,8 @@ def _parts(word: str) -> list[str]:
 def _ends(words: Sequence[str]) -> tuple[int, int] | None:
     """The columns of speaker and listener, if their names say so."""
     parts = [_parts(word) for word in words]
-    speakers = [k for k, found in enumerate(parts) if any(map(_FROM.fullmatch, found))]
-    listeners = [k for k, found in enumerate(parts) if any(map(_TO.fullmatch, found)) and k not in speakers[:1]]
+    speakers = [k for k, name in enumerate(parts) if any(map(_FROM.fullmatch, name))]
+    listeners = [k for k, name in enumerate(parts) if any(map(_TO.fullmatch, name)) and k not in speakers[:1]]
     if speakers and listeners:
         return speakers[0], listeners[0]
     for k, (one, other) in enumerate(pairwise(parts)):
@@ -193,48 +187,31 @@ def _ends(words: Sequence[str]) -> tuple[int, int] | None:
     return None
 
 
-def _header(where: str, rows: Sequence[Row]) -> tuple[list[str], Sequence[Row]]:
-    """The names of the columns, if the first line holds them, and the other lines."""
-    (line, first), others = rows[0], rows[1:]
-    players = Counter(cell for _, row in others for cell in row)
+def _has_header(where: str, rows: Sequence[Row]) -> bool:
+    """Whether the first line names the columns; refuses one that might as well name two players."""
+    (line, first), others = rows[0], [row for _, row in rows[1:]]
+    cells = {cell for row in others for cell in row}
     ends = _ends(first)
-    if others and ends and not players.keys() & {first[k] for k in ends} and not _same_kind(first, ends, others):
-        return _unnamed_index(first, others)
-    if not others and _ends(first) and {word.casefold() for word in first} & {"from", "source", "von"}:
+    if ends and not others and {word.casefold() for word in first} & {"from", "source", "von"}:
         raise GraphFileError(f"{where} names its columns and holds no edge, expected a line for each")
+    if ends and others and cells.isdisjoint(first[k] for k in ends):
+        stem = _parts(first[ends[0]])[:-1]  # Ward 1 and Ward 2 above Ward 3 and Ward 4 are players
+        if not stem or all(_parts(row[ends[0]])[:-1] != stem for row in others if len(row) > ends[0]):
+            return True
     for k, word in enumerate(first):
-        below = [row[k] for _, row in others if k < len(row) and row[k]]
-        if below and word and not as_number(word) and all(as_number(cell) for cell in below):
-            return _unnamed_index(first, others)
-    if (
-        len(others) > 1
-        and all(first[:2])
-        and len(first) > 1
-        and not as_number(first[0])
-        and not players.keys() & set(first[:2])
-    ):
-        pairs = [row[:2] for _, row in others if len(row) > 1]
-        met = Counter(name for pair in pairs for name in set(pair))
-        if all(max(met[name] for name in pair) > 1 for pair in pairs):
+        below = [row[k] for row in others if k < len(row) and row[k]]
+        if below and word and not is_number(word) and all(map(is_number, below)):
+            return True
+    two_names = len(first) > 1 and all(first[:2]) and not is_number(first[0])
+    if two_names and len(others) > 1 and cells.isdisjoint(first[:2]):
+        pairs = [row[:2] for row in others if len(row) > 1]
+        degree = Counter(name for pair in pairs for name in set(pair))
+        if all(max(degree[name] for name in pair) > 1 for pair in pairs):  # no other edge stands apart from the rest
             raise GraphFileError(
                 f"line {line} of {where} may name two columns or two players, {first[0]!r} and {first[1]!r}, of whom "
                 "no other line speaks; call the columns from,to, or write a line from,to above if these are players"
             )
-    return [], rows
-
-
-def _unnamed_index(first: list[str], others: Sequence[Row]) -> tuple[list[str], Sequence[Row]]:
-    """Lines that are one cell longer than the names of the columns begin with their number, as R writes them."""
-    if [row[0] for _, row in others if len(row) == len(first) + 1] == [str(k) for k in range(1, len(others) + 1)]:
-        return first, [(k, row[1:]) for k, row in others]
-    return first, others
-
-
-def _same_kind(first: Sequence[str], ends: tuple[int, int], others: Sequence[Row]) -> bool:
-    """Whether players below are called like the first line: Ward 1 and Ward 2 above Ward 3 and Ward 4."""
-    stem = _parts(first[ends[0]])[:-1]
-    below = [_parts(row[ends[0]])[:-1] for _, row in others if len(row) > ends[0]]
-    return bool(stem) and stem in below
+    return False
 
 
 def _columns(where: str, rows: Sequence[Row], header: Sequence[str]) -> tuple[list[str], tuple[int, int]]:
@@ -248,10 +225,10 @@ def _columns(where: str, rows: Sequence[Row], header: Sequence[str]) -> tuple[li
                 "name the columns in the first line, such as from, to, weight"
             )
         return ["", "", ""][:longest], (0, 1)
-    names = [_CALLED.get(word.casefold(), word) for word in header]
-    texts = [k for k in range(len(names)) if not all(k >= len(row) or as_number(row[k]) for _, row in rows)]
+    names = [_ALIASES.get(word.casefold(), word) for word in header]
+    texts = [k for k in range(len(names)) if not all(k >= len(row) or is_number(row[k]) for _, row in rows)]
     ends = _ends(header) or ((texts[0], texts[1]) if len(texts) > 1 and header[0] else (0, 1))
-    if any(names[k] in _KNOWN or _WEIGHTS & set(_parts(names[k])) for k in ends):
+    if any(names[k] in _RESERVED or _WEIGHTS & set(_parts(names[k])) for k in ends):
         raise GraphFileError(f"{where} has the columns {', '.join(header)}, expected two of players, such as from, to")
     if "type" in names:
         place = names.index("type")
@@ -268,7 +245,7 @@ def _numbers(where: str, rows: Sequence[Row], place: int, name: str, separator: 
     cells = [row[place] if place < len(row) else "" for _, row in rows]
     texts = [cell for cell in cells if cell]
     plain = [re.sub(r"(?<=\d)[\s'’](?=\d{3})", "", cell) for cell in texts]
-    decimal = _decimal(plain, separator) if name in ("", "alpha", "weight") else "."
+    decimal = _decimal_mark(plain, separator) if name in ("", "alpha", "weight") else "."
     if decimal is None:
         k, cell = next((k, cell) for (k, _), cell in zip(rows, cells, strict=True) if _AMBIGUOUS.fullmatch(cell))
         raise GraphFileError(
@@ -277,20 +254,20 @@ def _numbers(where: str, rows: Sequence[Row], place: int, name: str, separator: 
         )
     other = "," if decimal == "." else "."
     values = dict(zip(texts, (as_number(cell.replace(other, "")) for cell in plain), strict=True))
-    wrong = next((cell for cell in texts if not values[cell] and cell.casefold() not in _GAPS), None)
+    wrong = next((cell for cell in texts if values[cell] is None and cell.casefold() not in _GAPS), None)
     if wrong is not None and name in ("", "alpha", "weight"):
         k, row = next(row for row, cell in zip(rows, cells, strict=True) if cell == wrong)
         raise GraphFileError(f"line {k} of {where} has {wrong!r} where a number is expected: {', '.join(row)}")
     if wrong is not None:
         return [cell or None for cell in cells]
-    return [next(iter(values[cell]), None) if cell else None for cell in cells]
+    return [values.get(cell) for cell in cells]
 
 
 _GAPS = {"na", "n/a", "nan", "null", "none", "-", "?"}
 _AMBIGUOUS = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
 
 
-def _decimal(cells: Sequence[str], separator: str) -> str | None:
+def _decimal_mark(cells: Sequence[str], separator: str) -> str | None:
     """The decimal mark of a column; None where 1.234 or 1,234 may be a thousand and more."""
     marks = [cell for cell in cells if re.search(r"\d[.,]\d", cell)]
     for cell in marks:
@@ -310,11 +287,11 @@ def _decimal(cells: Sequence[str], separator: str) -> str | None:
 def _are_shares(edges: Sequence[Edge], *, one_way: bool) -> bool:
     """Whether numbers without a name can be α, as `read_table` says."""
     sums: Counter[str] = Counter()
-    for j, i, there, _ in edges:
+    for j, i, data, _ in edges:
         for listener in {i} if one_way else {j, i}:
-            sums[listener] += there.get("", 0.0)
+            sums[listener] += data.get("", 0.0)
     whole = sum(abs(total - 1) < 1e-6 for total in sums.values())
-    possible = all(0 <= there.get("", 0.0) <= 1 for _, _, there, _ in edges) and max(sums.values()) <= 1 + 1e-6
+    possible = all(0 <= data.get("", 0.0) <= 1 for _, _, data, _ in edges) and max(sums.values()) <= 1 + 1e-6
     return possible and (one_way or 2 * whole >= len(sums))
 
 
@@ -325,13 +302,12 @@ def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
     """
     first, n = [_name(cell) for cell in rows[0][1]], len(rows) - 1
     left = [_name(row[0]) for _, row in rows[1:]]
-    names: list[str]
     if n > 1 and left == first and {len(row) for _, row in rows[1:]} == {n + 1}:  # R names the columns of numbers alone
         first = ["", *first]
     places = {name.casefold(): k for k, name in enumerate(first) if k}
     keys = [name.casefold() for name in left]
-    known = len(set(keys)) == n and places.keys() >= set(keys)
-    if n > 0 and known and (not first[0] or (n > 1 and not as_number(first[0]))):
+    labelled = len(set(keys)) == n and places.keys() >= set(keys)
+    if n > 0 and labelled and (not first[0] or (n > 1 and not is_number(first[0]))):
         order = [places[key] for key in keys]
         names, body = left, [(k, [row[place] for place in order if place < len(row)]) for k, row in rows[1:]]
     elif n > 1 and not first[0] and 2 * len(places.keys() & set(keys)) >= n and not _ends(first):
@@ -340,26 +316,21 @@ def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
             f"line {rows[wrong + 1][0]} of {where} begins with {left[wrong]!r}, expected a name that also stands above "
             "the matrix, and each once"
         )
-    elif n > 1 and len(first) == n and len(set(first)) == n and not _ends(first) and not any(map(as_number, first)):
-        names, body = first, list(rows[1:])
-        if not _is_square(body):
-            return None
     else:
-        names, body = [str(k) for k in range(n + 1)], list(rows)
+        headed = n > 1 and len(first) == len(set(first)) == n and not _ends(first) and not any(map(is_number, first))
+        names, body = (first, list(rows[1:])) if headed else ([str(k) for k in range(n + 1)], list(rows))
         if n < 1 or not _is_square(body):
             return None
-    edges = list[Edge]()
-    table = []
-    for k, cells in body:
-        values = [as_number(cell or "0") for cell in cells]
-        if () in values or len(values) != len(names):
+    table = [_matrix_row(cells) for _, cells in body]
+    for (k, cells), values in zip(body, table, strict=True):
+        if len(values) != len(names):
             raise GraphFileError(
                 f"line {k} of {where} does not hold {len(names)} numbers of a matrix: {', '.join(cells)}"
             )
-        table.append([value[0] for value in values if value])
     columns = list(zip(*table, strict=True))
-    by_listener = _are_ones(table) and not _are_ones(columns)
-    key = "alpha" if by_listener or _are_ones(columns) else "weight"
+    by_listener = _sum_to_one(table) and not _sum_to_one(columns)
+    key = "alpha" if by_listener or _sum_to_one(columns) else "weight"
+    edges = list[Edge]()
     for name, heard in zip(names, columns if by_listener else table, strict=True):
         edges += [(name, other, {key: value}, False) for other, value in zip(names, heard, strict=True) if value]
     notes = [f"an adjacency matrix of {len(names)} players"]
@@ -367,7 +338,12 @@ def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
     return FileGraph({name: {} for name in names}, edges, notes=notes)
 
 
-def _are_ones(rows: Iterable[Sequence[float]]) -> bool:
+def _matrix_row(cells: Sequence[str]) -> list[float]:
+    """The numbers among the cells, 0 for an empty one."""
+    return [value for cell in cells if (value := as_number(cell or "0")) is not None]
+
+
+def _sum_to_one(rows: Iterable[Sequence[float]]) -> bool:
     return all(abs(sum(row) - 1) < 1e-6 and min(row) >= 0 for row in rows)
 
 
@@ -379,11 +355,11 @@ def _is_square(rows: Sequence[Row]) -> bool:
     n = len(rows)
     if any(len(row) != n for _, row in rows):
         return False
-    table = [[found[0] for cell in row if (found := as_number(cell or "0"))] for _, row in rows]
+    table = [_matrix_row(row) for _, row in rows]
     if any(len(row) != n for row in table):
         return False
     if any(not value.is_integer() for row in table for value in row[:2]):
-        return n > 2 or _are_ones(table) or _are_ones(list(zip(*table, strict=True)))
+        return n > 2 or _sum_to_one(table) or _sum_to_one(list(zip(*table, strict=True)))
     return n > 3 or (n == 3 and (not any(table[k][k] for k in range(n)) or {v for row in table for v in row} <= {0, 1}))
 
 

@@ -13,7 +13,7 @@ def built_in_names(folder: str) -> dict[str, str]:
     'Ten players on a ring, the smallest game.'
     """
     texts = {name: built_in_text(folder, name) for name in built_in_list(folder)}
-    return {  # a file of ours has it on one line
+    return {  # built-in files keep the description on one line
         name: next(line.removeprefix(_KEY) for line in text.splitlines() if line.startswith(_KEY))
         for name, text in texts.items()
     }

@@ -1,11 +1,11 @@
 """Private rows of an experiment: data sets, splits, missing values, pools.
 
-`players` are all of them by name, in the order of the graph. `only` has the positions of those whose rows are wanted,
-ascending, and None stands for all; the data of others is not opened.
+`players` are all nodes of the graph, in its order. `wanted` has the positions of those whose rows are needed,
+ascending; the data of others is not opened.
 """
 
 import hashlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Any, TypeAlias, TypeVar
@@ -24,54 +24,18 @@ from ...games.data.words import Lexicon
 from ...games.families.registry import synthetic_data, synthetic_family
 from ...topology import require_name
 from .experiment import Experiment, ExperimentError
-from .graph import bare_graph, by_player, of_each_player
+from .graph import bare_graph, by_player
 from .needs import require_source, require_unused
 
 T = TypeVar("T")
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
+FamilyShard: TypeAlias = tuple[ExponentialFamily, Shard]
 
 DATA, _SPLIT, _NOISE, _MISSING, _TESTS = 1001, 1002, 1003, 1007, 1008
 """Keys of the random streams for synthetic rows, splits, noise, missing values and test rows."""
 
-
-@dataclass(frozen=True, eq=False)
-class Part:
-    """The data set that a player has a part of, and that part."""
-
-    dataset: Dataset
-    shard: Shard
-
-
-def parts_of(experiment: Experiment, players: Sequence[str], only: Sequence[int] | None = None) -> list[Part]:
-    """Each player's part of its data set. Players whose options are the same share one out among them."""
-    wanted = range(len(players)) if only is None else only
-    found: dict[int, Part] = {}
-    groups = groups_of(experiment, players)
-    asked = [number for number, (_, members) in enumerate(groups) if set(members).intersection(wanted)]
-    if len(groups) > 1 and _is_table(experiment, groups[0][0]) and experiment.data.where == "players":
-        raise ExperimentError(
-            "tables of several players are read together, for one set of categories and one scale, and with "
-            "data.where=players no process reads them all; set data.where=driver, or give each player an .npz file"
-        )
-    datasets = _load_parts(experiment, [groups[number][0] for number in asked])
-    for number, dataset in zip(asked, datasets, strict=True):
-        members = groups[number][1]
-        shards = _split(experiment, dataset, [players[k] for k in members], number)
-        found |= {k: Part(dataset, shard) for k, shard in zip(members, shards, strict=True)}
-    return [found[k] for k in wanted]
-
-
-def groups_of(experiment: Experiment, players: Sequence[str]) -> list[tuple[dict[str, Any], list[int]]]:
-    """Groups the players by their options in `data.players`: options and positions. Each group splits one data set.
-
-    Nothing is read for it.
-    """
-    groups: dict[str, tuple[dict[str, Any], list[int]]] = {}
-    for k, own in enumerate(of_each_player(experiment.data.players, players, "data.players").values()):
-        whole = {**experiment.data.options, **(own or {})}
-        groups.setdefault(repr(sorted(whole.items())), (own or {}, []))[1].append(k)
-    return list(groups.values())
-
+_MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000
+"""Limits of synthetic data: rows of one player, values of all players. A game of arrays only counts its rows."""
 
 _LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "npz": (load_npz, "file label classes binarize"),
@@ -82,26 +46,76 @@ _LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
 """Source that is a user's file → its loader, and the loader's options."""
 
 
-def _load_parts(experiment: Experiment, parts: Sequence[dict[str, Any]]) -> list[Dataset]:
-    """The data sets that the options of single players make. Tables are read as one; others share their words."""
-    if len(parts) < 2 or not all(_is_table(experiment, options) for options in parts):
-        return with_same_words([load_data(experiment, **options) for options in parts])
+@dataclass(frozen=True, eq=False)
+class Part:
+    """The data set that a player has a part of, and that part."""
+
+    dataset: Dataset
+    shard: Shard
+
+
+def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, Part]:
+    """Each player's part of its data set. Players with the same options split one data set, less its test rows."""
+    section = experiment.data
+    groups = groups_of(experiment, players)
+    if len(groups) > 1 and _is_table(experiment, groups[0][0]) and section.where == "players":
+        raise ExperimentError(
+            "tables of several players are read together, for one set of categories and one scale, and with "
+            "data.where=players no process reads them all; set data.where=driver, or give each player an .npz file"
+        )
+    needed = {number: options for number, (options, members) in enumerate(groups) if set(members).intersection(wanted)}
+    parts: dict[int, Part] = {}
+    for number, dataset in zip(needed, _load_groups(experiment, list(needed.values())), strict=True):
+        _, members = groups[number]
+        private, _ = _split_off_tests(experiment, dataset)
+        rng = spawned_rng(experiment, _SPLIT, number) if number else spawned_rng(experiment, _SPLIT)
+        if private.owners is not None:
+            require_unused("data.player", section, ("split",))
+            shards = split_by_owner(private, [str(players[k]) for k in members], rng, holdout_fraction=section.holdout)
+        else:
+            kind, more = section.split.kind, section.split.options
+            with naming_options("data.split.options"):
+                shards = split_dataset(private, len(members), rng, kind=kind, holdout_fraction=section.holdout, **more)
+        parts |= {k: Part(dataset, shard) for k, shard in zip(members, shards, strict=True)}
+    return {k: parts[k] for k in wanted}
+
+
+def groups_of(experiment: Experiment, players: Sequence[Hashable]) -> list[tuple[dict[str, Any], list[int]]]:
+    """Groups the players by their options in `data.players`: options and positions. Reads no data."""
+    groups: dict[str, tuple[dict[str, Any], list[int]]] = {}
+    for k, (_, own) in enumerate(_entries("data.players", experiment.data.players, players)):
+        options = {**experiment.data.options, **(own or {})}
+        groups.setdefault(repr(sorted(options.items())), (own or {}, []))[1].append(k)
+    return list(groups.values())
+
+
+def _entries(key: str, section: Mapping[str, T], players: Sequence[Hashable]) -> list[tuple[str, T | None]]:
+    """For each player, the dotted key and the value of its entry in a section, or of the entry `default`."""
+    names = [str(player) for player in players]
+    own = by_player({name: value for name, value in section.items() if name != "default"}, names, key)
+    default = (f"{key}.default", section.get("default"))
+    return [(f"{key}.{name}", own[name]) if name in own else default for name in names]
+
+
+def _load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
+    """The data set of each group, given its options. Tables are read as one; others share their words."""
+    if len(groups) < 2 or not all(_is_table(experiment, options) for options in groups):
+        return with_same_words([load_data(experiment, **options) for options in groups])
     with naming_options("data.players"):
-        datasets = load_tables([_file_options(experiment, options)[1] for options in parts])
-    return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, parts, strict=True)]
+        datasets = load_tables([_file_options(experiment, options)[1] for options in groups])
+    return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]
 
 
 def load_data(experiment: Experiment, **options: Any) -> Dataset:
-    """The data set of an experiment, with the noise that it asks for, and with more options than it names."""
+    """The data set of an experiment, with `data.noise` added; `options` override `data.options`."""
     section = experiment.data
     require_source(section.source)
     if section.source == "synthetic":
         raise ExperimentError("data.source is 'synthetic', which makes rows for a family; name a data set or take npz")
-    if section.source in _LOADERS:
-        source, named = _file_options(experiment, options)
-        with naming_options("data.options"):
-            return _noisy(experiment, _LOADERS[source][0](**named), options)
     with naming_options("data.options"):
+        if section.source in _LOADERS:
+            source, arguments = _file_options(experiment, options)
+            return _noisy(experiment, _LOADERS[source][0](**arguments), options)
         try:
             dataset = load_dataset(section.source, **{**section.options, **options})
         except OSError as error:
@@ -130,12 +144,12 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
     section = experiment.data
     source = "table" if _is_table(experiment, options) else section.source
     keys = {key: getattr(section, key) for key in ("file", "label", "player", "columns", "drop")}
-    named = {**{key: value for key, value in keys.items() if value}, **section.options, **options}
-    for option in named:
+    arguments = {**{key: value for key, value in keys.items() if value}, **section.options, **options}
+    for option in arguments:
         require_name(f"option of data.source {source},", option, _LOADERS[source][1].split())
-    if "file" not in named and "hub" not in named:
+    if "file" not in arguments and "hub" not in arguments:
         raise ExperimentError(f"data.source is {source}: give data.file, the path of the file")
-    return source, named
+    return source, arguments
 
 
 def data_notes(experiment: Experiment) -> tuple[str, ...]:
@@ -145,7 +159,7 @@ def data_notes(experiment: Experiment) -> tuple[str, ...]:
     players = [str(player) for player in bare_graph(experiment.topology)]
     groups = groups_of(experiment, players)
     notes: list[str] = []
-    for dataset, (_, members) in zip(_load_parts(experiment, [own for own, _ in groups]), groups, strict=True):
+    for dataset, (_, members) in zip(_load_groups(experiment, [own for own, _ in groups]), groups, strict=True):
         notes += [*dataset.notes, *told_owners(dataset, [players[k] for k in members])]
         if dataset.label is not None and not dataset.classed.all():
             count = int((~dataset.classed).sum())
@@ -164,11 +178,9 @@ def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) ->
     loading = hashlib.sha256(repr(sorted(options.items())).encode()).digest()[:4] if options else b""
     rng = spawned_rng(experiment, _NOISE, *loading)
     space = Space(tuple(replace(v, low=None, high=None) if v.kind == "real" else v for v in dataset.batch.space))
-    arrays = {
-        v.name: rows + sigma * rng.standard_normal(rows.shape) if v.kind == "real" else rows
-        for v in space
-        for rows in [dataset.batch[v.name]]
-    }
+    arrays = dict(dataset.batch.arrays)
+    for name in (v.name for v in space if v.kind == "real"):
+        arrays[name] = arrays[name] + sigma * rng.standard_normal(arrays[name].shape)
     return replace(dataset, batch=space.batch(arrays))
 
 
@@ -177,25 +189,12 @@ def spawned_rng(experiment: Experiment, *key: int) -> np.random.Generator:
     return np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=key))
 
 
-def _split(experiment: Experiment, dataset: Dataset, players: Sequence[str], number: int) -> list[Shard]:
-    """Splits the data set of group `number`, without its test rows, among the players of the group."""
-    section = experiment.data
-    kept, _ = _set_aside(experiment, dataset)
-    rng = spawned_rng(experiment, *((_SPLIT, number) if number else (_SPLIT,)))
-    if kept.owners is not None:
-        require_unused("data.player", section, ("split",))
-        return split_by_owner(kept, players, rng, holdout_fraction=section.holdout)
-    kind, options = section.split.kind, section.split.options
-    with naming_options("data.split.options"):
-        return split_dataset(kept, len(players), rng, kind=kind, holdout_fraction=section.holdout, **options)
-
-
 def rows_to_deal(experiment: Experiment) -> Dataset:
     """All rows that are dealt out to players: the data set less what is set aside for tests."""
-    return _set_aside(experiment, load_data(experiment))[0]
+    return _split_off_tests(experiment, load_data(experiment))[0]
 
 
-def _set_aside(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:
+def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:
     """The rows that are dealt out, and those for tests: `test_share` of each class."""
     share = experiment.data.test_share
     if share == 0:
@@ -204,7 +203,7 @@ def _set_aside(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Datas
     return dataset.select(kept), dataset.select(tests)
 
 
-def load_tests(experiment: Experiment, players: Sequence[str]) -> list[Dataset] | None:
+def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Dataset] | None:
     """The rows on which each player is tested; those of players of one data set are the same object. None for none.
 
     They depend on the experiment's seed, and on nothing else that tells one method from another.
@@ -215,19 +214,17 @@ def load_tests(experiment: Experiment, players: Sequence[str]) -> list[Dataset] 
     groups = groups_of(experiment, players)
     for own, _ in groups:
         _require_other_rows({**section.options, **own}, section.test)
-    found: dict[int, Dataset] = {}
-    loaded = _load_parts(experiment, [{**own, **(section.test or {})} for own, _ in groups])
+    test_sets: dict[int, Dataset] = {}
+    loaded = _load_groups(experiment, [{**own, **(section.test or {})} for own, _ in groups])
     for dataset, (_, members) in zip(loaded, groups, strict=True):
         if dataset.label is None and not any(map(is_text, dataset.batch.space)):
-            named = "data.test" if section.test is not None else "data.test_share"
-            raise ExperimentError(f"{named} needs labels, which data set {dataset.name!r} has not")
-        tests = dataset if section.test is not None else _set_aside(experiment, dataset)[1]
-        found |= dict.fromkeys(members, tests if tests.gaps is None else tests.select(np.flatnonzero(tests.classed)))
-    return [found[k] for k in range(len(players))]
-
-
-_CHOOSING = ("part", "file", "root", "seed")
-"""Options of data sets that choose their rows."""
+            key = "data.test" if section.test is not None else "data.test_share"
+            raise ExperimentError(f"{key} needs labels, which data set {dataset.name!r} has not")
+        tests = dataset if section.test is not None else _split_off_tests(experiment, dataset)[1]
+        if tests.gaps is not None:
+            tests = tests.select(np.flatnonzero(tests.classed))
+        test_sets |= dict.fromkeys(members, tests)
+    return [test_sets[k] for k in range(len(players))]
 
 
 def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) -> None:
@@ -240,92 +237,67 @@ def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) ->
             f"data.test is part {test['part']!r}, which is among the private rows (part {part!r}); "
             "set data.options.part"
         )
-    if all(test.get(key, private.get(key)) == private.get(key) for key in _CHOOSING):
+    selectors = ("part", "file", "root", "seed")
+    if all(test.get(key, private.get(key)) == private.get(key) for key in selectors):
         raise ExperimentError(
-            f"data.test chooses the same rows as data.options; change one of {', '.join(_CHOOSING)}, or take test_share"
+            f"data.test chooses the same rows as data.options; change one of {', '.join(selectors)}, or take test_share"
         )
 
 
-def families_and_shards(
-    experiment: Experiment, players: Sequence[str], only: Sequence[int] | None = None
-) -> list[tuple[ExponentialFamily, Shard]]:
-    """The exponential family of each player, and its rows over the family's variables.
-
-    Players of one data set have the same family.
-    """
+def synthetic_shards(experiment: Experiment, n_players: int, wanted: Sequence[int]) -> dict[int, FamilyShard]:
+    """The exponential family, and each player's rows drawn from it; refuses more rows than memory holds."""
     section, model = experiment.data, experiment.model
-    name = str(model.family)
-    if section.source == "synthetic":
-        with naming_options("model.options"):
-            family = synthetic_family(name, model.dimension, classes=model.classes, **model.options)
-        _require_room(len(players), section.rows, family.space)
-        rng = spawned_rng(experiment, DATA)
-        batches = synthetic_data(family, len(players), section.rows, rng, spread=section.spread)
-        wanted = range(len(players)) if only is None else only
-        return [(family, _cut(batches[k], section.holdout)) for k in wanted]
+    with naming_options("model.options"):
+        family = synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options)
+    if section.rows > _MOST_ROWS:
+        raise ExperimentError(
+            f"data.rows is {section.rows:,}, expected at most {_MOST_ROWS:,} where rows are made; lower it, or take "
+            "runner fleet with a generator of arrays"
+        )
+    values = n_players * section.rows * sum(v.size for v in family.space)
+    if values > _MOST_VALUES:
+        raise ExperimentError(
+            f"the private rows of all players are {values:.3g} values, expected at most {_MOST_VALUES:.3g}; lower "
+            "data.rows, model.dimension or the number of players, or take runner fleet with a generator of arrays"
+        )
+    batches = synthetic_data(family, n_players, section.rows, spawned_rng(experiment, DATA), spread=section.spread)
+    cut = max(1, round(section.rows * (1 - section.holdout)))  # independent rows need no shuffling
+    return {k: (family, Shard(batches[k].select(slice(0, cut)), batches[k].select(slice(cut, None)))) for k in wanted}
+
+
+def family_shards(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, FamilyShard]:
+    """Each player's exponential family, and its rows over the family's variables. A data set has one family."""
+    if experiment.data.source == "synthetic":
+        return synthetic_shards(experiment, len(players), wanted)
+    name = str(experiment.model.family)
     families: dict[int, ExponentialFamily] = {}
-    found = []
-    for part in parts_of(experiment, players, only):
-        dataset, shard = part.dataset, part.shard
+    shards = {}
+    for k, part in parts_of(experiment, players, wanted).items():
+        dataset, shard, space = part.dataset, part.shard, part.dataset.batch.space
         if id(dataset) not in families:
             label = dataset.label if name.startswith("class-conditional-") else None
-            if name.endswith("bernoulli") and any(v.kind == "real" and len(v.shape) > 1 for v in dataset.batch.space):
+            if name.endswith("bernoulli") and any(v.kind == "real" and len(v.shape) > 1 for v in space):
                 raise ExperimentError(
                     f"family {name} needs bits, and {dataset.name!r} holds intensities; data.options.binarize=0.5 "
                     "makes bits of them"
                 )
-            space = dataset.batch.space
             if name.endswith("exponential"):  # its support begins at 0
                 space = Space(tuple(replace(v, low=0.0) if v.kind == "real" and v.low is None else v for v in space))
             with naming_options("model.options"):
-                families[id(dataset)] = family_for(name, space, **{"label": label, **model.options})
+                families[id(dataset)] = family_for(name, space, **{"label": label, **experiment.model.options})
         family = families[id(dataset)]
         if shard.gaps is not None:
             raise ExperimentError(
                 f"rows of {dataset.name!r} lack values, and the family {name} needs whole ones; take a model.kind that "
                 "completes rows: naive-bayes, conditional-gaussian, table or dependency-network"
             )
-        held = family.space
-        train, holdout = (held.batch(rows.arrays) for rows in (shard.train, shard.holdout))
-        found.append((family, replace(shard, train=train, holdout=holdout)))
-    return found
-
-
-_MOST_ROWS = 10_000_000
-"""Synthetic rows of a player, where they are made: a game of arrays only counts them."""
-
-
-_MOST_VALUES = 500_000_000
-"""Of synthetic rows, of all players together."""
-
-
-def _require_room(players: int, rows: int, space: Space) -> None:
-    """Refuses private rows of more values than a machine's memory holds, before any is made."""
-    if rows > _MOST_ROWS:
-        raise ExperimentError(
-            f"data.rows is {rows:,}, expected at most {_MOST_ROWS:,} where rows are made; lower it, or take runner "
-            "fleet with a generator of arrays"
-        )
-    values = players * rows * sum(v.size for v in space)
-    if values > _MOST_VALUES:
-        raise ExperimentError(
-            f"the private rows of all players are {values:.3g} values, expected at most {_MOST_VALUES:.3g}; lower "
-            "data.rows, model.dimension or the number of players, or take runner fleet with a generator of arrays"
-        )
-
-
-def _cut(batch: Batch, fraction: float) -> Shard:
-    """Independent rows need no shuffling: the last ones are held out."""
-    kept = max(1, round(len(batch) * (1 - fraction)))
-    return Shard(batch.select(slice(0, kept)), batch.select(slice(kept, None)))
+        train, holdout = (family.space.batch(rows.arrays) for rows in (shard.train, shard.holdout))
+        shards[k] = family, replace(shard, train=train, holdout=holdout)
+    return shards
 
 
 def private_rows(
-    experiment: Experiment,
-    players: Sequence[str],
-    spaces: Sequence[Space],
-    parts: Sequence[Part],
-    only: Sequence[int] | None = None,
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], spaces: Sequence[Space]
 ) -> list[tuple[PrivateRows, Batch]]:
     """Each player's rows to learn from, and its holdout.
 
@@ -334,83 +306,75 @@ def private_rows(
     random for each player and variable. Rows that lack everything are left out. Those which hold the same variables
     make a batch, whole ones first. Held-out rows lack nothing.
 
-    `spaces` has the variables of the model of each player that is wanted, and `parts` its part of a data set.
+    `spaces` has the variables of each player's model; it and the result are in the order of `parts`.
     """
-    known = list(dict.fromkeys(name for part in parts for name in part.dataset.batch.space.names))
-    titles = ", ".join(dict.fromkeys(repr(part.dataset.name) for part in parts))
-    observed = _of_players("data.observed", experiment.data.observed, players)
-    missing = _of_players("data.missing", experiment.data.missing, players)
-    wanted = range(len(players)) if only is None else only
-    found: list[tuple[PrivateRows, Batch]] = []
-    for k, space, part in zip(wanted, spaces, parts, strict=True):
-        (observing, seen), (lacking, lacked) = observed[k], missing[k]
-        for key, listed in ((observing, seen), (lacking, lacked)):
-            for name in (listed or ()) if only is None or not key.endswith(".default") else ():
-                require_name(f"variable of data set {titles} in {key},", name, known)  # a default may name others' data
-        shard, there = part.shard, part.dataset.batch.space
-        held = [v for v in space if v.name in there]
-        if seen is not None:
-            _require_modelled(observing, seen, players[k], space)
-            held = [v for v in held if v.name in seen]
+    variables = list(dict.fromkeys(name for part in parts.values() for name in part.dataset.batch.space.names))
+    titles = ", ".join(dict.fromkeys(repr(part.dataset.name) for part in parts.values()))
+    all_observed = _entries("data.observed", experiment.data.observed, players)
+    all_missing = _entries("data.missing", experiment.data.missing, players)
+    result: list[tuple[PrivateRows, Batch]] = []
+    for (k, part), space in zip(parts.items(), spaces, strict=True):
+        for key, names in (all_observed[k], all_missing[k]):
+            if len(parts) == len(players) or not key.endswith(".default"):  # a default may name others' data
+                for name in names or ():
+                    require_name(f"variable of data set {titles} in {key},", name, variables)
+        shard, available = part.shard, part.dataset.batch.space.names
+        key, observed = all_observed[k]
+        _require_modelled(key, observed or (), players[k], space)
+        visible = available if observed is None else observed
+        held = tuple(v for v in space if v.name in available and v.name in visible)
         if not held:
             raise ExperimentError(
                 f"player {players[k]} observes nothing of its model: the model is over {', '.join(space.names)}, the "
-                f"rows hold {', '.join(there.names if seen is None else seen) or 'nothing'}; change data.observed or "
-                "the model's `variables`"
+                f"rows hold {', '.join(visible) or 'nothing'}; change data.observed or the model's `variables`"
             )
-        over = Space(tuple(held))
+        over = Space(held)
         train, holdout = (over.batch({v.name: rows[v.name] for v in over}) for rows in (shard.train, shard.holdout))
-        gaps = None if shard.gaps is None else shard.gaps[:, [there.names.index(v.name) for v in over]]
-        if lacked or gaps is not None:
-            _require_modelled(lacking, lacked or {}, players[k], over)
-            shares = {name: share for name, share in (lacked or {}).items() if name in over}
-            found.append((_lacking(train, shares, lacking, spawned_rng(experiment, _MISSING, k), gaps), holdout))
+        gaps = None if shard.gaps is None else shard.gaps[:, [available.index(v.name) for v in over]]
+        key, missing = all_missing[k]
+        if missing or gaps is not None:
+            _require_modelled(key, missing or (), players[k], over)
+            shares = {name: share for name, share in (missing or {}).items() if name in over}
+            result.append((_with_missing(train, shares, key, spawned_rng(experiment, _MISSING, k), gaps), holdout))
         else:
-            found.append((train, holdout))
-    return found
+            result.append((train, holdout))
+    return result
 
 
-def _of_players(key: str, section: Mapping[str, T], players: Sequence[str]) -> list[tuple[str, T | None]]:
-    """The entry of a section that holds for each player, after its dotted key."""
-    own = by_player({name: value for name, value in section.items() if name != "default"}, players, key)
-    default = (f"{key}.default", section.get("default"))
-    return [(f"{key}.{player}", own[player]) if player in own else default for player in players]
-
-
-def _require_modelled(key: str, listed: Sequence[str] | Mapping[str, float], player: str, space: Space) -> None:
+def _require_modelled(key: str, names: Iterable[str], player: Hashable, space: Space) -> None:
     """Refuses variables that the player's model lacks, unless they come from `default`."""
-    strange = [name for name in listed if name not in space]
-    if strange and not key.endswith(".default"):
+    unknown = [name for name in names if name not in space]
+    if unknown and not key.endswith(".default"):
         raise ExperimentError(
-            f"{key} names {', '.join(strange)}, but player {player} has {', '.join(space.names)}; leave it out, or "
+            f"{key} names {', '.join(unknown)}, but player {player} has {', '.join(space.names)}; leave it out, or "
             "give its model this variable"
         )
 
 
-def _lacking(
+def _with_missing(
     rows: Batch, shares: Mapping[str, float], key: str, rng: np.random.Generator, gaps: NDArray[np.bool_] | None
 ) -> PrivateRows:
     """Removes a share of each variable's values at random, and groups the rows as `by_variables` does."""
-    there: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
+    present: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
     for name, share in shares.items():
         if not 0 <= share <= 1:
             raise ExperimentError(f"{key}.{name} is {share}, expected a share of the rows between 0 and 1")
         chosen = rng.permutation(len(rows))[: round(share * len(rows))]
-        there[chosen, rows.space.names.index(name)] = False
-    parts = by_variables(rows, there)
+        present[chosen, rows.space.names.index(name)] = False
+    parts = by_variables(rows, present)
     if not parts:
         raise ExperimentError(f"{key} leaves nothing of the rows; make a share smaller")
     return parts[0] if len(parts) == 1 else parts
 
 
-def by_variables(rows: Batch, there: NDArray[np.bool_]) -> tuple[Batch, ...]:
+def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:
     """Groups rows by the variables that they hold, complete rows first; empty rows are left out.
 
     Arguments:
         rows: with placeholders in the gaps.
-        there: `[n, variables]`, which values are present.
+        present: `[n, variables]`, which values are present.
     """
-    kinds, kind_of = np.unique(there, axis=0, return_inverse=True)
+    kinds, kind_of = np.unique(present, axis=0, return_inverse=True)
     order = np.argsort(kind_of.reshape(-1), kind="stable")
     groups = np.split(order, np.cumsum(np.bincount(kind_of.reshape(-1), minlength=len(kinds)))[:-1])
     return tuple(
@@ -433,12 +397,12 @@ def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tu
     [('c', 'x'), ('c',)]
     """
     parts = [(rows,) if isinstance(rows, Batch) else rows for rows in data]
-    found = []
+    pools = []
     for k, space in enumerate(spaces):
         ordered = [parts[k], *parts[:k], *parts[k + 1 :]]
         shared = [(rows, space.intersection(rows.space)) for part in ordered for rows in part]
-        found.append(tuple(rows.restrict(over) for rows, over in shared if over is not None))
-    return found
+        pools.append(tuple(rows.restrict(over) for rows, over in shared if over is not None))
+    return pools
 
 
 @contextmanager

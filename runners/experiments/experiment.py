@@ -38,7 +38,18 @@ from .sections import (
     VerifierSection,
 )
 
-_HERE = "experiments"
+USED_BY = {
+    "network": ("fleet", "virtual"),
+    "cluster": ("ray",),
+    "play.mode": ("fleet", "ray", "rounds"),
+    "play.exchange": ("rounds",),
+    "play.rate": ("ray",),
+    "play.patience": ("ray",),
+    "play.workers": ("fleet", "ray", "rounds"),
+    "play.checkpoint_seconds": ("ray", "rounds", "virtual"),
+    "play.precision": ("fleet",),
+}
+"""Sections and keys that not every runner uses → the runners that do."""
 
 
 class ExperimentError(ValueError):
@@ -84,7 +95,7 @@ class Experiment(Section):
 
 def experiment_names() -> dict[str, str]:
     """The built-in experiments: name → description, sorted."""
-    return built_in_names(_HERE)
+    return built_in_names("experiments")
 
 
 def load_experiment(source: str | RunPath, settings: list[str] | None = None, *, to_play: bool = True) -> Experiment:
@@ -106,8 +117,8 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
     """
     where = run_path(source)
     source = str(source)
-    if isinstance(where, Path) and source in built_in_list(_HERE):
-        return parse_experiment(built_in_text(_HERE, source), source, settings)
+    if isinstance(where, Path) and source in built_in_list("experiments"):
+        return parse_experiment(built_in_text("experiments", source), source, settings)
     if not where.is_file():
         if where.suffix in (".yaml", ".yml"):
             raise ExperimentError(f"there is no file {source}; `nashgossip list` shows the built-in experiments")
@@ -118,49 +129,38 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
     except (OSError, UnicodeDecodeError) as error:
         raise ExperimentError(f"{where} cannot be read as text: {error}") from None
     stored = (where.parent / "about.json").is_file()
-    content = {"name": file_name(where), **_content(text, source, stored=stored)}
-    if stored:
-        content = _with_columns(content, where.parent / "columns.json")
-    found = experiment_of(content, source, settings)
+    content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
+    data, columns = content.get("data"), where.parent / "columns.json"
+    one_table = isinstance(data, dict) and data.get("source") == "table" and not data.get("players")
+    if stored and one_table and content["data"].get("columns") is None and columns.is_file():
+        # A stored run keeps the columns that it used: a later version might choose others.
+        used = [column["name"] for column in json.loads(columns.read_text("utf-8")) if column["variable"] is not None]
+        content["data"] = {**content["data"], "columns": used}
+    experiment = experiment_of(content, source, settings)
     if to_play:
-        observed = has_consent(where) and found.observe == experiment_of(content, source).observe
-        _require_consent(found, source, settings or [], observed=observed)
-    return found
+        observed = has_consent(where) and experiment.observe == experiment_of(content, source).observe
+        _require_consent(experiment, source, settings or [], observed=observed)
+    return experiment
 
 
-def _with_columns(content: dict[str, Any], known: RunPath) -> dict[str, Any]:
-    """Pins a stored experiment to the columns that its run used: a later version might choose others."""
-    data = content.get("data")
-    if not known.is_file() or not isinstance(data, dict) or data.get("source") != "table":
-        return content
-    if data.get("columns") is not None or data.get("players"):
-        return content
-    kept = [column["name"] for column in json.loads(known.read_text("utf-8")) if column["variable"] is not None]
-    return {**content, "data": {**data, "columns": kept}}
-
-
-def _require_consent(found: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:
+def _require_consent(plan: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:
     """Refuses a Ray cluster or a remote tracker that only the file names, and not the settings.
 
-    Arguments:
-        found: the experiment, with `settings` applied.
-        source: the file.
-        settings: what they name themselves is allowed.
-        observed: whether the figures of this run went there already.
+    `plan` has `settings` applied; `observed` says that the figures of this run went to its trackers already.
     """
-    asked: dict[str, Any] = {}
+    allowed: dict[str, Any] = {}
     for setting in settings:
-        if setting.partition("=")[0].strip() not in found.variants:
-            override(asked, setting)
-    cluster = ClusterSection.model_validate(asked.get("cluster", {}))
-    observe = ObserveSection.model_validate(asked.get("observe", {}))
-    address, on_ray = found.cluster.address, found.play.runner == "ray" or found.data.where == "players"
+        if setting.partition("=")[0].strip() not in plan.variants:
+            override(allowed, setting)
+    cluster = ClusterSection.model_validate(allowed.get("cluster", {}))
+    observe = ObserveSection.model_validate(allowed.get("observe", {}))
+    address, on_ray = plan.cluster.address, plan.play.runner == "ray" or plan.data.where == "players"
     if on_ray and address not in (None, "auto", "local", cluster.address):
         raise ExperimentError(
             f"{source} names the Ray cluster {address}, whose owner could run code on this machine; if you trust them, "
             f"add --address {shlex.quote(address)}, else play here with --address local"
         )
-    mlflow, wandb = found.observe.mlflow, found.observe.wandb
+    mlflow, wandb = plan.observe.mlflow, plan.observe.wandb
     if mlflow.enabled and mlflow.tracking not in (None, observe.mlflow.tracking) and not observed:
         raise ExperimentError(
             f"{source} names the MLflow store {mlflow.tracking}, whose owner would get the figures of the run; if you "
@@ -168,9 +168,9 @@ def _require_consent(found: Experiment, source: str, settings: Sequence[str], *,
             "here with --set observe.mlflow.tracking=null"
         )
     if wandb.enabled and wandb.online and not observe.wandb.online and not observed:
-        whose = wandb.project if wandb.entity is None else f"{wandb.entity}/{wandb.project}"
+        name = wandb.project if wandb.entity is None else f"{wandb.entity}/{wandb.project}"
         raise ExperimentError(
-            f"{source} names the project {whose} of Weights & Biases, whose owner would get the figures of the run; if "
+            f"{source} names the project {name} of Weights & Biases, whose owner would get the figures of the run; if "
             "you trust them, add --set observe.wandb.online=true, else keep the figures here with "
             "--set observe.wandb.online=false"
         )
@@ -187,10 +187,10 @@ def parse_experiment(text: str, source: str = "the experiment", settings: list[s
     Raises:
         ExperimentError: it is not YAML, or a key or value is wrong; the nearest key is suggested.
     """
-    return experiment_of(_content(text, source), source, settings)
+    return experiment_of(_read_mapping(text, source), source, settings)
 
 
-def _content(text: str, source: str, *, stored: bool = False) -> dict[str, Any]:
+def _read_mapping(text: str, source: str, *, stored: bool = False) -> dict[str, Any]:
     try:
         content = read_yaml(text, stored=stored)
     except YamlError as error:
@@ -210,13 +210,13 @@ def experiment_of(
     content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
 ) -> Experiment:
     """The experiment of a mapping as YAML gives it, which is not modified; else as `parse_experiment`."""
-    first, content = is_whole_of_format_1(content), renewed(_nested(content, source))
-    found = _applied(content, settings or [])
+    format_1, content = is_whole_of_format_1(content), renewed(_nested(content, source))
+    applied = _with_settings(content, settings or [])
     # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
-    if (runner := _runner(found)) != _runner(content) or first:
-        found = _applied(used_by(content, runner, network=first), settings or [])
+    if (runner := _runner(applied)) != _runner(content) or format_1:
+        applied = _with_settings(used_by(content, runner, network=format_1), settings or [])
     try:
-        return Experiment.model_validate(found)
+        return Experiment.model_validate(applied)
     except ValidationError as error:
         raise ExperimentError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
 
@@ -226,20 +226,13 @@ def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
     dotted = [key for key in content if isinstance(key, str) and "." in key]
     if not dotted:
         return content
-    found = copy.deepcopy({key: value for key, value in content.items() if key not in dotted})
+    nested = copy.deepcopy({key: value for key, value in content.items() if key not in dotted})
     for key in dotted:
         section, _, rest = key.partition(".")
-        if isinstance(found.get(section), dict) and rest in found[section]:
+        if isinstance(nested.get(section), dict) and rest in nested[section]:
             raise ExperimentError(f"{source} gives {key} twice, also as {rest!r} in {section!r}; leave one")
-        _put(found, key, content[key])
-    return found
-
-
-def _applied(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
-    found = copy.deepcopy(content)
-    for setting in _choose(found, settings):
-        override(found, setting)
-    return found
+        _put(nested, key, content[key])
+    return nested
 
 
 def _runner(content: dict[str, Any]) -> Any:
@@ -255,25 +248,22 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
         runner: that plays it, in place of its own.
         network: whether an unused `network` is dropped too. Runs of format 1 passed over what their runner did not use.
     """
-    play = content.get("play")
-    found = {
-        key: value
-        for key, value in content.items()
-        if runner in USED_BY.get(key, (runner,)) or (key == "network" and not network)
-    }
-    if isinstance(play, dict):
-        found["play"] = {key: value for key, value in play.items() if runner in USED_BY.get(f"play.{key}", (runner,))}
-    return found
+    unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
+    kept = {key: value for key, value in content.items() if key not in unused}
+    if isinstance(kept.get("play"), dict):
+        kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
+    return kept
 
 
-def _choose(content: dict[str, Any], settings: Sequence[str]) -> list[str]:
-    """Applies the variants that are chosen by `--set NAME=CHOICE`; the settings that are left.
+def _with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
+    """A copy with the variants applied that `--set NAME=CHOICE` chooses, and then the other settings.
 
     A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. Groups are
     applied in the order of the file, whatever the order of the choices. What is set besides comes later, and prevails.
     A key such as `scale=paper` holds settings that apply only together with that choice.
     `chosen` remembers the choices; it is not applied again when a file is loaded.
     """
+    content = copy.deepcopy(content)
     variants = content.get("variants") or {}
     chosen: dict[str, str] = {}
     rest = []
@@ -286,8 +276,8 @@ def _choose(content: dict[str, Any], settings: Sequence[str]) -> list[str]:
     for name in sorted(chosen, key=list(variants).index):
         choice, choices = chosen[name], variants[name]
         if not isinstance(choices, dict) or choice not in choices:
-            known = ", ".join(choices) if isinstance(choices, dict) else "no choices"
-            raise ExperimentError(f"{name} is {choice!r}, expected one of: {known}")
+            expected = ", ".join(choices) if isinstance(choices, dict) else "no choices"
+            raise ExperimentError(f"{name} is {choice!r}, expected one of: {expected}")
         for key, value in (choices[choice] or {}).items():
             other, equals, wanted = key.partition("=")
             if not equals:
@@ -301,7 +291,9 @@ def _choose(content: dict[str, Any], settings: Sequence[str]) -> list[str]:
                     _put(content, inner, setting)
     if chosen:
         content["chosen"] = {**(content.get("chosen") or {}), **chosen}
-    return rest
+    for setting in rest:
+        override(content, setting)
+    return content
 
 
 def dump_experiment(experiment: Experiment) -> str:
@@ -330,10 +322,9 @@ def _put(content: dict[str, Any], key: str, value: Any) -> None:
     *sections, last = _full_key(key).split(".")
     place = content
     for section in sections:
-        inner = place.get(section)
-        if not isinstance(inner, dict):
-            inner = place[section] = {}
-        place = inner
+        if not isinstance(place.get(section), dict):
+            place[section] = {}
+        place = place[section]
     place[last] = value
 
 
@@ -346,25 +337,11 @@ def given(section: Any) -> dict[str, Any]:
     return {key: getattr(section, key) for key, default in defaults.items() if getattr(section, key) != default}
 
 
-USED_BY = {
-    "network": ("fleet", "virtual"),
-    "cluster": ("ray",),
-    "play.mode": ("fleet", "ray", "rounds"),
-    "play.exchange": ("rounds",),
-    "play.rate": ("ray",),
-    "play.patience": ("ray",),
-    "play.workers": ("fleet", "ray", "rounds"),
-    "play.checkpoint_seconds": ("ray", "rounds", "virtual"),
-    "play.precision": ("fleet",),
-}
-"""Sections and keys that not every runner uses → the runners that do."""
-
-
 def _full_key(key: str) -> str:
-    known = _keys(Experiment)
-    if key in known or any(key.startswith(f"{name}.") for name, free in known.items() if free):
+    keys = _keys(Experiment)
+    if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
         return key
-    ends = [name for name in known if name.rsplit(".", 1)[-1] == key]
+    ends = [name for name in keys if name.rsplit(".", 1)[-1] == key]
     if len(ends) == 1:
         return ends[0]
     if ends:
@@ -383,13 +360,13 @@ def _unknown_key(key: str) -> str:
 @cache
 def _keys(section: Any, prefix: str = "") -> dict[str, bool]:
     """Every dotted key → whether it holds a mapping with keys of its own."""
-    found: dict[str, bool] = {}
+    keys: dict[str, bool] = {}
     for name in section.model_fields if issubclass(section, BaseModel) else section.__dataclass_fields__:
         annotation = get_type_hints(section)[name]
-        found[prefix + name] = "dict" in str(annotation)
+        keys[prefix + name] = "dict" in str(annotation)
         if isinstance(annotation, type) and (issubclass(annotation, BaseModel) or is_dataclass(annotation)):
-            found |= _keys(annotation, f"{prefix}{name}.")
-    return found
+            keys |= _keys(annotation, f"{prefix}{name}.")
+    return keys
 
 
 def _explain(error: Any) -> str:

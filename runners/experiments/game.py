@@ -20,7 +20,7 @@ from .data import DATA, groups_of, spawned_rng
 from .experiment import Experiment, ExperimentError, dump_experiment, parse_experiment
 from .graph import bare_graph, graph_with_alpha, players_named
 from .needs import require_game
-from .players import plant_canaries, player_specs
+from .players import player_specs
 
 SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
 """Reads an experiment's data in another process: YAML text, and players or None → specifications without rows.
@@ -48,13 +48,7 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
     if experiment.topology.generator in ARRAY_GRAPHS:
         return _array_game(experiment)
     graph = bare_graph(experiment.topology)
-    return _game_of(experiment, graph, _specs(experiment, list(graph)))
-
-
-def _specs(
-    experiment: Experiment, players: Sequence[Hashable], only: Sequence[int] | None = None
-) -> dict[Hashable, PlayerSpec]:
-    return plant_canaries(experiment, players, player_specs(experiment, players, only))
+    return _game_of(experiment, graph, player_specs(experiment, list(graph)))
 
 
 def _game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
@@ -117,7 +111,7 @@ def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
     """
     require_game(experiment)
     players = list(bare_graph(experiment.topology))
-    several = len(groups_of(experiment, [str(p) for p in players])) > 1
+    several = len(groups_of(experiment, players)) > 1
     return lean_game(experiment, read(dump_experiment(experiment), players if several else None))
 
 
@@ -154,7 +148,7 @@ def summaries(experiment_yaml: str) -> list[PlayerSpec]:
         ValueError: one of the errors of experiments, loaders, splits and models.
     """
     plan, players, _ = _read_plan(experiment_yaml)
-    return [without_rows(spec) for spec in _specs(plan, players).values()]
+    return [without_rows(spec) for spec in player_specs(plan, players).values()]
 
 
 def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
@@ -163,8 +157,7 @@ def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
     Raises:
         ValueError: as `summaries`, or no player has this name.
     """
-    known, sharing = _group_of(experiment_yaml, player)
-    return without_rows(_specs_of(experiment_yaml, sharing)[known])
+    return without_rows(_read_spec(experiment_yaml, player, {}))
 
 
 def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
@@ -188,45 +181,39 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
         ValueError: as `summaries`, or no player has this name.
     """
     with _READING:  # players of one process may be built in several threads
-        known, sharing = _group_of(experiment_yaml, player)
-        if len(sharing) == 1:
-            return _specs_of(experiment_yaml, sharing)[known]
-        kept = _kept_specs(experiment_yaml)
-        if sharing not in kept:
-            kept[sharing] = _specs_of(experiment_yaml, sharing)
-        return kept[sharing][known]
+        return _read_spec(experiment_yaml, player, _spec_cache(experiment_yaml))
 
 
 def forget_specs() -> None:
     """Clears the rows that `spec_here` has cached in this process."""
-    _kept_specs.cache_clear()
+    _spec_cache.cache_clear()
 
 
 _READING = Lock()
 
 
 @lru_cache(maxsize=1)
-def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[tuple[int, ...]]]:
+def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[list[int]]]:
     """The parsed experiment, its players, and the positions of each group that shares a data set."""
     plan = parse_experiment(experiment_yaml)
     players = list(bare_graph(plan.topology))
-    return plan, players, [tuple(members) for _, members in groups_of(plan, [str(p) for p in players])]
+    return plan, players, [members for _, members in groups_of(plan, players)]
 
 
-def _group_of(experiment_yaml: str, player: Hashable) -> tuple[Hashable, tuple[int, ...]]:
-    """The graph node of a player, and the positions of its group, itself included."""
-    _, players, groups = _read_plan(experiment_yaml)
-    [known] = players_named([str(player)], players, "data.where")
-    return known, next(members for members in groups if players.index(known) in members)
-
-
-def _specs_of(experiment_yaml: str, sharing: tuple[int, ...]) -> dict[Hashable, PlayerSpec]:
-    """The specifications of one group."""
-    plan, players, _ = _read_plan(experiment_yaml)
-    return _specs(plan, players, sharing)
+def _read_spec(experiment_yaml: str, player: Hashable, cache: dict[Hashable, PlayerSpec]) -> PlayerSpec:
+    """The specification of one player. If it shares its data set, those of its whole group go into `cache`."""
+    plan, players, groups = _read_plan(experiment_yaml)
+    [node] = players_named([str(player)], players, "data.where")
+    if node in cache:
+        return cache[node]
+    position = players.index(node)
+    specs = player_specs(plan, players, next(members for members in groups if position in members))
+    if len(specs) > 1:
+        cache.update(specs)
+    return specs[node]
 
 
 @lru_cache(maxsize=1)
-def _kept_specs(experiment_yaml: str) -> dict[tuple[int, ...], dict[Hashable, PlayerSpec]]:
-    """The cache of `spec_here`: group → specifications, for one experiment at a time."""
+def _spec_cache(experiment_yaml: str) -> dict[Hashable, PlayerSpec]:
+    """The cache of `spec_here`, for one experiment at a time."""
     return {}

@@ -27,12 +27,7 @@ from .experiment import ExperimentError
 
 
 def black_box(
-    kind: str,
-    options: Mapping[str, Any],
-    dataset: Dataset,
-    seed: int,
-    *,
-    private: Mapping[str, Any] | None = None,
+    kind: str, options: Mapping[str, Any], dataset: Dataset, seed: int, *, private: Mapping[str, Any] | None = None
 ) -> ModelFactory:
     """The factory of a player's model, for `PlayerSpec.model`.
 
@@ -60,11 +55,11 @@ def black_box(
         own = inspect.signature(model).parameters
         switched = "label" in own and own["label"].kind is inspect.Parameter.KEYWORD_ONLY
         chosen = _Kind(lambda: model, whole=True, seeded="seed" in own, switched=switched)
-    taken, takes_all = chosen.options()
+    accepted, takes_all = chosen.options()
     for option in options if not takes_all else ():
-        require_name(f"option of model {kind!r},", option, ["variables", "generator", *taken])
+        require_name(f"option of model {kind!r},", option, ["variables", "generator", *accepted])
     arguments = dict(options)
-    its_own = takes_all or "generator" in taken  # a user's model may have an option of that name
+    its_own = takes_all or "generator" in accepted  # a user's model may have an option of that name
     if not its_own and (beside := arguments.pop("generator", None)) is not None:
         if private is not None:
             raise PrivacyError(f"model kind {kind!r} cannot learn with a budget of privacy beside a `generator`")
@@ -77,26 +72,18 @@ def black_box(
         classifier = black_box(kind, arguments, dataset, seed)
         return ModelFactory(partial(_with_classifier, generator, classifier))
     if "step" in arguments and not chosen.whole:
-        step = arguments["step"]
-        for name in step if isinstance(step, Mapping) else ():
-            require_name(f"key of option 'step' of model {kind!r},", name, ("size", "horizon"))
-        try:
-            arguments["step"] = StepSize(**step)
-        except TypeError:
-            raise ExperimentError(
-                f"option 'step' of model {kind!r} is {step!r}, expected numbers such as {{size: 0.5, horizon: 10}}"
-            ) from None
+        arguments["step"] = _step_size(arguments["step"], kind)
     if chosen.seeded:
         arguments.setdefault("seed", seed)
     names = arguments.pop("variables", None)
-    asked = chosen.switched and bool(options.get("label"))
+    wants_label = chosen.switched and bool(options.get("label"))
     if names is None:
-        space = model_variables(dataset, label=asked or (chosen.labelled and dataset.label is not None))
+        space = model_variables(dataset, label=wants_label or (chosen.labelled and dataset.label is not None))
     else:
-        space = _named_variables(dataset, names, kind, asked)
+        space = _named_variables(dataset, names, kind, wants_label)
     if chosen.switched:
         arguments["label"] = dataset.label in space
-    elif chosen.labelled and "label" in taken:
+    elif chosen.labelled and "label" in accepted:
         arguments.setdefault("label", dataset.label if dataset.label in space else None)
     if private is not None:
         if not chosen.private:
@@ -108,6 +95,17 @@ def black_box(
         arguments.update(private)
     traits = ModelTraits(chosen.name, space, completes=False, table=None, budget=None) if chosen.name else None
     return ModelFactory(partial(chosen.make or chosen.load(), space, **arguments), traits)
+
+
+def _step_size(step: Any, kind: str) -> StepSize:
+    for name in step if isinstance(step, Mapping) else ():
+        require_name(f"key of option 'step' of model {kind!r},", name, ("size", "horizon"))
+    try:
+        return StepSize(**step)
+    except TypeError:
+        raise ExperimentError(
+            f"option 'step' of model {kind!r} is {step!r}, expected numbers such as {{size: 0.5, horizon: 10}}"
+        ) from None
 
 
 def _with_classifier(generator: ModelFactory, classifier: ModelFactory) -> GenerativeModel:
@@ -182,7 +180,7 @@ class _Kind:
         labelled: whether it is over the label too without being told so.
         switched: whether its option `label` says if it is over the label.
         private: whether it can learn with a budget of privacy.
-        name: of the class of large models that complete nothing; none is built to ask what it is like.
+        name: class name of a large model that completes no rows; its traits are then stated without building it.
     """
 
     load: Callable[[], Any]
@@ -196,13 +194,13 @@ class _Kind:
 
     def options(self) -> tuple[list[str], bool]:
         """The names of its options; whether there may be others, as a function with `**options` alone knows its own."""
-        behind = self.load()
-        parameters = _parameters(behind)
+        model = self.load()
+        parameters = _parameters(model)
         # the section `privacy` of an experiment, or the model itself, gives these to our own kinds
-        given = () if self.whole else ("privacy", "plan", "parts")
-        names = [n for n, p in parameters.items() if (p.kind is p.KEYWORD_ONLY or self.whole) and n not in given]
+        reserved = () if self.whole else ("privacy", "plan", "parts")
+        names = [n for n, p in parameters.items() if (p.kind is p.KEYWORD_ONLY or self.whole) and n not in reserved]
         own = inspect.signature(self.make).parameters.values() if self.make is not None else ()
-        free = inspect.isfunction(behind) and any(p.kind is p.VAR_KEYWORD for p in parameters.values())
+        free = inspect.isfunction(model) and any(p.kind is p.VAR_KEYWORD for p in parameters.values())
         return [*(p.name for p in own if p.kind is p.KEYWORD_ONLY), *names], free
 
 
@@ -237,20 +235,19 @@ def _hvae(
     networks: Mapping[str, Any] | None = None,
     label: bool = False,
     **options: Any,
-) -> GenerativeModel:
-    made_by = _architecture(neural("ARCHITECTURES"), architecture, networks)
+) -> Any:
+    layout = _architecture(neural("ARCHITECTURES"), architecture, networks)
     images = [v for v in space if len(v.shape) == 2]
     if len(images) != 1:
         raise ExperimentError(f"model 'hvae' needs one image variable, the data has {', '.join(space.names)}")
-    named = space[space.labels[0]] if label and space.labels else None
-    others = [v.name for v in space if v not in (images[0], named)]
+    label_variable = space[space.labels[0]] if label and space.labels else None
+    others = [v.name for v in space if v not in (images[0], label_variable)]
     if others:
         raise ExperimentError(
             f"model 'hvae' is over one image and the label, but not over {', '.join(others)}; name what it is over in "
             "its option `variables`"
         )
-    made: GenerativeModel = neural("HVAE")(images[0], latents, label=named, architecture=made_by, **options)
-    return made
+    return neural("HVAE")(images[0], latents, label=label_variable, architecture=layout, **options)
 
 
 def _conditionals(
@@ -260,30 +257,27 @@ def _conditionals(
     architecture: str = "fast",
     networks: Mapping[str, Any] | None = None,
     **options: Any,
-) -> GenerativeModel:
-    made_by = _architecture(neural("CONDITIONAL_ARCHITECTURES"), architecture, networks)
-    made: GenerativeModel = neural("DependencyNetwork")(space, latents, architecture=made_by, **options)
-    return made
+) -> Any:
+    layout = _architecture(neural("CONDITIONAL_ARCHITECTURES"), architecture, networks)
+    return neural("DependencyNetwork")(space, latents, architecture=layout, **options)
 
 
-def _architecture(known: Mapping[str, Any], name: str, networks: Mapping[str, Any] | None) -> Any:
+def _architecture(architectures: Mapping[str, Any], name: str, networks: Mapping[str, Any] | None) -> Any:
     """An architecture of that name, with its arguments."""
-    make = named("architecture", name, known)
-    given = dict(networks or {})
-    for option in given:
+    make = named("architecture", name, architectures)
+    arguments = dict(networks or {})
+    for option in arguments:
         require_name(f"option of architecture {name!r},", option, inspect.signature(make).parameters)
-    return make(**given)
+    return make(**arguments)
 
 
-def _language_model(space: Space, *, model: str | Mapping[str, Any], **options: Any) -> GenerativeModel:
+def _language_model(space: Space, *, model: str | Mapping[str, Any], **options: Any) -> Any:
     tiny = neural("tiny_language_model")(model) if isinstance(model, str) else None
-    made: GenerativeModel = neural("LanguageModel")(space, model=tiny or model, **options)
-    return made
+    return neural("LanguageModel")(space, model=tiny or model, **options)
 
 
-def _diffusion(space: Space, *, label: bool = False, **options: Any) -> GenerativeModel:  # the space says it already
-    made: GenerativeModel = neural("DiffusionModel")(space, **options)
-    return made
+def _diffusion(space: Space, *, label: bool = False, **options: Any) -> Any:  # `label` has chosen the space already
+    return neural("DiffusionModel")(space, **options)
 
 
 def _synthesizer(space: Space, *, make: Any, **options: Any) -> GenerativeModel:

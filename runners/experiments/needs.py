@@ -15,7 +15,7 @@ OWN_FILES = ("images", "npz", "table", "text")
 """Sources of data that are files of the user's."""
 
 
-def _nothing(beside: str, name: str = "{name}") -> str:
+def _ignored(beside: str, name: str = "{name}") -> str:
     """The error message for a setting that would be ignored."""
     return f"option '{name}' means nothing with {beside}; leave it out"
 
@@ -40,12 +40,12 @@ def _arrays(e: Experiment) -> bool:
     return e.topology.generator in ARRAY_GRAPHS
 
 
-def _of_family(e: Experiment) -> bool:
+def _has_family(e: Experiment) -> bool:
     return e.model.family is not None and not _arrays(e)
 
 
-def _rows_are_made(e: Experiment) -> bool:
-    return _of_family(e) and e.data.source == "synthetic"
+def _synthetic(e: Experiment) -> bool:
+    return _has_family(e) and e.data.source == "synthetic"
 
 
 _GAME = (
@@ -73,11 +73,11 @@ _GAME = (
         "data.stream gives players the rows of all, but with data.where=players nobody has them; leave `shared` out, "
         "or set data.where=driver",
     ),
-    _Clash("data.stream", _arrays, _nothing("a graph of arrays")),
-    _Clash("topology.arguments topology.seed", lambda e: e.topology.file, _nothing("topology.file")),
-    _Clash("topology.directed", lambda e: e.topology.generator, _nothing("topology.generator")),
-    _Clash("privacy", _arrays, _nothing("a graph of arrays")),
-    _Clash("commons conduct defence verifier", _arrays, _nothing("generator {e.topology.generator}")),
+    _Clash("data.stream", _arrays, _ignored("a graph of arrays")),
+    _Clash("topology.arguments topology.seed", lambda e: e.topology.file, _ignored("topology.file")),
+    _Clash("topology.directed", lambda e: e.topology.generator, _ignored("topology.generator")),
+    _Clash("privacy", _arrays, _ignored("a graph of arrays")),
+    _Clash("commons conduct defence verifier", _arrays, _ignored("generator {e.topology.generator}")),
     _Clash(
         "model.start",
         lambda e: e.model.start == "common" and not _arrays(e),
@@ -89,27 +89,27 @@ _GAME = (
         "{key} gives players the private rows of others, and a commons gives away all that it has; leave one of them "
         "out",
     ),
-    _Clash("model.players data.distil data.observed data.missing data.pool", _of_family, _nothing("model.family")),
-    _Clash("data.noise", _rows_are_made, _nothing("model.family")),
+    _Clash("model.players data.distil data.observed data.missing data.pool", _has_family, _ignored("model.family")),
+    _Clash("data.noise", _synthetic, _ignored("model.family")),
     _Clash(
         "data.options data.file data.label data.split data.test_share data.players",
-        _rows_are_made,
-        _nothing("data.source synthetic"),
+        _synthetic,
+        _ignored("data.source synthetic"),
     ),
     _Clash(
         "model.smoothing model.step model.dimension model.classes",
         lambda e: not e.model.family,
-        _nothing("black boxes"),
+        _ignored("black boxes"),
     ),
-    _Clash("data.distil", lambda e: e.data.pool, _nothing("data.pool")),
-    _Clash("data.rows data.spread", lambda e: e.data.source != "synthetic", _nothing("data.source {e.data.source}")),
-    _Clash("data.test", lambda e: e.data.source in OWN_FILES, _nothing("data.source {e.data.source}")),
+    _Clash("data.distil", lambda e: e.data.pool, _ignored("data.pool")),
+    _Clash("data.rows data.spread", lambda e: e.data.source != "synthetic", _ignored("data.source {e.data.source}")),
+    _Clash("data.test", lambda e: e.data.source in OWN_FILES, _ignored("data.source {e.data.source}")),
     _Clash(
         "data.file data.label data.player data.columns data.drop",
         lambda e: e.data.source not in ("synthetic", *OWN_FILES),
-        _nothing("data.source {e.data.source}"),
+        _ignored("data.source {e.data.source}"),
     ),
-    _Clash("data.test_share", lambda e: e.data.test is not None, _nothing("data.test")),
+    _Clash("data.test_share", lambda e: e.data.test is not None, _ignored("data.test")),
 )
 """Clashes that are checked before a game is built."""
 
@@ -148,14 +148,14 @@ _PLAY = (
     _Clash(
         "commons conduct data.stream defence gossip verifier",
         lambda e: e.play.exchange != "data",
-        _nothing("play.exchange={e.play.exchange}"),
+        _ignored("play.exchange={e.play.exchange}"),
     ),
-    _Clash("data.players", lambda e: e.data.judge, _nothing("data.judge")),
+    _Clash("data.players", lambda e: e.data.judge, _ignored("data.judge")),
     _Clash(
         "data.judge data.test data.test_share data.test_groups data.distil data.pool data.players data.observed "
         "data.missing play.measurements play.regret_steps",
         _arrays,
-        _nothing("a graph of arrays"),
+        _ignored("a graph of arrays"),
     ),
     _Clash(
         "audit.batches",
@@ -185,16 +185,12 @@ def require_game(experiment: Experiment) -> None:
     Raises:
         ExperimentError: it names the setting, what stands in its way, and what to do.
     """
-    require_source(experiment.data.source)  # before what else is set is held against it
+    require_source(experiment.data.source)  # first: a misspelt source would show up as a clash
     _refuse(experiment, _GAME)
 
 
 def require_budgets(experiment: Experiment) -> None:
-    """Refuses what no budget of privacy covers; called where a player has one.
-
-    Raises:
-        ExperimentError: see `require_game`.
-    """
+    """Raises ExperimentError for settings that no privacy budget covers; call it if a player has one."""
     _refuse(experiment, _BUDGET)
 
 
@@ -231,13 +227,13 @@ def _refuse(experiment: Experiment, clashes: Sequence[_Clash]) -> None:
             continue
         for key in clash.keys.split():
             section, _, name = key.rpartition(".")
-            found = given(getattr(experiment, section) if section else experiment)
-            if name in found:
-                raise ExperimentError(clash.error.format(key=key, name=name, value=found[name], e=experiment))
+            values = given(getattr(experiment, section) if section else experiment)
+            if name in values:
+                raise ExperimentError(clash.error.format(key=key, name=name, value=values[name], e=experiment))
 
 
 def require_unused(beside: str, section: Any, names: Sequence[str]) -> None:
     """Refuses settings that have no effect, where that depends on the data, the graph or a player."""
     for name in given(section):
         if name in names:
-            raise ExperimentError(_nothing(beside, name))
+            raise ExperimentError(_ignored(beside, name))

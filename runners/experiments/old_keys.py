@@ -30,16 +30,16 @@ def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
     {'play': {'moves': 10, 'measurements': 5}, 'model': {'kind': 'hvae'}}
     """
     whole = is_whole_of_format_1(content)
-    found = _renewed(content, "", told=not whole)
-    if "variants" in found:
-        found["variants"] = renewed_variants(found["variants"], told=not whole)
-    if whole and isinstance(topology := found.get("topology"), dict) and topology.get("directed") is False:
+    current = _renewed(content, "", told=not whole)
+    if "variants" in current:
+        current["variants"] = renewed_variants(current["variants"], told=not whole)
+    if whole and isinstance(topology := current.get("topology"), dict) and topology.get("directed") is False:
         topology["directed"] = None  # the default then; what GraphML says of itself held all the same
-    cluster, play = found.get("cluster"), found.get("play")
+    cluster, play = current.get("cluster"), current.get("play")
     elsewhere = not (isinstance(play, dict) and play.get("runner") == "ray")
     if elsewhere and isinstance(cluster, dict) and cluster.get("players_per_actor") == 1:
         del cluster["players_per_actor"]  # the default then, which runs name whatever plays them
-    return found
+    return current
 
 
 def renewed_variants(variants: Any, *, told: bool = True) -> Any:
@@ -90,39 +90,37 @@ def is_whole_of_format_1(content: Mapping[str, Any]) -> bool:
     return all(isinstance(content.get(section), dict) and key in content[section] for section, key in sections)
 
 
-def _setting(key: str, value: Any, *, told: bool = True) -> tuple[str, Any]:
-    """A dotted key and its value, or a list of its values, as today's."""
-    new = _NEW_KEYS.get(key, key)
-    if new != key and told:
-        _tell(f"{key} is called {new} now; it is read as that")
-    kind = "model.kind" if key.startswith("model.players.") and key.endswith(".kind") else key
-    known = _NEW_VALUES.get(kind, {})
-
-    def one(old: Any) -> Any:
-        if key == "changes.file":
-            return _pieces(old)
-        if not isinstance(old, str) or old not in known:
-            return old
-        if told:
-            _tell(f"{key}: {old} is {known[old]} now; it is read as that")
-        return known[old]
-
-    if key == "gossip.keep" and value == 1:
-        return new, None  # the default, by whatever name
-    return new, [one(old) for old in value] if isinstance(value, list) else one(value)
-
-
 def _renewed(tree: Mapping[str, Any], prefix: str, *, told: bool) -> dict[str, Any]:
-    found: dict[str, Any] = {}
-    for key, value in tree.items():
-        new, now = _setting(f"{prefix}{key}", value, told=told)
-        found[new.removeprefix(prefix) if new != f"{prefix}{key}" else key] = (
-            _renewed(now, f"{new}.", told=told) if isinstance(now, dict) else now
-        )
-    return found
+    """The mapping below a dotted `prefix` with today's keys and values; `told` says whether to warn of old ones."""
+    current: dict[str, Any] = {}
+    for name, value in tree.items():
+        key = f"{prefix}{name}"
+        if key in _NEW_KEYS:
+            name = _NEW_KEYS[key].removeprefix(prefix)
+            if told:
+                _tell(f"{key} is called {_NEW_KEYS[key]} now; it is read as that")
+        if key == "gossip.keep" and value == 1:
+            value = None  # the default, by whatever name
+        elif isinstance(value, list):  # a study varies the key
+            value = [_renewed_value(key, each, told=told) for each in value]
+        else:
+            value = _renewed_value(key, value, told=told)
+        current[name] = _renewed(value, f"{prefix}{name}.", told=told) if isinstance(value, dict) else value
+    return current
 
 
-def _pieces(file: Any) -> list[Any]:
+def _renewed_value(key: str, value: Any, *, told: bool) -> Any:
+    if key == "changes.file":
+        return _graph_files(value)
+    new = _NEW_VALUES.get("model.kind" if key.startswith("model.players.") and key.endswith(".kind") else key, {})
+    if not isinstance(value, str) or value not in new:
+        return value
+    if told:
+        _tell(f"{key}: {value} is {new[value]} now; it is read as that")
+    return new[value]
+
+
+def _graph_files(file: Any) -> list[Any]:
     """The times and graph files in a JSON list of `{"time": 0, "file": "ring.graphml"}`, named from its folder.
 
     An unreadable list is treated as a graph file: playing then reports the error, and stored runs still open.

@@ -80,24 +80,26 @@ _SWITCH = re.compile(r"yes|Yes|no|No|on|On|off|Off")
 _RESOLVER = yaml.SafeLoader("")
 
 
-def _resolve_tags(node: yaml.Node, key: str, seen: set[int], *, naming: bool = False, switching: bool = False) -> None:
+def _resolve_tags(
+    node: yaml.Node, key: str, visited: set[int], *, naming: bool = False, switching: bool = False
+) -> None:
     """Sets the tag of each plain scalar according to the keys above it; refuses duplicate keys."""
-    if id(node) in seen or len(seen) > _MOST_VALUES:
+    if id(node) in visited or len(visited) > _MOST_VALUES:
         return
-    seen.add(id(node))
+    visited.add(id(node))
     naming = naming or _NAMES.fullmatch(key) is not None
     switching = switching or _SWITCHES.fullmatch(key) is not None
     if isinstance(node, yaml.ScalarNode):
         implicit = _RESOLVER.resolve(yaml.ScalarNode, node.value, (True, False))  # type: ignore[no-untyped-call]
         if node.style is None and node.tag == implicit:  # else a tag stands in the file
-            node.tag = _tag(node.value, naming=naming, switching=switching)
+            node.tag = _TAG + _scalar_type(node.value, naming=naming, switching=switching)
     elif isinstance(node, yaml.SequenceNode):
         for part in node.value:
-            _resolve_tags(part, "", seen, naming=naming, switching=switching)
+            _resolve_tags(part, "", visited, naming=naming, switching=switching)
     elif isinstance(node, yaml.MappingNode):
         lines: dict[tuple[str, str], int] = {}
         for name, value in node.value:
-            _resolve_tags(name, "", seen, naming=True)
+            _resolve_tags(name, "", visited, naming=True)
             word = name.value if isinstance(name, yaml.ScalarNode) else ""
             if word and name.tag != f"{_TAG}merge":
                 line, first = name.start_mark.line + 1, lines.get((name.tag, word))
@@ -105,20 +107,19 @@ def _resolve_tags(node: yaml.Node, key: str, seen: set[int], *, naming: bool = F
                     again = f"line {line} gives {word!r:.80} again, after line {first}"
                     raise YamlError(f"{again}; leave one, or join them")
                 lines[name.tag, word] = line
-            _resolve_tags(value, f"{key}.{word}" if key else word, seen, naming=naming, switching=switching)
+            _resolve_tags(value, f"{key}.{word}" if key else word, visited, naming=naming, switching=switching)
 
 
-def _tag(word: str, *, naming: bool, switching: bool) -> str:
-    """The YAML tag of a plain scalar."""
+def _scalar_type(word: str, *, naming: bool, switching: bool) -> str:
     if word in ("", "~", "null", "Null", "NULL"):
-        return f"{_TAG}null"
+        return "null"
     if word == "<<":
-        return f"{_TAG}merge"
+        return "merge"
     if naming:
-        return f"{_TAG}{'int' if _NUMBER_OF_PLAYER.fullmatch(word) else 'str'}"
+        return "int" if _NUMBER_OF_PLAYER.fullmatch(word) else "str"
     if word.lower() in ("true", "false") or (switching and _SWITCH.fullmatch(word)):
-        return f"{_TAG}bool"
-    return f"{_TAG}{'int' if _INT.fullmatch(word) else 'float' if _FLOAT.fullmatch(word) else 'str'}"
+        return "bool"
+    return "int" if _INT.fullmatch(word) else "float" if _FLOAT.fullmatch(word) else "str"
 
 
 def dump_yaml(content: Any) -> str:
@@ -133,21 +134,21 @@ class _Dumper(yaml.SafeDumper):
 _Dumper.add_implicit_resolver(f"{_TAG}float", _FLOAT, list("-+.0123456789"))
 
 
-def _count_values(node: yaml.Node, known: dict[int, int | None], depth: int = 0) -> int:
+def _count_values(node: yaml.Node, counts: dict[int, int | None], depth: int = 0) -> int:
     """The number of values in a node with aliases expanded; refuses cycles and values that are not plain."""
-    found = known.get(id(node), 0)
-    if found is None:
+    count = counts.get(id(node), 0)
+    if count is None:
         raise YamlError("it holds an alias of what the alias is in; write it out")
-    if found:
-        return found
+    if count:
+        return count
     if depth > _DEEPEST:
         raise YamlError(_TOO_DEEP)
-    known[id(node)] = None
+    counts[id(node)] = None  # being counted: meeting it again means a cycle
     _require_plain(node)
     inner: list[Any] = node.value if isinstance(node, yaml.CollectionNode) else []
     parts = [part for pair in inner for part in pair] if isinstance(node, yaml.MappingNode) else inner
-    found = known[id(node)] = 1 + sum(_count_values(part, known, depth + 1) for part in parts)
-    return found
+    count = counts[id(node)] = 1 + sum(_count_values(part, counts, depth + 1) for part in parts)
+    return count
 
 
 def _require_plain(node: yaml.Node) -> None:

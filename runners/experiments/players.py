@@ -1,7 +1,6 @@
 """The specification of each player of an experiment: model, rows, attack, defence, privacy budget, canaries.
 
-`players` are all of them, in the order of the graph. `only` has the positions of those that are wanted, ascending, and
-None stands for all; data sets of others alone are not opened.
+`players` and `wanted` are as in `data`: all nodes of the graph, and the positions of those that are needed.
 """
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -20,12 +19,12 @@ from ...games.adversaries import ATTACKS, SCORES, Attack, ByJudge, Screen, Trust
 from ...games.player_spec import ModelFactory, class_histogram
 from ...games.privacy import PrivacyError
 from ...topology import named, require_name, self_weights
-from .data import Part, families_and_shards, parts_of, pooled_rows, private_rows, rows_to_deal, spawned_rng
+from .data import Part, PrivateRows, family_shards, parts_of, pooled_rows, private_rows, rows_to_deal, spawned_rng
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph, by_player, graph_with_alpha, players_named
 from .models import black_box, judge_of
 from .needs import require_budgets, require_unused
-from .sections import DefenceSection, OneDefenceSection, OneVerifierSection
+from .sections import OneDefenceSection, OneVerifierSection
 
 T = TypeVar("T")
 
@@ -34,9 +33,9 @@ _WEIGHTS, _TEACHING, _CANARIES, _NOISE = 1004, 1005, 1021, 1031
 
 
 def player_specs(
-    experiment: Experiment, players: Sequence[Hashable], only: Sequence[int] | None = None
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int] | None = None
 ) -> dict[Hashable, PlayerSpec]:
-    """The specification of each player of an experiment, with its rows.
+    """The specification of each wanted player, by default of all, with its rows and canaries.
 
     The same specification comes out whether others are wanted too or not.
 
@@ -45,46 +44,38 @@ def player_specs(
     """
     budgets = budgets_of(experiment, players)
     make = _black_box_specs if experiment.model.family is None else _family_specs
-    found = make(experiment, players, only)
-    attacks, verifiers = _attacks(experiment, players), _verifiers(experiment, players)
+    specs = make(experiment, players, range(len(players)) if wanted is None else wanted)
+    attacks = _attacks(experiment, players)
+    sections = by_player(experiment.verifier.players, players, "verifier.players")
+    verifiers = {player: _verifier(experiment, own, f"verifier.players.{player}") for player, own in sections.items()}
+    # The default verifier may train a judge, so it is made only if a player needs it.
+    verifier = None if len(verifiers) == len(players) else _verifier(experiment, experiment.verifier, "verifier")
     defences = by_player(experiment.defence.players, players, "defence.players")
-    pools = players_named(experiment.commons, players, "commons")
-    common = _defence(experiment.defence, "defence")
-    for player, spec in found.items():
-        own = defences.get(player)
-        spec = replace(
+    commons = players_named(experiment.commons, players, "commons")
+    defence = _defence(experiment.defence, "defence")
+    for player, spec in specs.items():
+        specs[player] = replace(
             spec,
             start="reference" if experiment.model.start == "reference" else "data",
             samples=experiment.play.samples,
             gossip=experiment.gossip,
             stream=experiment.data.stream if spec.rows else None,
             conduct=attacks.get(player),
-            defence=common if own is None else _defence(own, f"defence.players.{player}"),
-            verifier=verifiers[player],
-            privacy=None if player in pools else budgets[player],
+            defence=_defence(defences[player], f"defence.players.{player}") if player in defences else defence,
+            verifier=verifiers.get(player, verifier),
+            privacy=None if player in commons else budgets.get(player),
         )
-        if player in pools:
-            spec = replace(spec, commons=True, smoothing=0.0, holdout=None, verifier=None)
-        found[player] = spec
+        if player in commons:
+            specs[player] = replace(specs[player], commons=True, smoothing=0.0, holdout=None, verifier=None)
     if experiment.data.stream is not None and experiment.data.stream.shared:
-        return _sharing(found)
-    return found
+        parts = [part for spec in specs.values() for part in spec.parts]
+        all_rows = Batch.concatenate(parts) if len({part.space for part in parts}) == 1 else tuple(parts)
+        specs = {player: replace(spec, data=all_rows) if spec.parts else spec for player, spec in specs.items()}
+    return plant_canaries(experiment, players, specs)
 
 
-def _sharing(specs: Mapping[Hashable, PlayerSpec]) -> dict[Hashable, PlayerSpec]:
-    """Gives the rows of all players to each player that has rows."""
-    parts = [part for spec in specs.values() for part in spec.parts]
-    if len({part.space for part in parts}) == 1:
-        parts = [Batch.concatenate(parts)]
-    rows = parts[0] if len(parts) == 1 else tuple(parts)
-    return {player: replace(spec, data=rows) if spec.parts else spec for player, spec in specs.items()}
-
-
-def _family_specs(
-    experiment: Experiment, players: Sequence[Hashable], only: Sequence[int] | None
-) -> dict[Hashable, PlayerSpec]:
+def _family_specs(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[Any, PlayerSpec]:
     """Players of exponential families."""
-    found = families_and_shards(experiment, [str(p) for p in players], only)
     return {
         players[k]: PlayerSpec(
             family=family,
@@ -95,66 +86,60 @@ def _family_specs(
             columns=shard.columns,
             owner=shard.owner,
         )
-        for k, (family, shard) in zip(range(len(players)) if only is None else only, found, strict=True)
+        for k, (family, shard) in family_shards(experiment, players, wanted).items()
     }
 
 
 def _black_box_specs(
-    experiment: Experiment, players: Sequence[Hashable], only: Sequence[int] | None
-) -> dict[Hashable, PlayerSpec]:
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+) -> dict[Any, PlayerSpec]:
     """Players of black boxes, each with its rows over the variables that model and data share."""
-    names = [str(p) for p in players]
-    parts = parts_of(experiment, names, only)
-    positions = range(len(players)) if only is None else only
-    datasets = {k: part.dataset for k, part in zip(positions, parts, strict=True)}
+    parts = parts_of(experiment, players, wanted)
+    datasets = {k: part.dataset for k, part in parts.items()}
     factories = model_factories(experiment, players, datasets)
     try:
         spaces = [factory.traits.space for factory in factories]
     except (TypeError, AttributeError, KeyError, RuntimeError) as error:
         raise ExperimentError(f"an option of the model has a value that it cannot have: {error}") from None
-    rows = private_rows(experiment, names, spaces, parts, only)
+    rows = private_rows(experiment, players, parts, spaces)
     data = [train for train, _ in rows]
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
-    if private := private_learning(experiment, players, dict(zip(positions, sizes, strict=True))):
+    if private := private_learning(experiment, players, dict(zip(wanted, sizes, strict=True))):
         # Made a second time: a privacy plan needs the number of rows, which depends on the model's variables.
         factories = model_factories(experiment, players, datasets, private)
-    shares = [_class_shares(part) for part in parts]
+    shares = _class_shares(list(parts.values()), pooled=experiment.data.pool)
     if experiment.data.distil:
-        data = list(_distilled(experiment, players, [part.dataset for part in parts], data))
+        data = list(_distilled(experiment, players, datasets, data))
     if experiment.data.pool:
-        data, shares = list(pooled_rows(spaces, data)), _pooled_shares(parts, shares)
+        data = list(pooled_rows(spaces, data))
     return {
         players[k]: PlayerSpec(
-            model=factory,
-            data=train,
+            model=model,
+            data=own,
             holdout=holdout,
             class_shares=share,
             label=part.dataset.label,
             columns=part.shard.columns,
             owner=part.shard.owner,
         )
-        for k, factory, train, (_, holdout), share, part in zip(
-            positions, factories, data, rows, shares, parts, strict=True
-        )
+        for (k, part), model, own, (_, holdout), share in zip(parts.items(), factories, data, rows, shares, strict=True)
     }
 
 
-def _class_shares(part: Part) -> NDArray[np.float64] | None:
-    label, rows, gaps = part.dataset.label, part.shard.train, part.shard.gaps
-    if label is not None and gaps is not None:
-        rows = rows.select(np.flatnonzero(~gaps[:, rows.space.names.index(label)]))
-    return None if label is None or not len(rows) else class_histogram(rows, label)
-
-
-def _pooled_shares(
-    parts: Sequence[Part], shares: Sequence[NDArray[np.float64] | None]
-) -> list[NDArray[np.float64] | None]:
-    """Class shares of all private rows together, for everyone; None if the rows of a player have no class."""
-    known = [s for s in shares if s is not None]
-    if len(known) < len(shares) or len({len(s) for s in known}) > 1:
-        return [None] * len(shares)
-    sizes = [len(part.shard.train) for part in parts]
-    return [np.average(known, axis=0, weights=sizes)] * len(shares)
+def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.float64] | None]:
+    """The class shares of each player's rows, or if `pooled` of all rows together; None if rows have no class."""
+    shares = []
+    for part in parts:
+        label, rows, gaps = part.dataset.label, part.shard.train, part.shard.gaps
+        if label is not None and gaps is not None:
+            rows = rows.select(np.flatnonzero(~gaps[:, rows.space.names.index(label)]))
+        shares.append(None if label is None or not len(rows) else class_histogram(rows, label))
+    if not pooled:
+        return shares
+    histograms = [own for own in shares if own is not None]
+    if len(histograms) < len(parts) or len(set(map(len, histograms))) > 1:
+        return [None] * len(parts)
+    return [np.average(histograms, axis=0, weights=[len(part.shard.train) for part in parts])] * len(parts)
 
 
 def model_factories(
@@ -173,7 +158,7 @@ def model_factories(
     for player, override in overrides.items():
         for key in override:
             require_name(f"key of model.players.{player},", key, ("kind", "options"))
-    made = []
+    factories = []
     for k, dataset in datasets.items():
         own = overrides.get(players[k], {})
         if not isinstance(own.get("options", {}), dict):
@@ -182,17 +167,14 @@ def model_factories(
         kind = own.get("kind", model.kind)
         options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
         try:
-            made.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
+            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
         except PrivacyError as error:
             raise PrivacyError(f"player {players[k]}: {error}") from None
-    return made
+    return factories
 
 
 def _distilled(
-    experiment: Experiment,
-    players: Sequence[Hashable],
-    datasets: Sequence[Dataset],
-    data: Sequence[Batch | tuple[Batch, ...]],
+    experiment: Experiment, players: Sequence[Hashable], datasets: Mapping[int, Dataset], data: Sequence[PrivateRows]
 ) -> list[Batch]:
     """Each player's rows, and a copy of them labelled by each other player's classifier.
 
@@ -201,14 +183,14 @@ def _distilled(
 
     Source: Hinton, Vinyals & Dean, *Distilling the Knowledge in a Neural Network*, 2015, with hard labels.
     """
-    label = datasets[0].label
+    label = next(iter(datasets.values())).label
     require_unused("data.distil", experiment.data, ("missing", "players"))
     whole = [rows for rows in data if isinstance(rows, Batch)]
     if label is None or any(label not in rows.space for rows in whole):
         raise ExperimentError("data.distil needs models with a label; set model.options.label")
-    teachers = model_factories(experiment, players, dict(enumerate(datasets)), learns="classifier", generator=None)
-    taught = []
-    for k, (factory, rows) in enumerate(zip(teachers, whole, strict=True)):
+    factories = model_factories(experiment, players, datasets, learns="classifier", generator=None)
+    teachers = []
+    for k, (factory, rows) in enumerate(zip(factories, whole, strict=True)):
         teacher: GenerativeModel = factory()
         if not isinstance(teacher, HasClasses):
             raise ExperimentError(
@@ -217,13 +199,13 @@ def _distilled(
         rng = spawned_rng(experiment, _TEACHING, k)
         for _ in range(experiment.play.moves):
             teacher.learn([Source(rows, 1.0, own=True)], rng)
-        taught.append(cast("HasClasses", teacher))
-    found = []
+        teachers.append(cast("HasClasses", teacher))
+    distilled = []
     for k, rows in enumerate(whole):
-        labels: list[NDArray[Any]] = [t.class_probabilities(rows).argmax(1) for j, t in enumerate(taught) if j != k]
-        copies = [rows.space.batch({**rows.arrays, label: told}) for told in labels]
-        found.append(Batch.concatenate([rows, *copies]))
-    return found
+        labels = [t.class_probabilities(rows).argmax(1) for j, t in enumerate(teachers) if j != k]
+        copies = [rows.space.batch({**rows.arrays, label: classes}) for classes in labels]
+        distilled.append(Batch.concatenate([rows, *copies]))
+    return distilled
 
 
 # --- attacks, defences and verifiers ---------------------------------------------------------------------------------
@@ -232,7 +214,7 @@ def _distilled(
 def _attacks(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Attack]:
     section = experiment.conduct
     named_players = by_player(section.players, players, "conduct.players")
-    found = {player: _attack(options, f"conduct.players.{player}") for player, options in named_players.items()}
+    attacks = {player: _attack(options, f"conduct.players.{player}") for player, options in named_players.items()}
     if (section.share > 0) != bool(section.behaviour):
         raise ExperimentError(
             f"conduct.share is {section.share:g} and conduct.behaviour {section.behaviour or 'missing'}; give both, "
@@ -240,21 +222,21 @@ def _attacks(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashab
         )
     if section.behaviour:
         attack = _attack(section.behaviour, "conduct.behaviour")
-        others = [player for player in players if player not in found]
+        others = [player for player in players if player not in attacks]
         count = min(round(section.share * len(players)), len(others))
         chosen = np.random.default_rng(section.seed).permutation(len(others))[:count]
-        found |= {others[k]: attack for k in sorted(chosen)}
-    return found
+        attacks |= {others[k]: attack for k in sorted(chosen)}
+    return attacks
 
 
 def _attack(settings: Mapping[str, Any], key: str) -> Attack:
     if "kind" not in settings:
         raise ExperimentError(f"{key} has no kind; give one, such as kind: poisoner")
     make = named("attack", str(settings["kind"]), ATTACKS)
-    return _made(make, {name: value for name, value in settings.items() if name != "kind"}, key)
+    return _build(make, {name: value for name, value in settings.items() if name != "kind"}, key)
 
 
-def _defence(section: OneDefenceSection | DefenceSection, key: str) -> Defence | Callable[..., Any] | None:
+def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., Any] | None:
     if section.kind is not None:
         if ":" not in section.kind:
             raise ExperimentError(f"{key}.kind is {section.kind!r}, expected a defence of your own, my_module:Name")
@@ -263,20 +245,11 @@ def _defence(section: OneDefenceSection | DefenceSection, key: str) -> Defence |
     if section.screen is None and section.trust is None and section.clip is None:
         return None
     return Defence(
-        screen=None if section.screen is None else _made(Screen, section.screen, f"{key}.screen"),
-        trust=None if section.trust is None else _made(Trust, section.trust, f"{key}.trust"),
+        screen=None if section.screen is None else _build(Screen, section.screen, f"{key}.screen"),
+        trust=None if section.trust is None else _build(Trust, section.trust, f"{key}.trust"),
         clip=section.clip,
         rows=section.rows,
     )
-
-
-def _verifiers(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Verifier | None]:
-    """The verifier of each player; a judge is trained only if one is asked for."""
-    section = experiment.verifier
-    own = by_player(section.players, players, "verifier.players")
-    made = {key: _verifier(experiment, one, f"verifier.players.{key}") for key, one in own.items()}
-    common = None if len(made) == len(players) else _verifier(experiment, section, "verifier")
-    return {player: made.get(player, common) for player in players}
 
 
 def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> Verifier | None:
@@ -294,12 +267,12 @@ def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> 
         score: Any = ByJudge(*judge_of(dataset), dataset.label)
     else:
         make = named("verifier", section.kind, SCORES)
-        made_first = isinstance(make, type)  # a class, whose instances score; a function scores itself
-        score = _made(make, section.options, f"{key}.options") if made_first else partial(make, **section.options)
+        is_class = isinstance(make, type)  # its instances score; a function scores itself
+        score = _build(make, section.options, f"{key}.options") if is_class else partial(make, **section.options)
     return Verifier(score, section.keep, section.least)
 
 
-def _made(make: Callable[..., T], options: Mapping[str, Any], key: str) -> T:
+def _build(make: Callable[..., T], options: Mapping[str, Any], key: str) -> T:
     """Calls `make` with the options under a key of the experiment; errors name that key."""
     for name in options:
         require_name(f"option of {key}", name, signature(make).parameters)
@@ -312,17 +285,17 @@ def _made(make: Callable[..., T], options: Mapping[str, Any], key: str) -> T:
 # --- budgets of privacy ----------------------------------------------------------------------------------------------
 
 
-def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy | None]:
-    """The budget of each player, None for an infinite ε; each player, and each seed, has its own noise."""
-    own = by_player(experiment.privacy.players, players, "privacy.players")
-    found: dict[Hashable, Privacy | None] = {}
+def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
+    """The budgets of the players with a finite ε; each player, and each seed, has its own noise."""
+    sections = by_player(experiment.privacy.players, players, "privacy.players")
+    budgets = {}
     for k, player in enumerate(players):
-        settings = own.get(player, experiment.privacy).model_dump(exclude={"players"})
-        private = settings["epsilon"] < float("inf")
-        found[player] = Privacy(**settings, seed=_noise_seed(experiment.seed, k)) if private else None
-    if any(found.values()):
+        section = sections.get(player, experiment.privacy)
+        if section.epsilon < float("inf"):
+            budgets[player] = Privacy(**section.model_dump(exclude={"players"}), seed=_noise_seed(experiment.seed, k))
+    if budgets:
         require_budgets(experiment)
-    return found
+    return budgets
 
 
 def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
@@ -351,26 +324,26 @@ def private_learning(
     Arguments:
         rows: the number of private rows of those that are wanted, by position.
     """
-    of_players = budgets_of(experiment, players)
-    budgets = {k: budget for k, count in rows.items() if count and (budget := of_players[players[k]]) is not None}
-    if not budgets:
+    budgets = budgets_of(experiment, players)
+    learners = [k for k, count in rows.items() if count and players[k] in budgets]
+    if not learners:
         return {}
     sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # how α is shared among neighbours leaves α_ii as it is
     graph = graph_with_alpha(bare_graph(experiment.topology), experiment.alpha, sizes)
     weights = dict(zip(graph, self_weights(graph), strict=True))
-    found = {}
-    for k, budget in budgets.items():
-        first = [(1.0, 1)] if experiment.model.start != "reference" else []
+    first = [(1.0, 1)] if experiment.model.start != "reference" else []
+    arguments = {}
+    for k in learners:
         weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0
-        later = [(weight, experiment.play.moves)] if weight > 0 else []
-        found[k] = {"privacy": budget, "plan": PrivacyPlan(rows[k], tuple(first + later) or ((1.0, 1),))}
-    return found
+        calls = [*first, (weight, experiment.play.moves)] if weight > 0 else [(1.0, 1)]
+        arguments[k] = {"privacy": budgets[players[k]], "plan": PrivacyPlan(rows[k], tuple(calls))}
+    return arguments
 
 
 # --- canaries --------------------------------------------------------------------------------------------------------
 
 DECOYS = 5000
-"""Rows of the law of canaries that are not planted, a player: enough to tell 0.1 % of false positives and its doubt."""
+"""Canaries of each player that are not planted: enough to estimate a false-positive rate of 0.1 %, and its error."""
 
 
 def plant_canaries(
@@ -393,8 +366,8 @@ def plant_canaries(
                 "expected one; set audit.canaries=0"
             )
         own = spec.parts[0]
-        made = _shuffled(own, count, spawned_rng(experiment, _CANARIES, order[player], 0))
-        planted[player] = replace(spec, data=Batch.concatenate([own, made]))
+        canaries = _shuffled(own, count, spawned_rng(experiment, _CANARIES, order[player], 0))
+        planted[player] = replace(spec, data=Batch.concatenate([own, canaries]))
     return planted
 
 

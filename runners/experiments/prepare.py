@@ -3,13 +3,12 @@
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
-from pathlib import Path
 from typing import Any, Literal
 
 import numpy as np
 
 from ...agents.models.text_judge import LanguageIdentifier
-from ...games import Batch, FleetGame, Game, PlayerSpec, Space
+from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
 from ...games.data.texts import is_text
 from ...games.fleet.prediction import FleetSchedule
 from ...topology import GraphSequence, failing_edges, membership, named, read_graph, require_name, rewired, sequence
@@ -27,7 +26,6 @@ from .game import SpecReader, build_game, build_lean_game, forget_specs, spec_so
 from .graph import bare_graph, by_player, players_named
 from .models import judge_of, model_variables
 from .needs import require_game, require_play
-from .sections import ChangesSection
 
 _REFERENCES = 1006
 """Key of the random stream that chooses test rows and reference rows."""
@@ -114,8 +112,8 @@ def reading(plan: Experiment) -> Iterator[SpecReader | None]:
 
     def read(experiment_yaml: str, players: list[Hashable] | None) -> list[PlayerSpec]:
         if players is None:
-            found: list[PlayerSpec] = call_where_players_live(summaries, {None: [experiment_yaml]}, deployment)[0]
-            return found
+            specs: list[PlayerSpec] = call_where_players_live(summaries, {None: [experiment_yaml]}, deployment)[0]
+            return specs
         return call_where_players_live(summary_here, {p: [experiment_yaml, p] for p in players}, deployment)
 
     with ray_session(deployment):
@@ -168,16 +166,19 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
     `gossip.fan_out` and `gossip.fresh` are played. Anything else of network, gossip or changing graphs is refused.
     """
     network, gossip = plan.network, plan.gossip
-    odd = [f"network.{key}" for key in given(network) if key not in ("latency", "loss", "compute")]
-    odd += [f"gossip.{key}" for key in given(gossip) if key not in ("fan_out", "fresh")]
-    odd += ["network.latency.kind"] * (network.latency.kind != "constant") + ["changes"] * (plan.changes.kind != "none")
+    refused = [f"network.{key}" for key in given(network) if key not in ("latency", "loss", "compute")]
+    refused += [f"gossip.{key}" for key in given(gossip) if key not in ("fan_out", "fresh")]
+    if network.latency.kind != "constant":
+        refused.append("network.latency.kind")
+    if plan.changes.kind != "none":
+        refused.append("changes")
     clock: Literal["rounds", "poisson"] = "rounds" if plan.play.mode == "synchronous" else "poisson"
     if clock == "poisson" and network.compute.kind not in ("constant", "exponential"):
-        odd.append("network.compute.kind")
-    if odd:
+        refused.append("network.compute.kind")
+    if refused:
         raise ExperimentError(
-            f"the fleet cannot play {', '.join(odd)}; it knows rounds and Poisson clocks with constant latency, loss, "
-            "gossip.fan_out and gossip.fresh; leave these out, or take runner virtual"
+            f"the fleet cannot play {', '.join(refused)}; it knows rounds and Poisson clocks with constant latency, "
+            "loss, gossip.fan_out and gossip.fresh; leave these out, or take runner virtual"
         )
     delay = network.latency.mean / network.compute.mean
     return {
@@ -191,17 +192,22 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
 def build_network(experiment: Experiment, players: Sequence[Hashable]) -> Network:
     """The network of an experiment, its players found by name."""
     section = experiment.network
-    of_links = [field.name for field in fields(Link)]
-    link = Link(**{name: getattr(section, name) for name in of_links})
+    link_keys = [field.name for field in fields(Link)]
+    link = Link(**{name: getattr(section, name) for name in link_keys})
     links = {}
     for edge in section.edges:
         sender, listener = players_named([edge.sender, edge.listener], players, "network.edges")
-        links[sender, listener] = replace(link, **{key: v for key, v in given(edge).items() if key in of_links})
+        links[sender, listener] = replace(link, **{key: v for key, v in given(edge).items() if key in link_keys})
     partitions = [
         Partition(p.start, p.end, tuple(frozenset(players_named(g, players, "network.partitions")) for g in p.groups))
         for p in section.partitions
     ]
-    events = [*section.events, *_events_in(section.events_file)]
+    events = list(section.events)
+    if section.events_file is not None:
+        try:
+            events += [(time, player, what) for time, player, what in read_times(section.events_file, "player", "what")]
+        except ValueError as error:
+            raise ExperimentError(str(error)) from None
     return Network(
         compute=section.compute,
         speed=by_player(section.speed, players, "network.speed"),
@@ -209,25 +215,15 @@ def build_network(experiment: Experiment, players: Sequence[Hashable]) -> Networ
         links=links,
         churn=section.churn,
         link_churn=section.link_churn,
-        events=tuple(_events_of(events, players, "network.events")),
+        events=tuple(_with_nodes(events, players, "network.events")),
         partitions=tuple(partitions),
     )
 
 
-def _events_in(path: Path | None) -> list[tuple[float, str, str]]:
-    """The events of a CSV file of time, player, what."""
-    if path is None:
-        return []
-    try:
-        return [(time, player, what) for time, player, what in read_times(path, "player", "what")]
-    except ValueError as error:
-        raise ExperimentError(str(error)) from None
-
-
-def _events_of(events: Sequence[tuple[float, str, str]], players: Sequence[Hashable], key: str) -> list[Any]:
-    """Times, players and what happens, the players found by name."""
-    who = players_named([name for _, name, _ in events], players, key)
-    return [(time, player, what) for (time, _, what), player in zip(events, who, strict=True)]
+def _with_nodes(events: Sequence[tuple[float, str, str]], players: Sequence[Hashable], key: str) -> list[Any]:
+    """The events with graph nodes in place of player names."""
+    nodes = players_named([name for _, name, _ in events], players, key)
+    return [(time, player, what) for (time, _, what), player in zip(events, nodes, strict=True)]
 
 
 def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequence | None:
@@ -238,11 +234,18 @@ def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequ
     if section.kind == "files":
         if not section.files:
             raise ExperimentError("changes.kind is files: give changes.files, [[time, graph file], …]")
-        return sequence(
-            [(time, read_graph(file, directed=experiment.topology.directed)) for time, file in section.files]
-        )
+        directed = experiment.topology.directed
+        return sequence([(time, read_graph(file, directed=directed)) for time, file in section.files])
     if section.kind == "membership":
-        return _membership(section, game, until)
+        if not section.events:
+            raise ExperimentError("changes.kind is membership: give changes.events, [[time, player, join or leave], …]")
+        for time, name, _ in section.events:
+            if time >= until:
+                raise ExperimentError(
+                    f"changes.events has player {name} at time {time:g}, expected before the end of the run at "
+                    f"{until:g}; raise play.moves, or leave it out"
+                )
+        return membership(game.graph, _with_nodes(section.events, game.players, "changes.events"), section.rule)
     if section.kind == "failing-edges":
         return failing_edges(
             game.graph,
@@ -267,36 +270,14 @@ def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequ
     )
 
 
-def _membership(section: ChangesSection, game: Game, until: float) -> GraphSequence:
-    if not section.events:
-        raise ExperimentError("changes.kind is membership: give changes.events, [[time, player, join or leave], …]")
-    late = [(time, name) for time, name, _ in section.events if time >= until]
-    if late:
-        raise ExperimentError(
-            f"changes.events has player {late[0][1]} at time {late[0][0]:g}, expected before the end of the run at "
-            f"{until:g}; raise play.moves, or leave it out"
-        )
-    return membership(game.graph, _events_of(section.events, game.players, "changes.events"), section.rule)
-
-
 def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> Measurements:
     """The measurement settings of an experiment, with each player's test rows."""
     play = experiment.play
-    datasets = load_tests(experiment, [str(p) for p in players])
+    datasets = load_tests(experiment, players)
     if datasets is None:
         return Measurements(play.measure, play.measurements, play.regret_steps)
-    rows: dict[int, Batch | tuple[Batch, ...]] = {}
-    for dataset in datasets:
-        if id(dataset) not in rows:
-            if not len(dataset):
-                raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; set more aside")
-            rng = spawned_rng(experiment, _REFERENCES)
-            chosen = np.sort(rng.permutation(len(dataset))[:_MOST_TESTS])
-            space = model_variables(dataset, label=dataset.label is not None)
-            whole = space.batch(dataset.batch.select(chosen).arrays)
-            rows[id(dataset)] = whole if dataset.gaps is None else by_variables(whole, ~dataset.gaps[chosen])
-            if experiment.data.test_groups is not None:
-                rows[id(dataset)] = _by_group(whole, experiment.data.test_groups)
+    distinct = {id(dataset): dataset for dataset in datasets}
+    rows = {key: _test_rows(experiment, dataset) for key, dataset in distinct.items()}
     labels = {dataset.label or "" for dataset in datasets}
     if len(labels) > 1:
         raise ExperimentError(f"players are tested on labels {', '.join(sorted(labels))}, expected one name for all")
@@ -304,8 +285,15 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
     return Measurements(play.measure, play.measurements, play.regret_steps, tests, labels.pop())
 
 
-def _by_group(rows: Batch, name: str) -> tuple[Batch, ...]:
-    """Test rows in a batch for each value of a variable, which the players do not see."""
+def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch, ...]:
+    """A sample of a test set; with `data.test_groups`, a batch for each value of that variable, which is hidden."""
+    if not len(dataset):
+        raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; set more aside")
+    chosen = np.sort(spawned_rng(experiment, _REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
+    rows = model_variables(dataset, label=dataset.label is not None).batch(dataset.batch.select(chosen).arrays)
+    name = experiment.data.test_groups
+    if name is None:
+        return rows if dataset.gaps is None else by_variables(rows, ~dataset.gaps[chosen])
     require_name("data.test_groups:", name, [v.name for v in rows.space if v.kind == "categorical" and not v.shape])
     others = Space(tuple(v for v in rows.space if v.name != name))
     return tuple(rows.select(np.flatnonzero(rows[name] == value)).restrict(others) for value in np.unique(rows[name]))
@@ -315,9 +303,9 @@ def build_examiner(experiment: Experiment, game: Game) -> Examiner:
     """The examiner of an experiment; with `data.judge` it has a judge and reference rows."""
     if not experiment.data.judge:
         several = any(sum(v.kind == "categorical" for v in game.space(p)) > 1 for p in game.players)
-        known = {spec.label for spec in game.specs.values()}
-        told = several and not experiment.model.family and len(known) == 1
-        return Examiner(game, label=known.pop() if told else None)
+        label_names = {spec.label for spec in game.specs.values()}
+        needs_label = several and not experiment.model.family and len(label_names) == 1
+        return Examiner(game, label=label_names.pop() if needs_label else None)
     if experiment.data.source == "words":
         # The identifier learns from words drawn for it, not from the players' words.
         lexicon = lexicon_of(experiment)

@@ -11,7 +11,7 @@ from ...games.data.images import held_by
 from ...games.data.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import title_of
-from .data import Part, data_notes, families_and_shards, load_data, parts_of
+from .data import Part, data_notes, load_data, parts_of, synthetic_shards
 from .experiment import Experiment, ExperimentError, experiment_of
 from .graph import bare_graph
 from .needs import require_game
@@ -43,28 +43,13 @@ class DataView:
 
     def as_json(self) -> dict[str, Any]:
         """Plain values, for JSON."""
-        return {
-            "data": [
-                {
-                    "name": dataset.name,
-                    "rows": len(dataset),
-                    "label": dataset.label,
-                    "columns": [
-                        {**vars(view), "categories": _categories(dataset, view.column)} for view in dataset.views
-                    ],
-                }
-                for dataset in self.datasets
-            ],
-            "notes": list(self.notes),
-            "rows": dict(self.rows),
-            "unplayed": dict(self.unplayed),
-            "spare": self.spare,
-        }
-
-
-def _categories(dataset: Dataset, name: str) -> list[str] | None:
-    """The words of a column of categories."""
-    return next((list(c.words) for c in dataset.columns if c.name == name and c.kind == "categorical"), None)
+        data = []
+        for dataset in self.datasets:
+            words = {c.name: list(c.words) for c in dataset.columns if c.kind == "categorical"}
+            columns = [{**vars(view), "categories": words.get(view.column)} for view in dataset.views]
+            data.append({"name": dataset.name, "rows": len(dataset), "label": dataset.label, "columns": columns})
+        rows, unplayed = dict(self.rows), dict(self.unplayed)
+        return {"data": data, "notes": list(self.notes), "rows": rows, "unplayed": unplayed, "spare": self.spare}
 
 
 def view_data(plan: Experiment) -> DataView:
@@ -76,25 +61,21 @@ def view_data(plan: Experiment) -> DataView:
     require_game(plan)
     players = [str(player) for player in bare_graph(plan.topology)]
     if plan.data.source == "synthetic":
-        shards = [shard for _, shard in families_and_shards(plan, players)]
+        shards = [shard for _, shard in synthetic_shards(plan, len(players), range(len(players))).values()]
         batch = Batch.concatenate([rows for shard in shards for rows in (shard.train, shard.holdout)])
-        made = Dataset(f"made for the family {plan.model.family}", batch)
-        parts = [Part(made, shard) for shard in shards]
+        synthetic = Dataset(f"made for the family {plan.model.family}", batch)
+        parts = [Part(synthetic, shard) for shard in shards]
     else:
-        parts = parts_of(plan, players)
+        parts = list(parts_of(plan, players, range(len(players))).values())
     datasets = tuple({id(part.dataset): part.dataset for part in parts}.values())
-    played = {part.shard.owner for part in parts}
-    owners = Counter[str]()
-    for dataset in datasets:
-        owners.update([] if dataset.owners is None else dataset.owners.tolist())
-    unplayed = {owner: count for owner, count in owners.items() if owner not in played}
-    rows = {
-        player if part.shard.owner in (None, player) else f"{player} {part.shard.owner}": len(part.shard.train)
-        + len(part.shard.holdout)
-        for player, part in zip(players, parts, strict=True)
-    }
+    unplayed = Counter(owner for dataset in datasets if dataset.owners is not None for owner in dataset.owners.tolist())
+    rows = {}
+    for player, part in zip(players, parts, strict=True):
+        title = player if part.shard.owner in (None, player) else f"{player} {part.shard.owner}"
+        rows[title] = len(part.shard.train) + len(part.shard.holdout)
+        unplayed.pop(part.shard.owner, None)
     spare = sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values())
-    return DataView(datasets, _remarks(datasets, data_notes(plan)), rows, unplayed, max(0, spare))
+    return DataView(datasets, _remarks(datasets, data_notes(plan)), rows, dict(unplayed), max(0, spare))
 
 
 def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
@@ -104,11 +85,17 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
         file: a table, a file of arrays, or a folder of images or texts.
         settings: `key=value` of the section `data`, such as `data.label=illness`.
     """
+    path = Path(file)
+    if path.is_dir():
+        source = "images" if any(held_by(inner) == "image" for inner in path.rglob("*")) else "text"
+    else:
+        name = path.name.lower().removesuffix(".gz")
+        source = "npz" if name.endswith(".npz") else "table" if name.endswith(TABLE_SUFFIXES) else "text"
     content = {
         "name": "data",
         "topology": {"generator": "cycle_graph"},  # nothing is played, but an experiment has players and models
         "model": {"kind": "naive-bayes"},
-        "data": {"source": _source_of(Path(file)), "file": file},
+        "data": {"source": source, "file": file},
     }
     plan = experiment_of(content, file, settings)
     require_game(plan)
@@ -117,20 +104,10 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0)
 
 
-def _source_of(file: Path) -> str:
-    """The source that reads a file, by its name."""
-    if file.is_dir():
-        return "images" if any(held_by(inner) == "image" for inner in file.rglob("*")) else "text"
-    name = file.name.lower().removesuffix(".gz")
-    if name.endswith(".npz"):
-        return "npz"
-    return "table" if name.endswith(TABLE_SUFFIXES) else "text"
-
-
 def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
-    """The notes that are about no column alone."""
-    known = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
-    return tuple(note for note in notes if note not in known)
+    """The notes, less those that only repeat the description of a column."""
+    column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
+    return tuple(note for note in notes if note not in column_notes)
 
 
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:

@@ -47,7 +47,9 @@ def read_sequence(
     for _, file in files:
         if not file.is_relative_to(folder):
             raise GraphFileError(f"{where} names {file.name}, expected a file in its folder or below; copy it there")
-    pieces = [(time, read_graph(file, directed=directed)) for time, file in files]
+    # In the released version `directed` was about lists alone: GraphML says itself whether its edges are one-way.
+    graphml = {file for _, file in files if file.name.lower().endswith((".graphml", ".graphml.gz"))}
+    pieces = [(time, read_graph(file, directed=None if file in graphml else directed)) for time, file in files]
     return _weighed(pieces, self_weight, scheme, sizes)
 
 

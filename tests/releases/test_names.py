@@ -228,6 +228,13 @@ class TestResults:
                 with pytest.raises(topology.GraphFileError, match="in its folder or below"):
                     topology.read_sequence(tmp_path / "all.json")
 
+    def test_a_sequence_keeps_the_directions_of_graphml(self, tmp_path):
+        star = topology.attach_alpha(nx.star_graph(3))
+        topology.write_graph(star, tmp_path / "star.graphml")
+        (tmp_path / "all.json").write_text(json.dumps([{"time": 0, "file": "star.graphml"}]))
+        read = topology.read_sequence(tmp_path / "all.json").at(0)
+        assert np.array_equal(topology.mixing_matrix(read), topology.mixing_matrix(star))
+
     def test_tables(self):
         game = runners.random_table_game(3, np.random.default_rng(0))
         assert game.space(0).names == ("d", "e", "f")

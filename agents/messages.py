@@ -395,9 +395,12 @@ class Speaker:
         # An audience hears the same rows. An empty one has rows generated for the echo alone.
         listeners = self._choose("listeners", tuple(self._listeners)) if gossip.pushes else ()
         audiences: list[tuple[Hashable, ...]]
-        audiences = [(listener,) for listener in listeners] if gossip.fresh or not listeners else [listeners]
-        if gossip.echo and (gossip.fresh or not listeners):
-            audiences.append(())
+        if listeners and not gossip.fresh:
+            audiences = [listeners]
+        else:
+            audiences = [(listener,) for listener in listeners]
+            if gossip.echo:
+                audiences.append(())
 
         messages: dict[Hashable, Message] = {}
         more: list[tuple[Hashable, Message]] = []

@@ -170,7 +170,7 @@ def column_views(columns: Sequence[Column], space: Space, notes: Sequence[str] =
     One of `notes` that begins with the name of a variable is about it.
     """
     views = [
-        ColumnView(c.name, "date" if c.date else c.kind, c.unit, c.gaps, c.note.removeprefix(f"{c.name}: "))
+        ColumnView(c.name, "date" if c.date else c.kind, c.unit, c.gaps, meaning=c.note.removeprefix(f"{c.name}: "))
         for c in columns
     ]
     in_table = {column.variable for column in columns}
@@ -179,5 +179,5 @@ def column_views(columns: Sequence[Column], space: Space, notes: Sequence[str] =
         if v.name not in in_table:
             values = f"{v.categories} categories" if v.kind == "categorical" else _MEANINGS[v.kind]
             each = f", {'×'.join(map(str, v.shape))} a row" if v.shape else ""
-            views.append(ColumnView(v.name, v.kind, "", 0, meanings.get(v.name) or values + each))
+            views.append(ColumnView(v.name, v.kind, unit="", gaps=0, meaning=meanings.get(v.name) or values + each))
     return views

@@ -115,7 +115,11 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
 def split_by_owner(
     dataset: Dataset, players: Sequence[str], rng: np.random.Generator, *, holdout_fraction: float = 0.2
 ) -> list[Shard]:
-    """As `split_dataset`, but each player gets its own rows by `Dataset.owners`; `owners_of` matches the names."""
+    """As `split_dataset`, but each player gets its own rows by `Dataset.owners`; `owners_of` matches the names.
+
+    Raises:
+        SplitError: as `owners_of`.
+    """
     owners = owners_of(dataset, players)
     return [_shard(dataset, np.flatnonzero(dataset.owners == owner), holdout_fraction, rng, owner) for owner in owners]
 
@@ -192,7 +196,9 @@ def _shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generat
         train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
         gaps = gaps[train]
     owner = None if dataset.owners is None else str(player)
-    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns)
+    return Shard(
+        dataset.batch.select(train), dataset.batch.select(held), gaps=gaps, owner=owner, columns=dataset.columns
+    )
 
 
 def split_by_label(

@@ -195,7 +195,7 @@ def _delimited(file: _File) -> Table:
         frame, lines = _frame(file, layout, chain(layout.rows, rows))
     except UnicodeDecodeError as error:
         position = stream.buffer.tell() - len(error.object) + error.start  # the error knows only the last block read
-        line = file.data.count(b"\n", 0, position) + 1
+        line = len(file.data[: position + 1].splitlines())
         raise DatasetCorrupt(f"line {line} of {file.name} is not {encoding}; set the option encoding") from error
     note = f"{file.name} is no UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
     guessed = file.encoding is None and not encoding.startswith("utf")

@@ -83,7 +83,7 @@ BOMB = (
     + "".join(f'<!ENTITY a{k} "{f"&a{k - 1};" * 10}">' for k in range(1, 10))
     + "]><graphml>&a9;</graphml>"
 )
-THEIRS = '<!DOCTYPE g [<!ENTITY x SYSTEM "file:///etc/hostname">]><graphml>&x;</graphml>'
+THEIRS = '<!DOCTYPE g [<!ENTITY x SYSTEM "other.txt">]><graphml>&x;</graphml>'
 
 
 @pytest.mark.parametrize(

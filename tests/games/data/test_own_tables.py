@@ -261,11 +261,11 @@ def test_a_frequent_word_among_numbers_of_one_unit_is_no_second_unit(tmp_path: P
     assert (weight.unit, weight.gaps) == ("kg", 30)
 
 
-@pytest.mark.parametrize("rows", [3, 5000])
-def test_a_byte_of_another_encoding_is_refused_by_its_line(tmp_path: Path, rows: int) -> None:
+@pytest.mark.parametrize(("rows", "end"), [(3, "\n"), (3, "\r"), (5000, "\r\n")])
+def test_a_byte_of_another_encoding_is_refused_by_its_line(tmp_path: Path, rows: int, end: str) -> None:
     text = "a,b\n" + "1,Bern\n" * rows + "2,Köln\n3,Bern\n"
     with pytest.raises(DatasetCorrupt, match=f"line {rows + 2} of rivers.csv is not utf-8"):
-        read(tmp_path, text.encode("cp1252"), encoding="utf-8")
+        read(tmp_path, text.replace("\n", end).encode("cp1252"), encoding="utf-8")
 
 
 def test_a_gap_is_not_named_as_the_unclear_date(tmp_path: Path) -> None:

@@ -80,7 +80,7 @@ def _array_game(experiment: Experiment) -> FleetGame:
     graph_rng = np.random.default_rng(experiment.topology.seed)
     shares = array_graph(experiment.topology.generator or "", graph_rng, **experiment.topology.arguments)
     return synthetic_fleet(
-        synthetic_family(str(model.family), model.dimension, classes=model.classes),
+        synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options),
         shares,
         spawned_rng(experiment, DATA),
         self_weight=float(alpha.self_weight),

@@ -73,7 +73,7 @@ _GAME = (
         "data.stream gives players the rows of all, but with data.where=players nobody has them; leave `shared` out, "
         "or set data.where=driver",
     ),
-    _Clash("data.stream", _arrays, _ignored("a graph of arrays")),
+    _Clash("alpha.edges data.stream", _arrays, _ignored("a graph of arrays")),
     _Clash("topology.arguments topology.seed", lambda e: e.topology.file, _ignored("topology.file")),
     _Clash("topology.directed", lambda e: e.topology.generator, _ignored("topology.generator")),
     _Clash("privacy", _arrays, _ignored("a graph of arrays")),

@@ -302,3 +302,11 @@ def test_an_engine_and_a_model_may_be_the_users_own(tmp_path: Path, monkeypatch:
     game = build_game(plan)
     outcome = play(game, plan.play.runner, moves=2, **prepare(plan, game=game, examined=False).options)
     assert outcome.summary()["moves"] == 20
+
+
+def test_a_graph_of_arrays_passes_over_no_setting() -> None:
+    small = "topology.arguments.n=20"
+    family = build_game(load_experiment("fleet", [small, "model.family=gaussian", "model.options.variance=4"])).family
+    assert set(family.variance(family.reference)) == {4.0}
+    with pytest.raises(ExperimentError, match="option 'edges' means nothing with a graph of arrays"):
+        build_game(load_experiment("fleet", [small, "alpha.edges=[[0, 1, 0.5]]"]))

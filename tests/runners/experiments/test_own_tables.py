@@ -52,6 +52,14 @@ def test_rows_with_gaps_are_tested_and_those_without_a_class_are_not(trees: Path
     assert accuracy.between(0.6, 1).all()
 
 
+def test_groups_of_test_rows_take_no_gap_for_a_value(trees: Path) -> None:
+    data = {"file": str(trees), "label": "kind", "test_share": 0.5, "test_groups": "wood"}
+    with pytest.raises(ExperimentError, match=r"data.test_groups needs whole test rows, but \d+ have gaps"):
+        build_measurements(plan(data, "a", "b"), ["a", "b"])
+    groups = build_measurements(plan({**data, "drop": ["height"]}, "a", "b"), ["a", "b"]).test_of("a")
+    assert [group.space.names for group in groups] == [("kind", "girth")] * 3
+
+
 def test_rows_without_a_class_do_not_count_as_the_first(trees: Path) -> None:
     for spec in build_game(plan({"file": str(trees), "label": "kind"}, "a", "b")).specs.values():
         rows = [part for part in spec.data if "kind" in part.space]

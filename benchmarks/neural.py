@@ -97,7 +97,7 @@ def plain_loop(threads: int, steps: int) -> float:
             own = {"x": rows[k][torch.randint(len(rows[k]), (500,), generator=stream)]}
             with torch.no_grad():
                 whole_own, dreamt = net.complete(own, stream, whole), net.generate(500, stream, whole)
-            optimizer = trainers[k]._optimizer
+            optimizer = trainers[k].optimizer
             optimizer.zero_grad()
             loss = -net.log_joint(joined([whole_own, made[1 - k]])).mean()
             taught = joined([dreamt, made[1 - k]])

@@ -311,7 +311,10 @@ class Contexts:
         return [np.zeros_like(symbols), *deeper]
 
     def probabilities(self, ids: Sequence[Ids], symbols: Ids, *, first: bool) -> Array:
-        """p(symbol | context) of each sequence: `[n]`. `first` says whether the symbols begin their sequences."""
+        """p(symbol | context) of each sequence: `[n]`.
+
+        `ids` come from `start` and `step`, `symbols` is `[n]`, and `first` says whether they begin their sequences.
+        """
         no_end = first and not self._has_empty
         p = self._base[symbols]
         if no_end:
@@ -383,6 +386,7 @@ _MOST_SYMBOLS = 10_000_000
 class Spellings:
     """The symbols of words in one script or several: at each place the tuple of the letters that stand there.
 
+    Spellings are categorical variables of one shape `(length,)`, with at least two categories each.
     The last category of a variable is its end symbol; whatever follows the first end symbol is ignored. The last symbol
     is the end of all spellings.
 
@@ -441,6 +445,7 @@ class Spellings:
 
         These are the symbols in `seen` that have the given letters. Where there is none, it is the end of all spellings
         if the given ones have ended, and otherwise the given letters beside every letter of the missing spellings.
+        In `words`, missing spellings count as letter 0.
         """
         spellings = list(zip(self.space.names, self._sizes, self._places, strict=True))
         held = [(size, place) for name, size, place in spellings if name in given]

@@ -230,7 +230,7 @@ class Request(NamedTuple):
     threads: int | None = None
 
     def answer(self) -> Any:
-        """Calls the model. Returns the generated rows, or None of `learn`.
+        """Calls the model. Returns the generated rows, or None for `learn`.
 
         Raises:
             ModelError: the model raised, or gave back something else.

@@ -187,7 +187,8 @@ class Hierarchy(nn.Module):
     ) -> None:
         super().__init__()
         self.latents = dict(latents)
-        self._image, self._label = image.name, "" if label is None else label.name
+        self._image = image.name
+        self._label = "" if label is None else label.name  # read only where there are classes
         self.classes = 0 if label is None else cast("int", label.categories)
         names, bits = list(latents), list(latents.values())
         self._top = names[0]
@@ -258,8 +259,10 @@ class Hierarchy(nn.Module):
 
     def class_logits(self, rows: Rows) -> Tensor:
         """Logits of q(c | x): `[n, classes]`."""
+        if self.labels is None:
+            raise ValueError("this network has no classes")
         image = rows[self._image]
-        logits: Tensor = cast("nn.Module", self.labels)(image.new_empty((len(image), 0)), image)
+        logits: Tensor = self.labels(image.new_empty((len(image), 0)), image)
         return logits
 
     def holds_latents(self, rows: Rows) -> bool:

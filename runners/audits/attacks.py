@@ -9,8 +9,8 @@ from scipy.stats import binomtest
 
 from ...games import Batch, ExponentialFamily, Space
 from .findings import Scores
+from .tables import Matrix
 
-Matrix = NDArray[np.float64]
 _DIMENSIONS = 8
 """Principal components in which densities are estimated."""
 
@@ -31,9 +31,13 @@ class Lens:
     def __init__(self, space: Space, scale: Batch, family: ExponentialFamily | None = None) -> None:
         self.space = space
         self._family = family if family is not None and family.space == space else None
-        self._units = {v.name: _units(v.kind, scale[v.name]) for v in space if v.kind in ("real", "count")}
-        known = self.statistics(scale)
-        self._centre, self._spread = known.mean(axis=0), known.var(axis=0)
+        self._units = {}
+        for v in space:
+            if v.kind in ("real", "count"):
+                deviation = _floats(v.kind, scale[v.name].reshape(len(scale), -1)).std(axis=0)
+                self._units[v.name] = np.where(deviation > 0, deviation, 1.0)
+        statistics = self.statistics(scale)
+        self._centre, self._spread = statistics.mean(axis=0), statistics.var(axis=0)
         self._spread = self._spread + 0.01 * max(float(self._spread.mean()), 1e-12)
 
     def encode(self, batch: Batch) -> Matrix:
@@ -44,10 +48,8 @@ class Lens:
             if v.kind == "categorical":
                 hot = values[:, :, None] == np.arange(v.categories or 1)
                 columns.append(hot.reshape(len(batch), -1).astype(np.float64))
-            elif v.kind == "binary":
-                columns.append(values.astype(np.float64))
             else:
-                columns.append(_plain(v.kind, values) / self._units[v.name])
+                columns.append(_floats(v.kind, values) / self._units.get(v.name, 1.0))  # binary values have no unit
         return np.concatenate(columns, axis=1)
 
     def statistics(self, batch: Batch) -> Matrix:
@@ -57,8 +59,7 @@ class Lens:
     def mean_statistics(self, batch: Batch) -> Matrix:
         """The mean of `statistics` over the rows: `[s]`."""
         if self._family is None:
-            mean: Matrix = self.encode(batch).mean(axis=0)
-            return mean
+            return np.asarray(self.encode(batch).mean(axis=0))
         return np.asarray(self._family.mean_statistics(batch), np.float64)
 
     def trace(self, rows: Batch, mean: Matrix) -> Matrix:
@@ -71,18 +72,12 @@ class Lens:
         2008; C. Dwork et al., Robust Traceability from Trace Amounts, 2015.
         """
         shift = (mean - self._centre) / self._spread
-        found: Matrix = (self.statistics(rows) - self._centre) @ shift
-        return found
+        return (self.statistics(rows) - self._centre) @ shift
 
 
-def _plain(kind: str, values: NDArray[np.generic]) -> Matrix:
-    plain = values.astype(np.float64)
-    return np.log1p(plain) if kind == "count" else plain
-
-
-def _units(kind: str, values: NDArray[np.generic]) -> Matrix:
-    deviation = _plain(kind, values.reshape(len(values), -1)).std(axis=0)
-    return np.where(deviation > 0, deviation, 1.0)
+def _floats(kind: str, values: NDArray[np.generic]) -> Matrix:
+    floats = values.astype(np.float64)
+    return np.log1p(floats) if kind == "count" else floats
 
 
 def nearest(lens: Lens, members: Batch, others: Batch, published: Batch) -> Scores:
@@ -91,8 +86,8 @@ def nearest(lens: Lens, members: Batch, others: Batch, published: Batch) -> Scor
     Source: D. Chen, N. Yu, Y. Zhang and M. Fritz, GAN-Leaks: A Taxonomy of Membership Inference Attacks against
     Generative Models, 2020.
     """
-    there = lens.encode(published)
-    return Scores(*(-distances(lens.encode(rows), there) for rows in (members, others)))
+    synthetic = lens.encode(published)
+    return Scores(*(-distances(lens.encode(rows), synthetic) for rows in (members, others)))
 
 
 def mahalanobis(lens: Lens, members: Batch, others: Batch, published: Batch, label: str | None = None) -> Scores:
@@ -107,12 +102,12 @@ def mahalanobis(lens: Lens, members: Batch, others: Batch, published: Batch, lab
     """
     from sklearn.covariance import LedoitWolf  # not at import: it takes a second
 
-    there, of_there = lens.encode(published), _classes(published, label)
+    synthetic, synthetic_classes = lens.encode(published), _classes(published, label)
     rows = np.concatenate([lens.encode(members), lens.encode(others)])
     classes, score = np.concatenate([_classes(members, label), _classes(others, label)]), np.empty(len(rows))
     for c in np.unique(classes):
-        alike = there[of_there == c]
-        model = LedoitWolf().fit(alike if len(alike) > 1 else there)
+        alike = synthetic[synthetic_classes == c]
+        model = LedoitWolf().fit(alike if len(alike) > 1 else synthetic)
         score[classes == c] = -np.sqrt(model.mahalanobis(rows[classes == c]))
     return Scores(score[: len(members)], score[len(members) :])
 
@@ -133,14 +128,14 @@ def density_ratio(lens: Lens, members: Batch, others: Batch, published: Batch, r
     from sklearn.decomposition import PCA  # not at import: it takes a second
     from sklearn.neighbors import KernelDensity
 
-    there, rows = lens.encode(published), [lens.encode(batch) for batch in (members, others)]
-    solver = "covariance_eigh" if there.shape[1] <= 1000 else "randomized"
-    axes = PCA(min(_DIMENSIONS, *there.shape), whiten=True, svd_solver=solver, random_state=0).fit(there)
-    there, (mine, theirs) = axes.transform(there), [axes.transform(r) for r in rows]
-    compared = rng.permutation(len(theirs)) < (len(theirs) + 1) // 2
-    seen = KernelDensity(bandwidth="scott").fit(there)
-    population = KernelDensity(bandwidth="scott").fit(theirs[~compared])
-    return Scores(*(seen.score_samples(r) - population.score_samples(r) for r in (mine, theirs[compared])))
+    synthetic, rows = lens.encode(published), [lens.encode(batch) for batch in (members, others)]
+    solver = "covariance_eigh" if synthetic.shape[1] <= 1000 else "randomized"
+    axes = PCA(min(_DIMENSIONS, *synthetic.shape), whiten=True, svd_solver=solver, random_state=0).fit(synthetic)
+    synthetic, (private, held_out) = axes.transform(synthetic), [axes.transform(r) for r in rows]
+    compared = rng.permutation(len(held_out)) < (len(held_out) + 1) // 2
+    density = KernelDensity(bandwidth="scott").fit(synthetic)
+    population = KernelDensity(bandwidth="scott").fit(held_out[~compared])
+    return Scores(*(density.score_samples(r) - population.score_samples(r) for r in (private, held_out[compared])))
 
 
 def reconstruction(
@@ -159,17 +154,13 @@ def reconstruction(
         a published row than to any other real row; `distance`: medians to the nearest published row. Each share with
         its 95 % interval by Clopper and Pearson.
     """
-    there = lens.encode(whole)
-    mine, theirs = lens.encode(members), lens.encode(others)
-    real = np.concatenate([mine, theirs])
-    among = distances(real, real, apart=True)
-    to = distances(real, there)
-    close, same = to < among, np.concatenate([copies(members, published), copies(others, published)])
-    m = len(mine)
+    real, m = np.concatenate([lens.encode(members), lens.encode(others)]), len(members)
+    to_published = distances(real, lens.encode(whole))
+    close = to_published < distances(real, real, apart=True)
     return {
-        "copied": {"members": _share(same[:m]), "others": _share(same[m:])},
+        "copied": {"members": _share(copies(members, published)), "others": _share(copies(others, published))},
         "close": {"members": _share(close[:m]), "others": _share(close[m:])},
-        "distance": {"members": float(np.median(to[:m])), "others": float(np.median(to[m:]))},
+        "distance": {"members": float(np.median(to_published[:m])), "others": float(np.median(to_published[m:]))},
     }
 
 
@@ -183,14 +174,13 @@ def _share(hits: NDArray[np.bool_]) -> dict[str, Any]:
 
 def copies(rows: Batch, published: Sequence[Batch]) -> NDArray[np.bool_]:
     """Whether a published row equals each of the rows, in every value: `[n]`."""
-    there = {row for batch in published for row in _bytes(batch, rows.space)}
-    return np.array([row in there for row in _bytes(rows, rows.space)], dtype=bool)
+    published_rows = {row for batch in published for row in _bytes(batch, rows.space)}
+    return np.array([row in published_rows for row in _bytes(rows, rows.space)], dtype=bool)
 
 
 def _bytes(batch: Batch, space: Space) -> list[bytes]:
     flat = [np.ascontiguousarray(batch[v.name].reshape(len(batch), -1)).view(np.uint8) for v in space]
-    joined = np.concatenate(flat, axis=1)
-    return [row.tobytes() for row in joined]
+    return [row.tobytes() for row in np.concatenate(flat, axis=1)]
 
 
 def distances(rows: Matrix, others: Matrix, *, apart: bool = False) -> Matrix:
@@ -204,5 +194,4 @@ def distances(rows: Matrix, others: Matrix, *, apart: bool = False) -> Matrix:
     from sklearn.neighbors import NearestNeighbors  # not at import: it takes a second
 
     search = NearestNeighbors(n_neighbors=1, algorithm="brute").fit(others)
-    found: Matrix = search.kneighbors(None if apart else rows)[0][:, 0]
-    return found
+    return np.asarray(search.kneighbors(None if apart else rows)[0][:, 0])

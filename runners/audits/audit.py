@@ -21,7 +21,7 @@ from ..runs.run import Run
 from ..storage.paths import RunPath
 from .attacks import Lens, density_ratio, distances, mahalanobis, nearest, reconstruction
 from .findings import ATTACKS, Audit, Finding, Scores, auc_bound, budgets_of, concluded, exposed, strength
-from .tables import attack_table, is_table
+from .tables import Matrix, attack_table, is_table
 
 _FARTHEST = 3
 """Greatest distance of an attacker from its victim."""
@@ -103,7 +103,7 @@ def audit_batches(
         with threadpool_limits(1):
             _attack(unit, np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(number,))))
     played = 0
-    if shadows and units:
+    if shadows:
         played = _shadow_attack(experiment, game, units, shadows, seed, notes, on_step)
     elif units:
         notes.append("The likelihood-ratio attack was left out: no shadow games were played.")
@@ -131,7 +131,7 @@ class _Victim:
 
 
 def _victims(experiment: Experiment, game: Game, notes: list[str]) -> list[_Victim]:
-    found = []
+    victims = []
     for index, (player, spec) in enumerate((p, game.specs[p]) for p in game.players):
         if not spec.rows or not spec.holdout or len(spec.holdout) < 2:
             notes.append(f"Player {player} has no rows, or fewer than 2 held out, and is not attacked.")
@@ -141,7 +141,7 @@ def _victims(experiment: Experiment, game: Game, notes: list[str]) -> list[_Vict
         if experiment.audit.canaries:
             own, planted, decoys = canaries_of(experiment, spec, index)
             rows, canaries = (own,), (planted, decoys)
-        space = _common([b.space for b in (*rows, spec.holdout)])
+        space = _common_space([b.space for b in (*rows, spec.holdout)])
         if space is None:
             notes.append(f"No variable is in all rows of player {player}, which is not attacked.")
             continue
@@ -152,8 +152,8 @@ def _victims(experiment: Experiment, game: Game, notes: list[str]) -> list[_Vict
                 f"Some rows of player {player} have gaps, so that the strongest attack, by shadow games, was not tried "
                 "on it."
             )
-        found.append(_Victim(player, spec, members, spec.holdout.restrict(space), canaries, whole))
-    return found
+        victims.append(_Victim(player, spec, members, spec.holdout.restrict(space), canaries, whole))
+    return victims
 
 
 @dataclass(frozen=True, eq=False)
@@ -173,15 +173,9 @@ class _Unit:
     def __str__(self) -> str:
         return f"player {self.victim.player} at distance {self.distance}"
 
-    def whole(self, batches: Sequence[Batch] | None = None) -> Batch:
-        """All rows that arrive; those of other batches if given."""
-        parts = self.published if batches is None else batches
-        return Batch.concatenate([b.restrict(self.lens.space) for b in parts])
-
-    def heard(self, batches: Sequence[Batch] | None = None) -> tuple[Batch, NDArray[np.float64]]:
-        """Rows that arrive, thinned, and the mean statistics of them all; those of other batches if given."""
-        whole = self.whole(batches)
-        return _thinned(whole), self.lens.mean_statistics(whole)
+    def received(self) -> Batch:
+        """All published rows in one batch. It is not kept: those of all units would be large."""
+        return Batch.concatenate([b.restrict(self.lens.space) for b in self.published])
 
 
 def _units(game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim], notes: list[str]) -> list[_Unit]:
@@ -195,7 +189,7 @@ def _units(game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim
         for distance in range(1, _FARTHEST + 1):
             publishers = tuple(p for p in game.players if steps.get(p) == distance - 1 and by_sender.get(p))
             batches = [b for p in publishers for b in by_sender[p]]
-            space = _common([victim.members.space, *(b.space for b in batches)]) if batches else None
+            space = _common_space([victim.members.space, *(b.space for b in batches)]) if batches else None
             if space is None:
                 continue
             members, others = victim.members.restrict(space), victim.others.restrict(space)
@@ -214,18 +208,18 @@ def _units(game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim
 
 def _by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, list[Batch]]:
     """Player → the batches that it published."""
-    found: dict[Hashable, list[Batch]] = {}
+    batches: dict[Hashable, list[Batch]] = {}
     for one in published:
-        found.setdefault(one.sender, []).append(one.batch)
-    return found
+        batches.setdefault(one.sender, []).append(one.batch)
+    return batches
 
 
-def _common(spaces: Sequence[Space]) -> Space | None:
+def _common_space(spaces: Sequence[Space]) -> Space | None:
     """The variables that all have, in the order of the first."""
-    found: Space | None = spaces[0]
+    common: Space | None = spaces[0]
     for space in spaces[1:]:
-        found = None if found is None else found.intersection(space)
-    return found
+        common = None if common is None else common.intersection(space)
+    return common
 
 
 def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
@@ -237,11 +231,11 @@ def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Adds the scores of the attacks that need no shadow games."""
-    lens, sides, (rows, _) = unit.lens, (unit.members, unit.others), unit.heard()
+    lens, sides, received = unit.lens, (unit.members, unit.others), unit.received()
     label = unit.victim.spec.label if unit.victim.spec.label in lens.space else None
-    unit.scores["nearest"] = nearest(lens, *sides, rows)
-    unit.scores["mahalanobis"] = mahalanobis(lens, *sides, _thinned(unit.whole(), _MOST_VARIED), label)
-    unit.scores["density-ratio"] = density_ratio(lens, *sides, rows, rng)
+    unit.scores["nearest"] = nearest(lens, *sides, _thinned(received))
+    unit.scores["mahalanobis"] = mahalanobis(lens, *sides, _thinned(received, _MOST_VARIED), label)
+    unit.scores["density-ratio"] = density_ratio(lens, *sides, _thinned(received), rng)
 
 
 def _shadow_attack(
@@ -256,52 +250,55 @@ def _shadow_attack(
     """Adds the likelihood-ratio attack on the units that it can attack; returns how many games were played."""
     attacked = [unit for unit in units if unit.victim.whole]
     pools = {unit.victim.player: (unit.victim.members, unit.victim.others) for unit in attacked}
-    learned, seen = list[Mapping[Hashable, NDArray[np.bool_]]](), list[list[NDArray[np.float64]]]()
+    learned, statistics = [], []  # an entry a game
     on_step(0, shadows, "shadow games")
     try:
         for number, shadow in enumerate(shadow_games(experiment, game, pools, shadows, seed=seed), 1):
             on_step(number, shadows, f"{number} of {shadows} shadow games")
             by_sender = _by_sender(shadow.batches)
+            heard = {unit: tuple(b for p in unit.publishers for b in by_sender.get(p, [])) for unit in attacked}
             with threadpool_limits(1):
-                heard = [[b for p in unit.publishers for b in by_sender.get(p, [])] for unit in attacked]
-                seen.append([_statistics(unit, batches) for unit, batches in zip(attacked, heard, strict=True)])
+                statistics.append({unit: _statistics(replace(unit, published=heard[unit])) for unit in attacked})
             learned.append(shadow.learned)
     except (ModelError, ValueError) as error:
-        notes.append(f"Shadow games came to an end after {len(seen)} of {shadows} ({type(error).__name__}: {error}).")
-    for k, unit in enumerate(attacked if len(seen) >= _FEWEST_SHADOWS else ()):
-        masks, figures = [masks[unit.victim.player] for masks in learned], [found[k] for found in seen]
-        unit.scores["likelihood-ratio"] = likelihood_ratio(
-            np.stack(masks), np.stack(figures), _statistics(unit), len(unit.members)
-        )
-    return len(seen)
+        why = f"{type(error).__name__}: {error}"
+        notes.append(f"Shadow games came to an end after {len(learned)} of {shadows} ({why}).")
+    if len(learned) >= _FEWEST_SHADOWS:
+        for unit in attacked:
+            masks = np.stack([by_player[unit.victim.player] for by_player in learned])
+            in_shadows = np.stack([by_unit[unit] for by_unit in statistics])
+            unit.scores["likelihood-ratio"] = likelihood_ratio(masks, in_shadows, _statistics(unit), len(unit.members))
+    return len(learned)
 
 
-def _statistics(unit: _Unit, batches: Sequence[Batch] | None = None) -> NDArray[np.float64]:
-    """What the likelihood-ratio attack looks at: the trace in the mean, and the nearest published row: `[n, 2]`."""
-    rows, lens, (published, mean) = Batch.concatenate([unit.members, unit.others]), unit.lens, unit.heard(batches)
-    near = distances(lens.encode(rows), lens.encode(published))
-    return np.stack([lens.trace(rows, mean), -np.log(near + 1e-3)], axis=1)
+def _statistics(unit: _Unit) -> Matrix:
+    """Inputs of the likelihood-ratio attack: each row's trace in the mean, and its nearest published row: `[n, 2]`."""
+    rows, lens, received = Batch.concatenate([unit.members, unit.others]), unit.lens, unit.received()
+    near = distances(lens.encode(rows), lens.encode(_thinned(received)))
+    return np.stack([lens.trace(rows, lens.mean_statistics(received)), -np.log(near + 1e-3)], axis=1)
 
 
 def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
-    """What is known of a unit, once its rows were attacked: canaries, tables and copies are looked at here."""
-    lens, (rows, mean), published = unit.lens, unit.heard(), [b.restrict(unit.lens.space) for b in unit.published]
+    """Sums up the membership attacks on a unit, and adds those on canaries and tables, and the search for copies."""
+    lens, received = unit.lens, unit.received()
+    rows = _thinned(received)
     on_canaries: dict[str, Scores] = {}
     if unit.victim.canaries is not None:
         planted, decoys = (b.restrict(lens.space) for b in unit.victim.canaries)
         on_canaries["nearest"] = nearest(lens, planted, decoys, rows)
+        mean = lens.mean_statistics(received)
         on_canaries["trace"] = Scores(lens.trace(planted, mean), lens.trace(decoys, mean))
     return Finding(
         player=unit.victim.player,
         distance=unit.distance,
         publishers=unit.publishers,
-        rows=sum(map(len, published)),
+        rows=len(received),
         attacks={name: strength(unit.scores[name]) if name in unit.scores else None for name in ATTACKS},
-        reconstruction=reconstruction(lens, unit.members, unit.others, published, rows),
-        canaries=exposed({name: [found] for name, found in on_canaries.items()}),
-        tables=attack_table(unit.members, unit.others, unit.whole(), rng) if is_table(lens.space) else {},
+        reconstruction=reconstruction(lens, unit.members, unit.others, unit.published, rows),
+        canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
+        tables=attack_table(unit.members, unit.others, received, rng) if is_table(lens.space) else {},
         bound=auc_bound(unit.victim.spec),
-        scores={**unit.scores, **{f"canaries, {name}": found for name, found in on_canaries.items()}},
+        scores={**unit.scores, **{f"canaries, {name}": scores for name, scores in on_canaries.items()}},
     )
 
 
@@ -310,7 +307,6 @@ _SHADOW = 1022
 
 _TRIES = 10
 """Draws in a row that may leave a player with rows that its model cannot learn from."""
-Matrix = NDArray[np.float64]
 
 
 @dataclass(frozen=True, eq=False)
@@ -328,12 +324,7 @@ class ShadowGame:
 
 
 def shadow_games(
-    experiment: Experiment,
-    game: Game,
-    pools: Mapping[Hashable, tuple[Batch, Batch]],
-    count: int,
-    *,
-    seed: int,
+    experiment: Experiment, game: Game, pools: Mapping[Hashable, tuple[Batch, Batch]], count: int, *, seed: int
 ) -> Iterator[ShadowGame]:
     """Plays the game again and again, each time with other rows held out, as many as before.
 
@@ -351,54 +342,43 @@ def shadow_games(
         GameError: ten draws in a row left a player with rows that its model cannot learn from.
         ModelError: likewise, as it played.
     """
-    seeds = np.random.SeedSequence(seed, spawn_key=(_SHADOW,))
-    rng = np.random.default_rng(seeds)
-    whole = {player: Batch.concatenate(list(pool)) for player, pool in pools.items()}
-    missed = {player: np.zeros(len(rows), dtype=np.int64) for player, rows in whole.items()}
+    experiment = twin(experiment)
+    rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_SHADOW,)))
+    times_out = {player: np.zeros(sum(map(len, pool)), dtype=np.int64) for player, pool in pools.items()}
     for _ in range(count):
         for attempt in range(1, _TRIES + 1):
-            learned = {player: ~_held_out(missed[player], len(pools[player][1]), rng) for player in whole}
+            learned = {}
+            for player, times in times_out.items():
+                # The rows that were held out least often so far are held out now, by lot among equals.
+                ranks = np.lexsort((rng.random(len(times)), times)).argsort()
+                learned[player] = ranks >= len(pools[player][1])
             try:
-                shadow = int(rng.integers(2**31))
-                batches = _play(experiment, _with_rows(game, pools, whole, learned, shadow), shadow)
+                batches = _play_shadow(experiment, game, pools, learned, int(rng.integers(2**31)))
                 break
             except (GameError, ModelError, ValueError):
                 if attempt == _TRIES:
                     raise
         for player, mask in learned.items():
-            missed[player] += ~mask
+            times_out[player] += ~mask
         yield ShadowGame(learned, batches)
 
 
-def _held_out(missed: NDArray[np.int64], count: int, rng: np.random.Generator) -> NDArray[np.bool_]:
-    """The rows that were held out least often so far, by lot among equals: `[n]`."""
-    chosen = np.lexsort((rng.random(len(missed)), missed))[:count]
-    mask = np.zeros(len(missed), dtype=bool)
-    mask[chosen] = True
-    return mask
-
-
-def _with_rows(
+def _play_shadow(
+    experiment: Experiment,
     game: Game,
     pools: Mapping[Hashable, tuple[Batch, Batch]],
-    whole: Mapping[Hashable, Batch],
     learned: Mapping[Hashable, NDArray[np.bool_]],
     seed: int,
-) -> Game:
+) -> list[PublishedBatch]:
+    """Plays the game with the rows `learned` of each pool as private data, and returns what was published."""
     specs = with_new_noise(game.specs, seed)
-    for player, rows in whole.items():
-        spec = specs[player]
-        mine, mask = spec.parts[0], learned[player]
-        canaries = mine.select(slice(len(pools[player][0]), None))
+    for player, (members, others) in pools.items():
+        rows, mask = Batch.concatenate([members, others]), learned[player]
+        canaries = specs[player].parts[0].select(slice(len(members), None))
         chosen = rows.select(np.flatnonzero(mask))
         data = Batch.concatenate([chosen, canaries]) if len(canaries) else chosen
-        specs[player] = replace(spec, data=data, holdout=rows.select(np.flatnonzero(~mask)))
-    return Game(game.graph, specs, anchored=game.anchored)
-
-
-def _play(experiment: Experiment, game: Game, seed: int) -> list[PublishedBatch]:
-    experiment = twin(experiment)
-    settings = experiment.play
+        specs[player] = replace(specs[player], data=data, holdout=rows.select(np.flatnonzero(~mask)))
+    game, settings = Game(game.graph, specs, anchored=game.anchored), experiment.play
     kept = PublishedBatches.of(game, experiment.audit.batches, experiment.audit.stride)
     options: dict[str, Any] = {**prepare(experiment, game=game, examined=False).options, "every": settings.moves}
     engine = rounds if settings.runner == "rounds" else virtual
@@ -422,7 +402,7 @@ def twin(experiment: Experiment) -> Experiment:
     return experiment_of(experiment.model_dump(mode="json"), settings=settings)
 
 
-def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, told: Matrix, members: int) -> Scores:
+def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matrix, members: int) -> Scores:
     """Log-likelihood ratio of each row having been learned from, against not, under a Gaussian law.
 
     Of each row, statistics in shadow games that learned from it are a + b/2 + noise, in the others a − b/2 + noise. b
@@ -431,7 +411,7 @@ def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, told: Matrix, 
     Arguments:
         learned: `[G, n]`, which game learned from which row.
         shadows: `[G, n, k]`, k statistics of each row in each game.
-        told: `[n, k]`, the same in the run that is attacked.
+        observed: `[n, k]`, the same in the run that is attacked.
         members: how many rows, the first, were learned from in that run.
 
     Source: N. Carlini, S. Chien, M. Nasr, S. Song, A. Terzis and F. Tramèr, Membership Inference Attacks From First
@@ -457,5 +437,5 @@ def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, told: Matrix, 
     weight = between / (between + error)
     shift = weight * difference + (1 - weight) * centre
     middle = np.where(usable[:, None], (mean_in + mean_out) / 2, shadows.mean(axis=0))
-    ratio: Matrix = np.einsum("nk,nk->n", (told - middle) @ np.linalg.inv(noise), shift)
+    ratio: Matrix = np.einsum("nk,nk->n", (observed - middle) @ np.linalg.inv(noise), shift)
     return Scores(ratio[:members], ratio[members:])

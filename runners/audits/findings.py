@@ -12,7 +12,7 @@ from scipy.stats import beta, binom, combine_pvalues, mannwhitneyu, norm, rankda
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
 from ..experiments.experiment import Experiment
-from .tables import TABLE_ATTACKS, TableRisk
+from .tables import TABLE_ATTACKS, Matrix, TableRisk
 
 ATTACKS = ("nearest", "mahalanobis", "density-ratio", "likelihood-ratio")
 """Membership attacks, the last of which needs shadow games."""
@@ -26,7 +26,7 @@ _LEVEL = 0.05
 _SMALLEST = float(np.finfo(np.float64).tiny)
 
 RATES = (0.01, 0.001)
-"""False-positive rates at which the true-positive rate is told."""
+"""False-positive rates at which the true-positive rate is reported."""
 
 Interval = tuple[float, float]
 
@@ -115,12 +115,8 @@ class Budget:
 
     def figures(self) -> dict[str, Any]:
         """For JSON."""
-        return {
-            "epsilon": self.epsilon,
-            "delta": self.delta,
-            "players": [str(p) for p in self.players],
-            "auc_bound": self.auc,
-        }
+        players = [str(p) for p in self.players]
+        return {"epsilon": self.epsilon, "delta": self.delta, "players": players, "auc_bound": self.auc}
 
 
 @dataclass(frozen=True, eq=False)
@@ -140,7 +136,7 @@ class Finding:
             `tables.attack_table`, and for all together `pooled_risk`.
         bound: what the AUC of no attack exceeds on average, by the player's budget: see `auc_bound`; of
             all together the largest; None where one has no bound. It is not that of canaries, which no budget allows.
-        scores: attack → what it said of each row, to be pooled with those of other runs; not among `figures`.
+        scores: attack → its score of each row, to be pooled with those of other runs; not among `figures`.
     """
 
     player: Hashable | None
@@ -220,22 +216,8 @@ class Audit:
         }
 
 
-@dataclass(frozen=True)
-class _Test:
-    """One test: what it is called, whether it is of a table, and its p-value."""
-
-    distance: int
-    words: str
-    of_table: bool
-    p: float
-
-
 def concluded(
-    experiment: Experiment,
-    findings: tuple[Finding, ...],
-    played: int,
-    notes: Sequence[str],
-    budgets: tuple[Budget, ...] = (),
+    experiment: Experiment, findings: tuple[Finding, ...], played: int, notes: list[str], budgets: tuple[Budget, ...]
 ) -> Audit:
     """Pools the players by distance, and tests.
 
@@ -251,38 +233,47 @@ def concluded(
     """
     distances = sorted({f.distance for f in findings})
     together = tuple(_together(d, [f for f in findings if f.distance == d]) for d in distances)
-    tests = [test for found in (*together, *findings) for test in _tests(found)]
-    families = [[k for k, test in enumerate(tests) if test.of_table is kind] for kind in (False, True)]
-    corrected = [1.0] * len(tests)
-    for family in families:
-        for k, value in zip(family, holm([tests[k].p for k in family]), strict=True):
-            corrected[k] = min(1.0, value * sum(map(bool, families)))
-    p, reasons = dict.fromkeys(distances, 1.0), dict[int, tuple[str, ...]]()
-    for distance in distances:
-        here = sorted((c, k) for k, c in enumerate(corrected) if tests[k].distance == distance)
-        p[distance] = min([c for c, _ in here], default=1.0)
-        reasons[distance] = tuple(tests[k].words for c, k in here if c < _LEVEL)
-    leaks = {distance: bool(found) for distance, found in reasons.items()}
+    tests: list[tuple[int, str]] = []  # distance and name
+    families: dict[type, dict[int, float]] = {}  # `Strength` or `TableRisk` → number of the test → p-value
+    for finding in (*together, *findings):
+        who = "all players" if finding.player is None else f"player {finding.player}"
+        for name, result in (strengths(finding) | dict(finding.tables)).items():
+            if result is not None:
+                families.setdefault(type(result), {})[len(tests)] = result.p
+                tests.append((finding.distance, f"{name} of {who}"))
+    corrected = [
+        (value * len(families), number)
+        for family in families.values()
+        for number, value in zip(family, holm(list(family.values())), strict=True)
+    ]
+    p = dict.fromkeys(distances, 1.0)
+    reasons: dict[int, tuple[str, ...]] = dict.fromkeys(distances, ())
+    for value, number in sorted(corrected):
+        distance, name = tests[number]
+        p[distance] = min(p[distance], value)
+        if value < _LEVEL:
+            reasons[distance] += (name,)
+    leaks = {distance: bool(names) for distance, names in reasons.items()}
     settings = experiment.model_dump(mode="json")
     return Audit(experiment.name, findings, together, leaks, p, played, tuple(notes), settings, reasons, budgets)
 
 
-def _together(distance: int, here: Sequence[Finding]) -> Finding:
+def _together(distance: int, findings: Sequence[Finding]) -> Finding:
     """The finding at a distance over all players."""
 
     def pool(attack: str) -> list[Scores]:
-        return [f.scores[attack] for f in here if attack in f.scores]
+        return [f.scores[attack] for f in findings if attack in f.scores]
 
-    risks = {attack: [f.tables[attack] for f in here if f.tables] for attack in TABLE_ATTACKS}
-    bounds = [f.bound for f in here]
+    risks = {attack: [f.tables[attack] for f in findings if f.tables] for attack in TABLE_ATTACKS}
+    bounds = [f.bound for f in findings]
     return Finding(
         player=None,
         distance=distance,
-        publishers=tuple(dict.fromkeys(p for f in here for p in f.publishers)),
-        rows=max(f.rows for f in here),
+        publishers=tuple(dict.fromkeys(p for f in findings for p in f.publishers)),
+        rows=max(f.rows for f in findings),
         attacks={attack: pooled(pool(attack)) for attack in ATTACKS},
         canaries=exposed({attack: pool(f"canaries, {attack}") for attack in ON_CANARIES}),
-        tables={attack: pooled_risk([r for r in found if r is not None]) for attack, found in risks.items() if found},
+        tables={attack: pooled_risk([r for r in each if r is not None]) for attack, each in risks.items() if each},
         bound=None if None in bounds else max(b for b in bounds if b is not None),  # the area is the mean of theirs
     )
 
@@ -290,9 +281,9 @@ def _together(distance: int, here: Sequence[Finding]) -> Finding:
 def exposed(groups: Mapping[str, Sequence[Scores]]) -> dict[str, tuple[Strength, float]]:
     """Attack → its strength on the canaries of all, and their mean exposure in bits; without those of too few."""
     return {
-        name: (found, float(np.mean([exposure(s) for s in scores])))
+        name: (result, float(np.mean([exposure(s) for s in scores])))
         for name, scores in groups.items()
-        if (found := pooled(scores)) is not None
+        if (result := pooled(scores)) is not None
     }
 
 
@@ -310,26 +301,18 @@ def pooled_risk(risks: Sequence[TableRisk]) -> TableRisk | None:
         float(np.mean([getattr(r, name) for r in risks])) for name in ("main", "control", "baseline", "risk")
     )
     # An interval is cut off at −1 and 1, at one end at most of those that say anything.
-    wide = [max(r.interval[1] - r.risk, r.risk - r.interval[0]) for r in risks]
-    reach = float(np.linalg.norm(wide)) / len(risks)
+    half_widths = [max(r.interval[1] - r.risk, r.risk - r.interval[0]) for r in risks]
+    reach = float(np.linalg.norm(half_widths)) / len(risks)
     ends = max(-1.0, risk - reach), min(1.0, risk + reach)
-    told = [max(r.p, _SMALLEST) for r in risks]  # an exact p-value may be too small for a number above 0
-    p = float(combine_pvalues(told, method="fisher").pvalue)
+    ps = [max(r.p, _SMALLEST) for r in risks]  # an exact p-value may be too small for a number above 0
+    p = float(combine_pvalues(ps, method="fisher").pvalue)
     return TableRisk(sum(r.guesses for r in risks), main, control, baseline, risk, ends, p)
 
 
-def _tests(found: Finding) -> list[_Test]:
-    who = "of all players" if found.player is None else f"of player {found.player}"
-    told = {
-        **{name: s.p for name, s in found.attacks.items() if s is not None},
-        **{f"canaries, {name}": s.p for name, (s, _) in found.canaries.items()},
-    }
-    tables = {name: r.p for name, r in found.tables.items() if r is not None}
-    return [
-        _Test(found.distance, f"{name} {who}", of_table, p)
-        for of_table, ps in ((False, told), (True, tables))
-        for name, p in ps.items()
-    ]
+def strengths(finding: Finding) -> dict[str, Strength]:
+    """Attack → its strength, of the membership attacks that had rows enough and of the attacks on canaries."""
+    on_rows = {name: s for name, s in finding.attacks.items() if s is not None}
+    return on_rows | {f"canaries, {name}": s for name, (s, _) in finding.canaries.items()}
 
 
 def budgets_of(game: Game) -> tuple[Budget, ...]:
@@ -339,8 +322,8 @@ def budgets_of(game: Game) -> tuple[Budget, ...]:
         spec = game.specs[player]
         if (budget := spec.private) is not None:
             players.setdefault((budget.epsilon, budget.delta, auc_bound(spec)), []).append(player)
-    found = [Budget(epsilon, delta, tuple(who), auc) for (epsilon, delta, auc), who in players.items()]
-    return tuple(sorted(found, key=lambda b: (b.epsilon, b.delta)))
+    budgets = [Budget(epsilon, delta, tuple(who), auc) for (epsilon, delta, auc), who in players.items()]
+    return tuple(sorted(budgets, key=lambda b: (b.epsilon, b.delta)))
 
 
 def auc_bound(spec: PlayerSpec) -> float | None:
@@ -369,8 +352,8 @@ def auc_bound(spec: PlayerSpec) -> float | None:
 def strength(scores: Scores) -> Strength | None:
     """The strength of an attack on one player's rows; None with fewer than 8 members or 8 others.
 
-    >>> told = strength(Scores(np.arange(50.0) + 100, np.arange(50.0)))
-    >>> told.auc, told.p < 1e-9
+    >>> result = strength(Scores(np.arange(50.0) + 100, np.arange(50.0)))
+    >>> result.auc, result.p < 1e-9
     (1.0, True)
     """
     return pooled([scores])
@@ -392,7 +375,8 @@ def pooled(groups: Sequence[Scores]) -> Strength | None:
         return None
     areas, variances = zip(*map(_area, groups), strict=True)
     auc = float(np.mean(areas))
-    null = [(len(g.members) + len(g.others) + 1) / (12 * len(g.members) * len(g.others)) for g in groups]
+    sizes = [(len(g.members), len(g.others)) for g in groups]
+    null = [(m + n + 1) / (12 * m * n) for m, n in sizes]  # variance of each area if the attack only guesses
     null_spread = float(np.sqrt(np.sum(null)) / len(groups))
     if len(groups) == 1:
         p = float(mannwhitneyu(groups[0].members, groups[0].others, alternative="greater").pvalue)
@@ -400,16 +384,16 @@ def pooled(groups: Sequence[Scores]) -> Strength | None:
         p = float(norm.sf((auc - 0.5) / null_spread))
     members = np.concatenate([g.members for g in groups])
     others = np.concatenate([g.others for g in groups])
-    told = {rate: _rate(members, others, rate) for rate in RATES}
+    estimates = {rate: _rate(members, others, rate) for rate in RATES}
     return Strength(
-        len(members),
-        len(others),
-        auc,
-        _interval(auc, float(np.sum(variances)) / len(groups) ** 2, [(len(g.members), len(g.others)) for g in groups]),
-        {rate: None if found is None else found[0] for rate, found in told.items()},
-        {rate: None if found is None else found[1] for rate, found in told.items()},
-        p,
-        min(1.0, 0.5 + float(norm.ppf(0.95) + norm.ppf(0.8)) * null_spread),
+        members=len(members),
+        others=len(others),
+        auc=auc,
+        auc_interval=_interval(auc, float(np.sum(variances)) / len(groups) ** 2, sizes),
+        rates={rate: share for rate, (share, _) in estimates.items()},
+        rate_intervals={rate: interval for rate, (_, interval) in estimates.items()},
+        p=p,
+        visible=min(1.0, 0.5 + float(norm.ppf(0.95) + norm.ppf(0.8)) * null_spread),
     )
 
 
@@ -446,7 +430,7 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> 
     Mann–Whitney Statistic, Part 2, 2006 (method 5).
     """
 
-    def lacking(x: float) -> float:
+    def excess(x: float) -> float:
         """How far from the area an area of x is, beyond what chance allows."""
         spread = sum(
             x * (1 - x) * (1 + ((m + n) / 2 - 1) * ((1 - x) / (2 - x) + x / (1 + x))) / (m * n) for m, n in sizes
@@ -454,8 +438,8 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> 
         return abs(auc - x) - _Z * float(np.sqrt(spread)) / len(sizes)
 
     inside = min(max(auc, _EDGE), 1 - _EDGE)
-    low = 0.0 if auc <= _EDGE else float(brentq(lacking, 0.0, inside))
-    high = 1.0 if auc >= 1 - _EDGE else float(brentq(lacking, inside, 1.0))
+    low = 0.0 if auc <= _EDGE else float(brentq(excess, 0.0, inside))
+    high = 1.0 if auc >= 1 - _EDGE else float(brentq(excess, inside, 1.0))
     if variance == 0 or inside != auc:
         return low, high
     logit, reach = np.log(auc / (1 - auc)), _Z * np.sqrt(variance) / (auc * (1 - auc))
@@ -463,7 +447,7 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> 
     return min(low, float(ends[0])), max(high, float(ends[1]))
 
 
-def _rate(members: NDArray[np.float64], others: NDArray[np.float64], rate: float) -> tuple[float, Interval] | None:
+def _rate(members: Matrix, others: Matrix, rate: float) -> tuple[float | None, Interval | None]:
     """Share of members above a threshold that `rate` of the others' law exceeds, and its interval.
 
     The k-th largest of n others is exceeded by a share of their law that follows Beta(k, n + 1 − k). For the figure k
@@ -472,7 +456,7 @@ def _rate(members: NDArray[np.float64], others: NDArray[np.float64], rate: float
     """
     m, n, k = len(members), len(others), int(len(others) * rate + 1e-9)
     if k < 1:
-        return None
+        return None, None
     falling, rising = np.sort(others)[::-1], np.sort(members)
     low, high = 0.0, 1.0
     strict = max(int(binom.ppf(_DOUBT / 4, n, rate)), 1)
@@ -485,8 +469,8 @@ def _rate(members: NDArray[np.float64], others: NDArray[np.float64], rate: float
         left = _DOUBT / 2 - float(binom.sf(lax - 1, n, rate))
         hits = m - int(np.searchsorted(rising, falling[lax - 1], "left"))
         high = float(beta.isf(left, hits + 1, m - hits)) if hits < m else 1.0
-    found = 1 - int(np.searchsorted(rising, falling[k - 1], "right")) / m
-    return found, (low, high)
+    share = 1 - int(np.searchsorted(rising, falling[k - 1], "right")) / m
+    return share, (low, high)
 
 
 def exposure(scores: Scores) -> float:

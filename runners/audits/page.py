@@ -1,19 +1,20 @@
 """An audit in words, as a picture and as a page."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import numpy as np
 
 from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts
-from ..reports.frame import render_page, svg_markup
+from ..reports.frame import MOST_ROWS, render_page, svg_markup
+from ..reports.numbers import number_text, with_interval
 from ..runs.run import RunDirectoryError, versions
 from ..storage.formats import FORMAT
 from ..storage.paths import RunPath, finite, run_path, write_whole
-from .findings import RATES, Audit, Budget, Finding, Strength
+from .findings import RATES, Audit, Budget, Finding, Strength, strengths
 
-_MOST_ROWS, _MOST_REASONS, _MOST_NAMES = 1_000, 3, 5
+_MOST_REASONS, _MOST_NAMES = 3, 5
 
 
 def write_audit(directory: RunPath | str, audit: Audit) -> tuple[RunPath, RunPath]:
@@ -41,109 +42,100 @@ def _page(audit: Audit) -> str:
     """The verdict, a picture and tables that sort, in the frame of a report."""
     figure = draw_audit(audit)
     title = "AUC of each attack on all players together, with 95 % intervals, by distance; 0.5 is a guess"
-    untold = any(s.rates[r] is None for f in audit.players for s in f.attacks.values() if s for r in RATES)
+    dashes = any(s.rates[r] is None for f in audit.players for s in f.attacks.values() if s for r in RATES)
     bounded = ["at most, by ε"] if audit.budgets else []
     return render_page(
         "audit_page.html",
-        scripts=["report_table.js"],
         picture=None if figure is None else svg_markup(figure, title, "audit"),
         picture_title=title,
-        told="; –: too few rows held out" if untold else "",
-        data=None,
+        dash_note="; –: too few rows held out" if dashes else "",
         settings=dict(audit.settings),
-        settings_title="The experiment, every default written out",
         about={"versions": versions()},
         notes=[],
         name=f"Audit of {audit.name}",
         outcome="leak" if any(audit.leaks.values()) else "no leak found",
         lines=audit_lines(audit),
         columns=["AUC", "95 %", *bounded, *(f"TPR at {rate:.1%} FPR" for rate in RATES), "members", "others", "p"],
-        together=[row for found in audit.together for row in _rows(found, bool(bounded))],
-        players=[row for found in audit.players for row in _rows(found, bool(bounded))][:_MOST_ROWS],
-        rebuilt=[_rebuilt(found) for found in audit.players if found.reconstruction is not None][:_MOST_ROWS],
-        tables=[row for found in (*audit.together, *audit.players) for row in _risks(found)][:_MOST_ROWS],
+        together=list(_attack_rows(audit.together, bool(bounded))),
+        players=list(_attack_rows(audit.players, bool(bounded)))[:MOST_ROWS],
+        rebuilt=list(_copy_rows(audit.players))[:MOST_ROWS],
+        tables=list(_risk_rows([*audit.together, *audit.players]))[:MOST_ROWS],
         shadows=audit.shadows,
     )
 
 
-def _rows(found: Finding, bounded: bool) -> list[list[str]]:
-    """The attacks of a finding, with a column for its bound or without."""
-    who = "all" if found.player is None else str(found.player)
-    head = [who, str(found.distance)]
-    most = "–" if found.bound is None else f"{found.bound:.3f}"
-    rows = [[*head, name, *_cells(s, [most] if bounded else [])] for name, s in found.attacks.items() if s is not None]
-    return rows + [
-        [*head, f"{name}, canaries ({bits:+.2f} bits)", *_cells(s, ["–"] if bounded else [])]
-        for name, (s, bits) in found.canaries.items()
-    ]
+def _attack_rows(findings: Sequence[Finding], bounded: bool) -> Iterator[list[Any]]:
+    """A row for each membership attack, with a column for the bound on its AUC or without."""
+    for f in findings:
+        attacks = [(name, s, f.bound) for name, s in f.attacks.items() if s is not None]
+        attacks += [(f"{name}, canaries ({bits:+.2f} bits)", s, None) for name, (s, bits) in f.canaries.items()]
+        for name, s, bound in attacks:
+            low, high = s.auc_interval
+            area = [f"{s.auc:.3f}", f"{low:.3f}–{high:.3f}", *([number_text(bound, ".3f")] if bounded else [])]
+            rates = [with_interval(s.rates[rate], s.rate_intervals[rate]) for rate in RATES]
+            yield [_victim(f), f.distance, name, *area, *rates, s.members, s.others, f"{s.p:.2g}"]
 
 
-def _cells(s: Strength, bound: list[str]) -> list[str]:
-    rates = [_told(s.rates[rate], s.rate_intervals[rate]) for rate in RATES]
-    interval = f"{s.auc_interval[0]:.3f}–{s.auc_interval[1]:.3f}"
-    return [f"{s.auc:.3f}", interval, *bound, *rates, str(s.members), str(s.others), f"{s.p:.2g}"]
+def _risk_rows(findings: Sequence[Finding]) -> Iterator[list[Any]]:
+    for f in findings:
+        for name, r in f.tables.items():
+            if r is not None:
+                shares = [f"{share:.1%}" for share in (r.main, r.control, r.baseline)]
+                risk = with_interval(r.risk, r.interval)
+                yield [_victim(f), f.distance, name, risk, *shares, r.guesses, f"{r.p:.2g}"]
 
 
-def _risks(found: Finding) -> list[list[str]]:
-    head = ["all" if found.player is None else str(found.player), str(found.distance)]
-    return [
-        [
-            *head,
-            name,
-            _told(r.risk, r.interval),
-            *(f"{share:.1%}" for share in (r.main, r.control, r.baseline)),
-            str(r.guesses),
-            f"{r.p:.2g}",
-        ]
-        for name, r in found.tables.items()
-        if r is not None
-    ]
+def _copy_rows(findings: Sequence[Finding]) -> Iterator[list[Any]]:
+    sides = ("members", "others")
+    for f in findings:
+        if f.reconstruction is not None:
+            shares = [with_interval(**f.reconstruction[key][side]) for key in ("copied", "close") for side in sides]
+            yield [_victim(f), f.distance, *shares, *(f"{f.reconstruction['distance'][side]:.3g}" for side in sides)]
 
 
-def _rebuilt(found: Finding) -> list[str]:
-    told: Any = found.reconstruction
-    shares = [_told(**told[key][side]) for key in ("copied", "close") for side in ("members", "others")]
-    medians = [f"{told['distance'][side]:.3g}" for side in ("members", "others")]
-    return [str(found.player), str(found.distance), *shares, *medians]
+def _victim(finding: Finding) -> str:
+    return "all" if finding.player is None else str(finding.player)
 
 
 def audit_lines(audit: Audit) -> list[str]:
     """The verdict, in sentences: for each distance whether a leak was found, by what, and with which uncertainty."""
     lines = []
-    for found in audit.together:
-        told = {name: s for name, s in found.attacks.items() if s is not None}
-        where = f"distance {found.distance}"
-        if not told:
+    for finding in audit.together:
+        attacks = {name: s for name, s in finding.attacks.items() if s is not None}
+        where = f"distance {finding.distance}"
+        if not attacks:
             lines.append(f"{where}: too few rows to say anything")
             continue
-        name, best = max(told.items(), key=lambda item: item[1].auc_interval[0])
-        most = "" if found.bound is None else f", at most {found.bound:.3f} by ε"
-        measured = f"{name} attack: {_area(best)}{most}{_rates(best)}"
-        if audit.leaks[found.distance]:
-            lines.append(f"{where}: LEAK (p = {audit.p[found.distance]:.2g}, corrected); strongest is the {measured}")
+        name, best = max(attacks.items(), key=lambda item: item[1].auc_interval[0])
+        measured = f"{name} attack: {_strength_text(best, finding.bound)}"
+        p = f"p = {audit.p[finding.distance]:.2g}, corrected"
+        if audit.leaks[finding.distance]:
+            lines.append(f"{where}: LEAK ({p}); strongest is the {measured}")
         else:
-            lines.append(
-                f"{where}: no leak found (p = {audit.p[found.distance]:.2g}, corrected); {measured}; an AUC below "
-                f"{best.visible:.3f} would likely have gone unseen"
-            )
-        if reasons := audit.reasons.get(found.distance, ()):
+            power = f"an AUC below {best.visible:.3f} would likely have gone unseen"
+            lines.append(f"{where}: no leak found ({p}); {measured}; {power}")
+        if reasons := audit.reasons.get(finding.distance, ()):
             more = f" and {len(reasons) - _MOST_REASONS} more tests" if len(reasons) > _MOST_REASONS else ""
             lines.append(f"{where}: found by {'; '.join(reasons[:_MOST_REASONS])}{more}")
-        for attack, (strength, bits) in found.canaries.items():
-            lines.append(f"{where}: canaries, {attack}: {_area(strength)}{_rates(strength)}, exposure {bits:+.2f} bits")
-    lines += [*map(_promised, audit.budgets), *_copied(audit)]
+        for attack, (strength, bits) in finding.canaries.items():
+            lines.append(f"{where}: canaries, {attack}: {_strength_text(strength)}, exposure {bits:+.2f} bits")
+    lines += [*map(_budget_line, audit.budgets), *_copy_lines(audit)]
     risks = [(r, f, name) for f in audit.players for name, r in f.tables.items() if r is not None]
     if risks:
-        risk, found, name = max(risks, key=lambda item: item[0].interval[0])
+        risk, finding, name = max(risks, key=lambda item: item[0].interval[0])
         lines.append(
-            f"tables, greatest risk: {name}, of player {found.player} at distance {found.distance}: "
-            f"{_told(risk.risk, risk.interval)} beyond what rows held out tell, "
+            f"tables, greatest risk: {name}, of player {finding.player} at distance {finding.distance}: "
+            f"{with_interval(risk.risk, risk.interval)} beyond what rows held out tell, "
             f"p = {risk.p:.2g} before correction"
         )
-    return [*lines, *_untold(audit.together), *audit.notes]
+    pooled = [s for f in audit.together for s in f.attacks.values() if s is not None]
+    if missing := [rate for rate in RATES if any(s.rates[rate] is None for s in pooled)]:
+        needs = " and ".join(f"{round(1 / rate):,} for {rate:.1%}" for rate in missing)
+        lines.append(f"TPR is told where there are rows enough held out, {needs} FPR")
+    return [*lines, *audit.notes]
 
 
-def _promised(budget: Budget) -> str:
+def _budget_line(budget: Budget) -> str:
     """What a budget says of the attacks."""
     names = ", ".join(map(str, budget.players[:_MOST_NAMES]))
     more = f" and {len(budget.players) - _MOST_NAMES} more" if len(budget.players) > _MOST_NAMES else ""
@@ -155,26 +147,18 @@ def _promised(budget: Budget) -> str:
     return f"budget of {who}: ε = {budget.epsilon:g}, δ = {budget.delta:g}; {bound}"
 
 
-def _copied(audit: Audit) -> list[str]:
+def _copy_lines(audit: Audit) -> list[str]:
     """The player most of whose rows were published as they are, if more than chance explains: intervals are apart."""
-    told = [(f.player, (f.reconstruction or {})["copied"]) for f in audit.players if f.distance == 1]
-    known = [(who, both) for who, both in told if None not in (both["members"]["share"], both["others"]["share"])]
-    found = [(who, both) for who, both in known if both["members"]["interval"][0] > both["others"]["interval"][1]]
-    if not found:
+    copies = [(f.player, (f.reconstruction or {})["copied"]) for f in audit.players if f.distance == 1]
+    copies = [(who, both) for who, both in copies if None not in (both["members"]["share"], both["others"]["share"])]
+    leaks = [(who, both) for who, both in copies if both["members"]["interval"][0] > both["others"]["interval"][1]]
+    if not leaks:
         return []
-    who, both = max(found, key=lambda item: item[1]["members"]["share"])
+    who, both = max(leaks, key=lambda item: item[1]["members"]["share"])
     return [
-        f"published as they are, most of player {who}: {_told(**both['members'])} of its private rows, "
-        f"beside {_told(**both['others'])} of rows that no player learned from"
+        f"published as they are, most of player {who}: {with_interval(**both['members'])} of its private rows, "
+        f"beside {with_interval(**both['others'])} of rows that no player learned from"
     ]
-
-
-def _untold(findings: Sequence[Finding]) -> list[str]:
-    """Which rates some attacks have too few rows for, said once."""
-    told = [s for f in findings for s in f.attacks.values() if s is not None]
-    missing = [rate for rate in RATES if any(s.rates[rate] is None for s in told)]
-    needs = " and ".join(f"{round(1 / rate):,} for {rate:.1%}" for rate in missing)
-    return [f"TPR is told where there are rows enough held out, {needs} FPR"] if missing else []
 
 
 @plain_texts
@@ -184,11 +168,9 @@ def draw_audit(audit: Audit) -> Picture | None:
     A dashed line is a guess; thick lines above are what budgets of privacy allow, where all players have one.
     """
     shown: dict[str, list[tuple[int, Strength]]] = {}
-    for found in audit.together:
-        told = {**found.attacks, **{f"canaries, {name}": s for name, (s, _) in found.canaries.items()}}
-        for name, s in told.items():
-            if s is not None:
-                shown.setdefault(name, []).append((found.distance, s))
+    for finding in audit.together:
+        for name, s in strengths(finding).items():
+            shown.setdefault(name, []).append((finding.distance, s))
     if not shown:
         return None
     figure, (panel,) = new_picture(6.4, 3.6)
@@ -196,16 +178,9 @@ def draw_audit(audit: Audit) -> Picture | None:
     offsets = (np.arange(len(shown)) - (len(shown) - 1) / 2) * 0.6 / len(shown)  # attacks stand side by side
     for k, (name, points) in enumerate(shown.items()):
         areas, ends = np.array([s.auc for _, s in points]), np.array([s.auc_interval for _, s in points])
-        panel.errorbar(
-            [distance + offsets[k] for distance, _ in points],
-            areas,
-            yerr=np.maximum(0.0, [areas - ends[:, 0], ends[:, 1] - areas]),
-            color=COLOURS[k],
-            marker=MARKS[k],
-            linestyle="none",
-            capsize=3,
-            label=name,
-        )
+        x = [distance + offsets[k] for distance, _ in points]
+        bars = np.maximum(0.0, [areas - ends[:, 0], ends[:, 1] - areas])
+        panel.errorbar(x, areas, yerr=bars, color=COLOURS[k], marker=MARKS[k], linestyle="none", capsize=3, label=name)
     if bounds := [(f.bound, f.distance - 0.45, f.distance + 0.45) for f in audit.together if f.bound is not None]:
         panel.hlines(*zip(*bounds, strict=True), color=COLOURS[6], linewidth=3, label="at most, by ε")
     low, high = panel.get_ylim()
@@ -216,16 +191,12 @@ def draw_audit(audit: Audit) -> Picture | None:
     return figure
 
 
-def _told(share: float | None, interval: Sequence[float] | None) -> str:
-    """A share with its interval; a dash where it is not known."""
-    return "–" if share is None or interval is None else f"{share:.1%} ({interval[0]:.1%}–{interval[1]:.1%})"
-
-
-def _area(s: Strength) -> str:
-    return f"AUC {s.auc:.3f} ({s.auc_interval[0]:.3f}–{s.auc_interval[1]:.3f})"
-
-
-def _rates(s: Strength) -> str:
-    """The rates that are known, each after a comma."""
-    known = [rate for rate in RATES if s.rates[rate] is not None]
-    return "".join(f", TPR {_told(s.rates[rate], s.rate_intervals[rate])} at {rate:.1%} FPR" for rate in known)
+def _strength_text(s: Strength, bound: float | None = None) -> str:
+    """The AUC, its bound if there is one, and the true-positive rates that could be estimated."""
+    text = f"AUC {with_interval(s.auc, s.auc_interval, '.3f')}"
+    if bound is not None:
+        text += f", at most {bound:.3f} by ε"
+    for rate in RATES:
+        if s.rates[rate] is not None:
+            text += f", TPR {with_interval(s.rates[rate], s.rate_intervals[rate])} at {rate:.1%} FPR"
+    return text

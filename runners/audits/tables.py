@@ -118,52 +118,50 @@ def attack_table(
         return dict.fromkeys(TABLE_ATTACKS)
     scale = np.concatenate([members.matrix(), others.matrix()]).std(axis=0)
     ordered = np.concatenate([np.full(v.size, v.kind in ("real", "count")) for v in members.space])
-    there = _Table(np.unique(published.matrix(), axis=0), ordered, np.where(scale > 0, scale, 1.0))
-    mine, theirs = (rows.select(rng.permutation(len(rows))[:n]).matrix() for rows in (members, others))
-    single = [_singled_out(found, mine, theirs, there, rng) for found in (_rare(there, rng), _corners(there, rng))]
-    rest = [attack(mine, theirs, there, rng) for attack in (_linked, _inferred)]
+    table = _Table(np.unique(published.matrix(), axis=0), ordered, np.where(scale > 0, scale, 1.0))
+    # Targets, `[2, n, d]`, and the hits on them, `[2, guesses]`, are of private rows first, then of rows held out.
+    targets = np.stack([rows.select(rng.permutation(len(rows))[:n]).matrix() for rows in (members, others)])
+    single = [_singled_out(predicates, targets, table, rng) for predicates in (_rare(table, rng), _corners(table, rng))]
+    rest = [_linked(targets, table, rng), _inferred(targets, table, rng)]
     return dict(zip(TABLE_ATTACKS, [*single, *rest], strict=True))
 
 
 # --- singling out -------------------------------------------------------------------------------------------------
 
 
-def _rare(there: _Table, rng: np.random.Generator) -> list[_Predicate]:
+def _rare(table: _Table, rng: np.random.Generator) -> list[_Predicate]:
     """A value of one column that one published row has, or the end of what all have."""
-    found: list[_Predicate] = []
-    for k, column in enumerate(there.rows.T):
+    rare: list[_Predicate] = []
+    for k, column in enumerate(table.rows.T):
         values, counts = np.unique(column, return_counts=True)
-        if there.ordered[k]:
-            found += [[(k, "<=", values[0])]] * int(counts[0] == 1) + [[(k, ">=", values[-1])]] * int(counts[-1] == 1)
+        if table.ordered[k]:
+            rare += [[(k, "<=", values[0])]] * int(counts[0] == 1) + [[(k, ">=", values[-1])]] * int(counts[-1] == 1)
         else:
-            found += [[(k, "==", v)] for v in values[counts == 1]]
-    return [found[i] for i in rng.permutation(len(found))[:_PREDICATES]]
+            rare += [[(k, "==", v)] for v in values[counts == 1]]
+    return [rare[i] for i in rng.permutation(len(rare))[:_PREDICATES]]
 
 
-def _corners(there: _Table, rng: np.random.Generator) -> list[_Predicate]:
+def _corners(table: _Table, rng: np.random.Generator) -> list[_Predicate]:
     """What three columns of a published row are, of numbers beyond the median; those that hold for that row alone."""
-    middle, found = np.median(there.rows, axis=0), []
+    middle, predicates = np.median(table.rows, axis=0), []
     for _ in range(5 * _PREDICATES):
-        row = there.rows[rng.integers(len(there.rows))]
+        row = table.rows[rng.integers(len(table.rows))]
         columns = rng.choice(len(row), _TOGETHER, replace=False)
-        signs = [(">=" if row[k] > middle[k] else "<=") if there.ordered[k] else "==" for k in columns]
+        signs = [(">=" if row[k] > middle[k] else "<=") if table.ordered[k] else "==" for k in columns]
         predicate = [(int(k), sign, float(row[k])) for k, sign in zip(columns, signs, strict=True)]
-        if _holds(predicate, there.rows).sum() == 1:
-            found.append(predicate)
-        if len(found) == _PREDICATES:
+        if _holds(predicate, table.rows).sum() == 1:
+            predicates.append(predicate)
+        if len(predicates) == _PREDICATES:
             break
-    return found
+    return predicates
 
 
-def _naive(predicates: list[_Predicate], there: _Table, rng: np.random.Generator) -> list[_Predicate]:
-    """The same columns with signs and values of their own, each value that of any published row."""
-    rows = there.rows
+def _naive(predicate: _Predicate, table: _Table, rng: np.random.Generator) -> _Predicate:
+    """The same columns with random signs, and each with the value of a random published row."""
+    rows = table.rows
     return [
-        [
-            (k, str(rng.choice(["<=", ">="])) if there.ordered[k] else "==", float(rows[rng.integers(len(rows)), k]))
-            for k, _, _ in predicate
-        ]
-        for predicate in predicates
+        (k, str(rng.choice(["<=", ">="])) if table.ordered[k] else "==", float(rows[rng.integers(len(rows)), k]))
+        for k, _, _ in predicate
     ]
 
 
@@ -176,23 +174,22 @@ def _holds(predicate: _Predicate, rows: Matrix) -> Hits:
 
 
 def _singled_out(
-    predicates: list[_Predicate], mine: Matrix, theirs: Matrix, there: _Table, rng: np.random.Generator
+    predicates: list[_Predicate], targets: Matrix, table: _Table, rng: np.random.Generator
 ) -> TableRisk | None:
     if len(predicates) < _FEWEST:
         return None
-    both, n = np.concatenate([mine, theirs]), len(mine)
+    both, n = np.concatenate(targets), targets.shape[1]
     holds = np.stack([_holds(predicate, both) for predicate in predicates]).astype(np.float32)
-    right = [holds[:, half].sum(axis=1) == 1 for half in (slice(n), slice(n, None))]
-    naive = [_holds(predicate, mine).sum() == 1 for predicate in _naive(predicates, there, rng)]
-    seen = int(right[0].sum()) - int(right[1].sum())
-    apart = _dealt(holds, n, _PERMUTATIONS, rng)
-    above, count = int((apart >= seen).sum()), _PERMUTATIONS
-    if above == 0:
-        above, count = int((_dealt(holds, n, _MORE_PERMUTATIONS, rng) >= seen).sum()), count + _MORE_PERMUTATIONS
+    halves = holds[:, :n], holds[:, n:]
+    hits = np.stack([half.sum(axis=1) == 1 for half in halves])
+    naive = np.array([_holds(_naive(predicate, table, rng), targets[0]).sum() == 1 for predicate in predicates])
+    observed = int(hits[0].sum()) - int(hits[1].sum())
+    null = _permuted(holds, n, _PERMUTATIONS, rng)
+    if null.max() < observed:
+        null = np.concatenate([null, _permuted(holds, n, _MORE_PERMUTATIONS, rng)])
+    p = (1 + int((null >= observed).sum())) / (1 + len(null))
     # Predicates of one column seldom overlap, and the jackknife is crude for so few.
-    several = len(predicates[0]) > 1
-    doubts = [_jackknife(holds[:, half]) if several else 0.0 for half in (slice(n), slice(n, None))]
-    return _risk(right[0], right[1], np.array(naive), (1 + above) / (1 + count), doubts)
+    return _risk(hits, naive, p, [_jackknife(half) if len(predicates[0]) > 1 else 0.0 for half in halves])
 
 
 def _jackknife(holds: NDArray[np.float32]) -> float:
@@ -205,104 +202,89 @@ def _jackknife(holds: NDArray[np.float32]) -> float:
     return float(np.sqrt(_Z2 * (len(without) - 1) * without.var())) / len(holds)
 
 
-def _dealt(holds: NDArray[np.float32], n: int, count: int, rng: np.random.Generator) -> NDArray[np.int64]:
+def _permuted(holds: NDArray[np.float32], n: int, count: int, rng: np.random.Generator) -> NDArray[np.int64]:
     """Samples the permutation distribution of right guesses on private rows minus those on the others.
 
     Guesses are not independent, as predicates overlap. `holds`, `[predicates, 2n]`, is which predicate holds for which
     of the 2n rows, n of which are private; of rows for which none holds it does not matter which they are.
     """
     touched = holds[:, holds.any(axis=0)]
-    found, step = np.empty(count, dtype=np.int64), max(1, _BLOCK // max(1, touched.shape[1]))
+    differences, step = np.empty(count, dtype=np.int64), max(1, _BLOCK // max(1, touched.shape[1]))
     for start in range(0, count, step):
         size = min(step, count - start)
-        mine = rng.hypergeometric(n, n, touched.shape[1], size=size)
+        private_counts = rng.hypergeometric(n, n, touched.shape[1], size=size)
         order = rng.permuted(np.tile(np.arange(touched.shape[1]), (size, 1)), axis=1)
-        private = (order < mine[:, None]).T.astype(np.float32)
+        private = (order < private_counts[:, None]).T.astype(np.float32)
         hits = touched @ private
         rest = touched.sum(axis=1, keepdims=True) - hits
-        found[start : start + size] = (hits == 1).sum(axis=0) - (rest == 1).sum(axis=0)
-    return found
+        differences[start : start + size] = (hits == 1).sum(axis=0) - (rest == 1).sum(axis=0)
+    return differences
 
 
 # --- linkability and inference ------------------------------------------------------------------------------------
 
 
-def _linked(mine: Matrix, theirs: Matrix, there: _Table, rng: np.random.Generator) -> TableRisk | None:
+def _linked(targets: Matrix, table: _Table, rng: np.random.Generator) -> TableRisk:
     """Each of some splits of the columns is tried on a share of the rows."""
-    d, n = there.rows.shape[1], len(mine)
-    right = [np.zeros(n, dtype=bool), np.zeros(n, dtype=bool)]
+    _, n, d = targets.shape
+    hits = np.zeros((2, n), dtype=bool)
     for part in range(_SPLITS):
-        order = rng.permutation(d)
-        halves = order[: d // 2], order[d // 2 :]
-        for rows, found in zip((mine, theirs), right, strict=True):
-            one, other = (_nearest(rows[part::_SPLITS], there, half) for half in halves)
-            found[part::_SPLITS] = one == other
-    naive = rng.random(n) < 1 / len(there.rows)
-    return _risk(right[0], right[1], naive, _exact(right[0], right[1]))
+        left, right = np.split(rng.permutation(d), [d // 2])
+        for side, rows in enumerate(targets[:, part::_SPLITS]):
+            hits[side, part::_SPLITS] = _nearest(rows, table, left) == _nearest(rows, table, right)
+    naive = rng.random(n) < 1 / len(table.rows)
+    return _risk(hits, naive, _fisher_p(hits))
 
 
-def _inferred(mine: Matrix, theirs: Matrix, there: _Table, rng: np.random.Generator) -> TableRisk | None:
+def _inferred(targets: Matrix, table: _Table, rng: np.random.Generator) -> TableRisk:
     """Each column is guessed of a share of the rows."""
-    d, n = there.rows.shape[1], len(mine)
-    right = [np.zeros(n, dtype=bool), np.zeros(n, dtype=bool)]
-    naive, order = np.zeros(n, dtype=bool), rng.permutation(d)
-    for part, k in enumerate(order):
-        known = np.delete(np.arange(d), k)
-        near = _NEAR * there.scale[k] if there.ordered[k] else 0.0
-        for rows, found in zip((mine, theirs), right, strict=True):
-            targets = rows[part::d]
-            if len(targets):
-                guessed = there.rows[_nearest(targets, there, known), k]
-                found[part::d] = np.abs(guessed - targets[:, k]) <= near
-        targets = mine[part::d]
-        naive[part::d] = np.abs(there.rows[rng.integers(len(there.rows), size=len(targets)), k] - targets[:, k]) <= near
-    return _risk(right[0], right[1], naive, _exact(right[0], right[1]))
+    _, n, d = targets.shape
+    hits, naive = np.zeros((2, n), dtype=bool), np.zeros(n, dtype=bool)
+    for part, k in enumerate(rng.permutation(d)[:n]):
+        given, column, truth = np.delete(np.arange(d), k), table.rows[:, k], targets[:, part::d, k]
+        tolerance = _NEAR * table.scale[k] if table.ordered[k] else 0.0
+        guesses = np.stack([column[_nearest(rows, table, given)] for rows in targets[:, part::d]])
+        hits[:, part::d] = np.abs(guesses - truth) <= tolerance
+        naive[part::d] = np.abs(column[rng.integers(len(column), size=truth.shape[1])] - truth[0]) <= tolerance
+    return _risk(hits, naive, _fisher_p(hits))
 
 
-def _nearest(rows: Matrix, there: _Table, columns: NDArray[np.int64]) -> NDArray[np.int64]:
+def _nearest(rows: Matrix, table: _Table, columns: NDArray[np.int64]) -> NDArray[np.int64]:
     """The published row nearest in some columns: numbers in standard deviations, other values 0 or 1 apart: `[n]`."""
-    scale = np.where(there.ordered, there.scale, 1.0)[columns]
-    real, mine, theirs = there.ordered[columns], rows[:, columns] / scale, there.rows[:, columns] / scale
-    least, found = np.full(len(rows), np.inf), np.zeros(len(rows), dtype=np.int64)
+    scale = np.where(table.ordered, table.scale, 1.0)[columns]
+    real, targets, published = table.ordered[columns], rows[:, columns] / scale, table.rows[:, columns] / scale
+    least, indices = np.full(len(rows), np.inf), np.zeros(len(rows), dtype=np.int64)
     step = max(1, _BLOCK // max(1, len(rows)))
-    for start in range(0, len(theirs), step):
-        block = theirs[start : start + step]
+    for start in range(0, len(published), step):
+        block = published[start : start + step]
         apart = np.zeros((len(rows), len(block)))
         for k, is_real in enumerate(real):
-            between = np.subtract.outer(mine[:, k], block[:, k])
+            between = np.subtract.outer(targets[:, k], block[:, k])
             apart += between * between if is_real else between != 0
         nearest = apart.argmin(axis=1)
         distance = apart[np.arange(len(rows)), nearest]
         closer = distance < least
-        least[closer], found[closer] = distance[closer], start + nearest[closer]
-    return found
+        least[closer], indices[closer] = distance[closer], start + nearest[closer]
+    return indices
 
 
 # --- figures ------------------------------------------------------------------------------------------------------
 
 
-def _exact(mine: Hits, theirs: Hits) -> float:
+def _fisher_p(hits: Hits) -> float:
     """Fisher's exact p-value of private rows being guessed no more often than others."""
-    hits = int(mine.sum() + theirs.sum())
-    return float(hypergeom.sf(int(mine.sum()) - 1, len(mine) + len(theirs), hits, len(mine)))
+    return float(hypergeom.sf(int(hits[0].sum()) - 1, hits.size, int(hits.sum()), hits.shape[1]))
 
 
-def _risk(mine: Hits, theirs: Hits, naive: Hits, p: float, least: Sequence[float] = (0.0, 0.0)) -> TableRisk:
-    """The figures of guesses, whose shares are in doubt by `least`, or as much as those of independent guesses."""
-    (main, doubt), (control, doubt_control) = (
-        _wilson(float(hits.mean()), len(hits), other) for hits, other in zip((mine, theirs), least, strict=True)
-    )
+def _risk(hits: Hits, naive: Hits, p: float, least: Sequence[float] = (0.0, 0.0)) -> TableRisk:
+    """The risk of an attack; `least` are lower bounds on the half-widths of the two shares of hits."""
+    n, (private, held_out) = hits.shape[1], hits.mean(axis=1).tolist()
+    main, main_width = _wilson(private, n, least[0])
+    control, control_width = _wilson(held_out, n, least[1])
     risk = (main - control) / (1 - control)
-    reach = float(np.hypot(doubt / (1 - control), (1 - main) * doubt_control / (1 - control) ** 2))
-    return TableRisk(
-        guesses=len(mine),
-        main=float(mine.mean()),
-        control=float(theirs.mean()),
-        baseline=float(naive.mean()),
-        risk=risk,
-        interval=(max(-1.0, risk - reach), min(1.0, risk + reach)),
-        p=p,
-    )
+    reach = float(np.hypot(main_width / (1 - control), (1 - main) * control_width / (1 - control) ** 2))
+    interval = max(-1.0, risk - reach), min(1.0, risk + reach)
+    return TableRisk(n, private, held_out, float(naive.mean()), risk, interval, p)
 
 
 def _wilson(share: float, n: int, least: float) -> tuple[float, float]:

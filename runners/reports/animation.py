@@ -66,10 +66,11 @@ def _frames(view: Run) -> Iterator[Image.Image]:
     if not sheets or plan is None:
         return
     order = {name: k for k, name in enumerate(sheets[0].players)}
-    known = [k for k, name in enumerate(plan.names) if name in order]
+    drawn = [k for k, name in enumerate(plan.names) if name in order]
     first = Image.open(io.BytesIO(sheets[0].png))
     wide, high = first.width, first.height // len(order)
-    room = (_WIDTH * (_HEIGHT - _HEAD) / max(len(known), 1) / 5) ** 0.5
+    # The samples cover a fifth of the picture. They are enlarged by whole factors, so that pixels stay sharp.
+    room = (_WIDTH * (_HEIGHT - _HEAD) / max(len(drawn), 1) / 5) ** 0.5
     scale = max(0.25, room / (wide * high) ** 0.5)
     scale = round(scale) if scale >= 1 else scale
     size = round(wide * scale), round(high * scale)
@@ -84,7 +85,7 @@ def _frames(view: Run) -> Iterator[Image.Image]:
         for i, j, alpha in plan.edges:
             draw.line([places[i], places[j]], _QUIET, width=1 + round(4 * alpha))
         cells = Image.open(io.BytesIO(sheet.png)).convert("RGB")
-        for k in known:
+        for k in drawn:
             line = order[plan.names[k]]
             cell = cells.crop((0, line * high, wide, (line + 1) * high))
             x, y = round(places[k][0] - size[0] / 2), round(places[k][1] - size[1] / 2)
@@ -92,8 +93,8 @@ def _frames(view: Run) -> Iterator[Image.Image]:
             draw.rounded_rectangle(frame, 5, "white", _INK, 1)
             picture.paste(cell.resize(size, Image.Resampling.NEAREST if scale >= 1 else Image.Resampling.BOX), (x, y))
             draw.text((places[k][0], frame[3] + 8), plan.names[k][:_LONGEST], _INK, small, anchor="mm")
-        said = "before listening" if sheet.time == 0 else f"after {sheet.time:.3g} moves"
-        draw.text((_MARGIN, 12), f"What each player generates {said}", _INK, large)
+        moment = "before listening" if sheet.time == 0 else f"after {sheet.time:.3g} moves"
+        draw.text((_MARGIN, 12), f"What each player generates {moment}", _INK, large)
         done = _WIDTH * (sheet.time / end if end else 1)
         draw.rectangle((0, _HEIGHT - 4, done, _HEIGHT), "#0072B2")
         yield picture

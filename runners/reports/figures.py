@@ -47,12 +47,20 @@ def draw_run(outcome: Outcome, directory: RunPath) -> list[RunPath]:
         The files written: `convergence.png` where the equilibrium is known, `measurements.png` where players were
         measured more than twice, `samples.png` where they generate images.
     """
-    written = []
-    for draw in (draw_convergence, draw_measurements, draw_samples):
-        if (figure := draw(outcome)) is not None:
-            written.append(directory / f"{draw.__name__.removeprefix('draw_')}.png")
-            write_whole(written[-1], figure.encoded())
-    return written
+    drawers = {"convergence": draw_convergence, "measurements": draw_measurements, "samples": draw_samples}
+    return [file for name, draw in drawers.items() for file in save_figure(draw(outcome), directory, name, ["png"])]
+
+
+def save_figure(
+    figure: Picture | None, folder: RunPath, name: str, kinds: Sequence[str], dpi: int = 150
+) -> list[RunPath]:
+    """Writes a figure, if there is one, as `NAME.KIND` for each kind of file, and returns the files."""
+    if figure is None:
+        return []
+    files = {kind: folder / f"{name}.{kind}" for kind in kinds}
+    for kind, file in files.items():
+        write_whole(file, figure.encoded(kind, dpi))
+    return list(files.values())
 
 
 def draw_convergence(run: Outcome | Run) -> Picture | None:
@@ -62,21 +70,15 @@ def draw_convergence(run: Outcome | Run) -> Picture | None:
     """
     if isinstance(run, Outcome):
         return run.draw_convergence()
-    known = np.isfinite(run.column("error_rms")) & np.isfinite(run.column("nash_gap"))
-    times, errors, largest = (run.column(name)[known] for name in ("time", "error_rms", "nash_gap"))
-    return draw_curves(Curves(times, errors, largest, band=_band(run, times), floor=run.floor))
-
-
-def _band(run: Run, times: NDArray[np.float64]) -> tuple[Any, Any, Any] | None:
-    """What theory expects of the error of all players at these times; None where that is not on record."""
-    if run.expected is None or not len(times):
-        return None
-    rows = [row for row in run.expected.to_pylist() if row["player"] == ""]
-    if not rows:
-        return None
-    at = [row["time"] for row in rows]
-    expected, low, high = (np.interp(times, at, [r[k] for r in rows], right=np.nan) for k in ("rms", "low", "high"))
-    return expected, low, high
+    finite = np.isfinite(run.column("error_rms")) & np.isfinite(run.column("nash_gap"))
+    times, errors, largest = (run.column(name)[finite] for name in ("time", "error_rms", "nash_gap"))
+    band = None
+    # The rows without a player are those of all players together.
+    if run.expected is not None and (rows := [row for row in run.expected.to_pylist() if row["player"] == ""]):
+        at = [row["time"] for row in rows]
+        rms, low, high = (np.interp(times, at, [row[k] for row in rows], right=np.nan) for k in ("rms", "low", "high"))
+        band = rms, low, high
+    return draw_curves(Curves(times, errors, largest, band=band, floor=run.floor))
 
 
 _MEASURED: tuple[tuple[str, str, Callable[[Measurement], Sequence[Any]]], ...] = (
@@ -127,8 +129,10 @@ def draw_measurements(run: Outcome | Run) -> Picture | None:
         if panel.dataLim.ymax > 0:  # else zero may be far away, as from logarithms
             panel.axhline(0, color="black", linewidth=0.6)
         panel.set(xlabel="moves per player", ylabel=unit, title=title)
-    lines = [panel.get_legend_handles_labels() for panel in panels]
-    marks = {label: mark for found in lines for mark, label in zip(*found, strict=True)}  # a player has one everywhere
+    legends = [panel.get_legend_handles_labels() for panel in panels]
+    marks = {
+        label: mark for entry in legends for mark, label in zip(*entry, strict=True)
+    }  # a player has one everywhere
     figure.legend(marks.values(), marks, loc="outside right upper", fontsize=8, frameon=False)
     return figure
 
@@ -146,14 +150,14 @@ def _draw_each(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]], nam
 
 def _draw_many(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]]) -> None:
     """The mean over players, and where the middle 90 % of them are."""
-    known = {
+    by_time = {
         time: [v.gain if isinstance(v, RegretEstimate) else v for v in values if v is not None]
         for time, values in measured
     }
-    times = [time for time, values in known.items() if values]
-    low, high = np.transpose([np.quantile(known[time], (0.05, 0.95)) for time in times])
+    times = [time for time, values in by_time.items() if values]
+    low, high = np.transpose([np.quantile(by_time[time], (0.05, 0.95)) for time in times])
     count = max(len(values) for _, values in measured)
-    panel.plot(times, [np.mean(known[time]) for time in times], marker=".", label=f"mean of {count:,} players")
+    panel.plot(times, [np.mean(by_time[time]) for time in times], marker=".", label=f"mean of {count:,} players")
     panel.fill_between(times, low, high, alpha=0.25, linewidth=0, label="90 % of them")
 
 
@@ -227,14 +231,14 @@ def draw_mixtures(run: Run | Outcome) -> Picture | None:
         names = (run.summary or {}).get("class_names") or ()
     else:
         pairs, names = [(p.mixture, p.predicted_mixture) for p in run.players], run.class_names
-    known = [(np.asarray(m, float), np.asarray(q, float)) for m, q in pairs if m is not None and q is not None]
-    if not known:
+    shares = [(np.asarray(m, float), np.asarray(q, float)) for m, q in pairs if m is not None and q is not None]
+    if not shares:
         return None
-    measured, predicted = (np.concatenate(side) for side in zip(*known, strict=True))
+    measured, predicted = (np.concatenate(side) for side in zip(*shares, strict=True))
     figure, (panel,) = new_picture(4.6, 4.6)
     panel.plot([0, 1], [0, 1], color="black", linewidth=0.8, linestyle="--", label="as predicted")
     dots: dict[str, Any] = {"s": 16, "alpha": 0.7, "linewidth": 0}
-    if 0 < len(names) <= len(COLOURS) and all(len(m) == len(names) for m, _ in known):
+    if 0 < len(names) <= len(COLOURS) and all(len(m) == len(names) for m, _ in shares):
         for c, name in enumerate(names):
             own = slice(c, None, len(names))
             panel.scatter(predicted[own], measured[own], color=COLOURS[c], label=name[:_LONGEST_NAME], **dots)
@@ -323,10 +327,20 @@ def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | No
     elif isinstance(run, Game):
         raise ValueError(f"by is {by!r}, which only a run has; play the game, or take by='influence'")
     else:
-        known = _last_figures(run, by)
-        values = np.array([known.get(str(player), np.nan) for player in graph], np.float64)
-    if not np.isfinite(values).any():
+        if isinstance(run, Outcome):
+            by_player = {str(p.player): getattr(p, by) for p in run.players}
+        else:
+            last = run.figures(by, run.detailed[-1:])
+            by_player = dict(zip(run.names, last[0], strict=True)) if len(last) else {}
+        values = np.array([by_player.get(str(player), np.nan) for player in graph], np.float64)
+    finite = values[np.isfinite(values)]
+    if not len(finite):
         return None
+    norm = LogNorm() if by != "influence" and (finite > 0).all() else Normalize()
+    return _coloured_graph(graph, values, norm, labels[by])
+
+
+def _coloured_graph(graph: "nx.DiGraph[Any]", values: NDArray[np.float64], norm: Normalize, label: str) -> Picture:
     figure = Picture(figsize=(5.4, 4.6), layout="constrained")
     panel = figure.subplots()
     lines = [(i, j) for i, j in graph.edges if i != j]
@@ -337,30 +351,13 @@ def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | No
     nx.draw_networkx_edges(
         nx.DiGraph(lines), places, ax=panel, edgelist=lines, width=widths, edge_color="0.6", arrows=False
     )
-    positive = bool((values[np.isfinite(values)] > 0).all())
-    dots = panel.scatter(
-        xy[:, 0],
-        xy[:, 1],
-        c=values,
-        cmap="cividis",
-        norm=LogNorm() if positive and by != "influence" else Normalize(),
-        s=max(12.0, min(160.0, 4000.0 / len(graph))),
-        edgecolor="black",
-        linewidth=0.6,
-        zorder=2,
-    )
+    size = max(12.0, min(160.0, 4000.0 / len(graph)))
+    x, y = xy.T
+    dots = panel.scatter(x, y, c=values, cmap="cividis", norm=norm, s=size, edgecolor="black", linewidth=0.6, zorder=2)
     if len(graph) <= _MOST_NAMED:
-        for player, place in zip(graph, xy, strict=True):
+        for player, place in places.items():
             text = title_of(graph, player)[:20]
             panel.annotate(text, place, xytext=(8, 4), textcoords="offset points", fontsize=8)
     panel.set_axis_off()
-    figure.colorbar(dots, label=labels[by])
+    figure.colorbar(dots, label=label)
     return figure
-
-
-def _last_figures(run: Outcome | Run, name: str) -> dict[str, Any]:
-    """Player → its regret or error at the end, or at the last record."""
-    if isinstance(run, Outcome):
-        return {str(p.player): getattr(p, name) for p in run.players}
-    last = run.figures(name, run.detailed[-1:])
-    return dict(zip(run.names, last[0], strict=True)) if len(last) else {}

@@ -15,15 +15,18 @@ from matplotlib import rc_context
 
 from ..evaluation.pictures import Picture
 from ..runs.run import RunDirectoryError
-from ..storage.paths import RunPath, without_credentials, write_whole
+from ..storage.paths import RunPath, run_path, without_credentials, write_whole
+
+MOST_ROWS, MOST_FAILURES = 1_000, 50
+"""Rows of a table on a page, and of a table of failures."""
 
 
 def render_page(
     template: str,
     *,
-    scripts: Sequence[str],
-    data: dict[str, Any] | None,
     settings: Any,
+    scripts: Sequence[str] = ("report_table.js",),
+    data: dict[str, Any] | None = None,
     live: bool = False,
     **fields: Any,
 ) -> str:
@@ -34,9 +37,9 @@ def render_page(
 
     Arguments:
         template: the file in `pages/` that extends `report_frame.html`.
+        settings: what was played, written as YAML.
         scripts: names of the scripts, in order.
         data: what they draw, for JSON; None for nothing.
-        settings: what was played, written as YAML.
         live: whether the page goes on asking its server.
         fields: of the template.
     """
@@ -66,12 +69,13 @@ def render_page(
     return without_credentials(page)  # type: ignore[no-any-return]
 
 
-def write_page(page: str, file: RunPath) -> RunPath:
-    """Writes a page, whole or not at all, and returns its file.
+def write_page(page: str, directory: RunPath, out: RunPath | str | None) -> RunPath:
+    """Writes a page to `out`, or else to `report.html` in the directory, whole or not at all, and returns its file.
 
     Raises:
         RunDirectoryError: it cannot be written.
     """
+    file = directory / "report.html" if out is None else run_path(out)
     try:
         write_whole(file, page.encode("utf-8", "replace"))
     except OSError as error:
@@ -96,13 +100,13 @@ def svg_markup(figure: Picture, label: str, salt: str) -> Markup:
         text = figure.encoded("svg").decode()
     text = text[text.index("<svg") :]
     used = set(re.findall(r"#([\w.-]+)", text))
-    text = re.sub(r' id="([^"]*)"', lambda found: found[0] if found[1] in used else "", text)
+    text = re.sub(r' id="([^"]*)"', lambda match: match[0] if match[1] in used else "", text)
     text = re.sub(r"<metadata>.*?</metadata>", "", text, flags=re.DOTALL)
     return Markup(text.replace("<svg ", f'<svg role="img" aria-label="{escape(label)}" ', 1))
 
 
 def _json(value: Any) -> str:
-    """JSON that no HTML parser can leave: `<`, `>` and `&` are written as escapes."""
+    """JSON that cannot close its script element: `<`, `>` and `&` are written as escapes."""
     text = json.dumps(value, allow_nan=False, separators=(",", ":"))
     return text.replace("<", "\\u003c").replace(">", "\\u003e").replace("&", "\\u0026")
 

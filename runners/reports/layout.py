@@ -59,12 +59,16 @@ def draw_plan(view: Run) -> Drawing | None:
     Of more than 1,500 players the 600 nearest to one of them are drawn, with all edges between them: a sample in which
     neighbourhoods are whole, and far parts missing.
     """
-    found = _listening(view)
-    if found is None:
+    if (listening := _listening(view)) is None:
         return None
-    weights, names = found
+    weights, names = listening
     count = len(names)
-    chosen = np.arange(count) if count <= _MOST_DRAWN else _nearest(weights)
+    chosen = np.arange(count)
+    if count > _MOST_DRAWN:
+        _, component = csgraph.connected_components(weights, directed=False)
+        start = int(np.flatnonzero(component == np.bincount(component).argmax())[0])  # in the largest component
+        order = csgraph.breadth_first_order(weights, start, directed=False, return_predecessors=False)
+        chosen = np.asarray(order[:_SAMPLE], np.int64)
     part = weights[chosen][:, chosen].tocoo()
     edges = tuple(
         (int(j), int(i), round(float(a), 4)) for i, j, a in zip(part.row, part.col, part.data, strict=True) if i != j
@@ -108,15 +112,6 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
     return listening, list(view.names or map(str, range(listening.shape[0])))
 
 
-def _nearest(weights: csr_array) -> NDArray[np.int64]:
-    """The first players in breadth-first order from the first one of the largest connected component."""
-    _, part = csgraph.connected_components(weights, directed=False)
-    largest = int(np.bincount(part).argmax())
-    start = int(np.flatnonzero(part == largest)[0])
-    order = csgraph.breadth_first_order(weights, start, directed=False, return_predecessors=False)
-    return np.asarray(order[:_SAMPLE], np.int64)
-
-
 def _influence(weights: csr_array) -> NDArray[np.float64] | None:
     """Column means of the influence matrix B = (I − W)⁻¹D, `[N]`; None where real data does not reach everyone."""
     count, own = weights.shape[0], 1 - np.asarray(weights.sum(axis=1)).reshape(-1)
@@ -143,26 +138,20 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
     >>> lay_out(2, [(0, 1)]).tolist() in ([[0.0, 0.0], [1.0, 0.0]], [[1.0, 0.0], [0.0, 0.0]])
     True
     """
-    plain: nx.Graph[int] = nx.Graph()
-    plain.add_nodes_from(range(count))
-    plain.add_edges_from(edges)
-    if count <= _MOST_BY_PATHS and nx.is_connected(plain):
-        places = nx.kamada_kawai_layout(plain)
+    graph: nx.Graph[int] = nx.Graph()
+    graph.add_nodes_from(range(count))
+    graph.add_edges_from(edges)
+    if count <= _MOST_BY_PATHS and nx.is_connected(graph):
+        places = nx.kamada_kawai_layout(graph)
     else:
-        places = nx.spring_layout(plain, pos=_smooth(plain), seed=0, iterations=30)
+        # A little noise separates players that the eigenvectors put in one place.
+        start = np.random.default_rng(0).normal(scale=0.005, size=(count, 2))
+        if count > 2:
+            laplacian = nx.laplacian_matrix(graph, range(count)).toarray().astype(float)
+            vectors = eigh(laplacian, subset_by_index=[1, 2])[1]  # eigenvector 0 is constant
+            start += vectors / np.abs(vectors).max(axis=0)
+        places = nx.spring_layout(graph, pos=dict(enumerate(start)), seed=0, iterations=30)
     xy = np.array([places[k] for k in range(count)])
     low, high = xy.min(axis=0), xy.max(axis=0)
     wide = high - low > 1e-6
-    spread: NDArray[np.float64] = np.where(wide, (xy - low) / np.where(wide, high - low, 1.0), 0.0)
-    return spread
-
-
-def _smooth(plain: "nx.Graph[int]") -> dict[int, NDArray[np.float64]]:
-    """Eigenvectors of the Laplacian after the constant one, and a little noise that sets apart what they do not."""
-    count = len(plain)
-    noise = np.random.default_rng(0).normal(scale=0.005, size=(count, 2))
-    if count > 2:
-        laplacian = nx.laplacian_matrix(plain, range(count)).toarray().astype(float)
-        vectors = eigh(laplacian, subset_by_index=[1, 2])[1]
-        noise += vectors / np.abs(vectors).max(axis=0)
-    return dict(enumerate(noise))
+    return np.where(wide, (xy - low) / np.where(wide, high - low, 1.0), 0.0)

@@ -8,7 +8,6 @@ import sys
 import threading
 import time
 from collections.abc import Awaitable, Callable, Iterable
-from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, final
 
@@ -36,6 +35,9 @@ _HEADERS = {
     "X-Content-Type-Options": "nosniff",
     "X-Frame-Options": "DENY",
 }
+
+_Reply = tuple[int, dict[str, str], bytes]
+"""Status, headers and body."""
 
 
 class WatchError(ValueError):
@@ -76,9 +78,9 @@ def watch_run(
             "yours; give the name or address that browsers will ask for"
         )
     try:
-        page = _LivePage(_awaited(run, on_wait))
         named = f"[{host}]" if ":" in host else host
-        with _server(page, host, port, (*_LOOPBACK, named, *hosts)) as server:
+        page = _LivePage(_wait_for_run(run, on_wait), (named, *hosts))
+        with _server(page, host, port) as server:
             on_start(f"http://{named}:{server.server_port}/")
             quiet = time.monotonic()
             while not (until_end and time.monotonic() - quiet > _QUIET):
@@ -98,23 +100,22 @@ def watch_app(run: RunPath | str, *, hosts: Iterable[str] = ()) -> Callable[...,
     Raises:
         RunDirectoryError: `run` is none.
     """
-    page, names = _LivePage(Run.existing(run, MOST_POINTS)), _names((*_LOOPBACK, *hosts))
+    page = _LivePage(Run.existing(run, MOST_POINTS), hosts)
 
     async def app(scope: dict[str, Any], receive: Any, send: Callable[[dict[str, Any]], Awaitable[None]]) -> None:
         if scope["type"] != "http":
             raise ValueError(f"a request of type {scope['type']!r} came, expected http")
-        asked = {name: value.decode("latin-1") for name, value in scope["headers"]}
-        host, known = asked.get(b"host", ""), asked.get(b"if-none-match")
-        status, text, kind = await asyncio.to_thread(_reply, page, names, scope["path"], host, known)
-        headers = {**_HEADERS, "Content-Type": f"{kind}; charset=utf-8", "Content-Length": str(len(text))}
+        request = {name: value.decode("latin-1") for name, value in scope["headers"]}
+        host, etag = request.get(b"host", ""), request.get(b"if-none-match")
+        status, headers, body = await asyncio.to_thread(page.reply, scope["path"], host, etag)
         raw = [(name.lower().encode(), value.encode()) for name, value in headers.items()]
         await send({"type": "http.response.start", "status": status, "headers": raw})
-        await send({"type": "http.response.body", "body": text})
+        await send({"type": "http.response.body", "body": body})
 
     return app
 
 
-def _awaited(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
+def _wait_for_run(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
     """A run, as soon as its directory says what is played; it may be missing, or empty, for a while.
 
     Raises:
@@ -151,28 +152,35 @@ class _LivePage:
         news: when the files of the run changed last, or the page was loaded last, by `time.monotonic`.
     """
 
-    def __init__(self, run: Run) -> None:
+    def __init__(self, run: Run, hosts: Iterable[str]) -> None:
+        self._hosts = {host.lower() for host in (*_LOOPBACK, *hosts)}
         self._run, self.news = run, time.monotonic()
         self._state, self._shown, self._text = "", "", b""
         self._polled = self._due = float("-inf")
         self._drawing: Drawing | None = None
         self._lock = threading.Lock()
 
-    def newest(self, known: str | None) -> tuple[str, bytes] | None:
-        """The state of the run and its page; None if that is the state which is known already.
+    def reply(self, path: str, host: str, etag: str | None) -> _Reply:
+        """Answers a request; `etag` is the state of the run that the browser shows.
 
-        Large runs are drawn less often, so that drawing takes a quarter of the time at most.
+        Requests that name another host are refused, so that no foreign page can have its own name lead here (DNS
+        rebinding). The page is that of any folder, as a proxy may pass on the path under which it shows the page.
         """
+        if re.sub(r":\d+$", "", host).lower() not in self._hosts:
+            return _reply(400, b"this server does not know the name it was asked under; --allow-host NAME adds one\n")
+        if not path.partition("?")[0].endswith("/"):
+            return _reply(404, b"there is one page, /\n")
         with self._lock:  # one at a time: a large run takes seconds and memory
-            state = self._poll()
-            if state != self._shown and time.monotonic() >= self._due:
-                begun = time.monotonic()
-                self._shown, self._text = state, self._render(state).encode("utf-8", "replace")
-                self._due = time.monotonic() + 3 * (time.monotonic() - begun)
-            if known == self._shown:
-                return None
+            try:
+                self._poll()
+                if self._state != self._shown and time.monotonic() >= self._due:
+                    self._render()
+            except (ValueError, OSError) as error:
+                return _reply(500, f"{error}\n".encode())
+            if etag == self._shown:
+                return 304, _HEADERS, b""
             self.news = time.monotonic()
-            return self._shown, self._text
+            return _reply(200, self._text, "text/html")
 
     def has_ended(self) -> bool:
         """Whether the results of the run are there."""
@@ -180,8 +188,8 @@ class _LivePage:
             self._poll()
         return self._run.ended
 
-    def _poll(self) -> str:
-        """A hash of the names, sizes and times of the run's files."""
+    def _poll(self) -> None:
+        """Updates the state: a hash of the names, sizes and times of the run's files."""
         if time.monotonic() - self._polled > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))
@@ -191,71 +199,47 @@ class _LivePage:
             state, self._polled = hashlib.sha256(text.encode()).hexdigest()[:16], time.monotonic()
             if state != self._state:
                 self._state, self.news = state, time.monotonic()
-        return self._state
 
-    def _render(self, state: str) -> str:
+    def _render(self) -> None:
+        begun = time.monotonic()
         if self._drawing is None or -1 in self._drawing.columns:
             self._drawing = draw_plan(self._run)
-        return run_page(self._run, self._drawing, live=state)
+        self._text = run_page(self._run, self._drawing, live=self._state).encode("utf-8", "replace")
+        self._shown = self._state
+        # Large runs are drawn less often, so that drawing takes a quarter of the time at most.
+        self._due = time.monotonic() + 3 * (time.monotonic() - begun)
 
 
-def _server(page: _LivePage, host: str, port: int, hosts: Iterable[str]) -> ThreadingHTTPServer:
-    family = socket.AF_INET6 if ":" in host else socket.AF_INET
-    kind = type("Server", (ThreadingHTTPServer,), {"address_family": family, "daemon_threads": True, "timeout": _EVERY})
+def _server(page: _LivePage, host: str, port: int) -> ThreadingHTTPServer:
+    """A server that answers GET with `page.reply`, and nothing else."""
+
+    class Handler(BaseHTTPRequestHandler):
+        server_version, sys_version = "nashgossip", ""
+        timeout = 30
+
+        def do_GET(self) -> None:
+            etag = self.headers.get("If-None-Match")
+            status, headers, body = page.reply(self.path, self.headers.get("Host", ""), etag)
+            self.send_response(status)
+            for name, value in headers.items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, format: str, *arguments: Any) -> None:
+            """Requests are not logged."""
+
+    class Server(ThreadingHTTPServer):
+        address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        timeout = _EVERY
+
     try:
-        server: ThreadingHTTPServer = kind((host, port), partial(_Handler, page, _names(hosts)))
+        return Server((host, port), Handler)
     except (OSError, OverflowError) as error:
         raise WatchError(
             f"{host}:{port} cannot be listened on: {error}; choose another --port, or 0 for a free one"
         ) from None
-    return server
 
 
-def _names(hosts: Iterable[str]) -> frozenset[str]:
-    return frozenset(host.lower() for host in hosts)
-
-
-def _reply(page: _LivePage, hosts: frozenset[str], path: str, host: str, known: str | None) -> tuple[int, bytes, str]:
-    """Status, text and type of the answer to a request.
-
-    Requests that name another host are refused, so that no foreign page can have its own name lead here (DNS
-    rebinding). The page is that of any folder, as a proxy may pass on the path under which it shows the page.
-    """
-    if re.sub(r":\d+$", "", host).lower() not in hosts:
-        return 400, b"this server does not know the name it was asked under; --allow-host NAME adds one\n", "text/plain"
-    if not path.partition("?")[0].endswith("/"):
-        return 404, b"there is one page, /\n", "text/plain"
-    try:
-        found = page.newest(known)
-    except (ValueError, OSError) as error:
-        return 500, f"{error}\n".encode(), "text/plain"
-    return (304, b"", "text/plain") if found is None else (200, found[1], "text/html")
-
-
-@final
-class _Handler(BaseHTTPRequestHandler):
-    """Answers GET, as `_reply` says, and nothing else."""
-
-    server_version, sys_version = "nashgossip", ""
-    timeout = 30
-
-    def __init__(self, page: _LivePage, hosts: frozenset[str], *connection: Any) -> None:
-        self._page, self._hosts = page, hosts
-        super().__init__(*connection)
-
-    def do_GET(self) -> None:
-        host, known = self.headers.get("Host", ""), self.headers.get("If-None-Match")
-        self._answer(*_reply(self._page, self._hosts, self.path, host, known))
-
-    def log_message(self, format: str, *arguments: Any) -> None:
-        """Requests are not logged."""
-
-    def _answer(self, status: int, text: bytes, kind: str) -> None:
-        self.send_response(status)
-        for name, value in _HEADERS.items():
-            self.send_header(name, value)
-        if status != 304:
-            self.send_header("Content-Type", f"{kind}; charset=utf-8")
-            self.send_header("Content-Length", str(len(text)))
-        self.end_headers()
-        self.wfile.write(text)
+def _reply(status: int, body: bytes, kind: str = "text/plain") -> _Reply:
+    return status, {**_HEADERS, "Content-Type": f"{kind}; charset=utf-8", "Content-Length": str(len(body))}, body

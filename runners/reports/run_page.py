@@ -15,10 +15,11 @@ from ..evaluation.outcome import PLAYER_COLUMNS
 from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
 from ..runs.samples import Sheet, read_sheets, read_story
-from ..storage.paths import RunPath, run_path
+from ..storage.paths import RunPath
 from .figures import draw_influence, draw_measurements, draw_mixtures, draw_resemblance
-from .frame import png_url, render_page, write_page
+from .frame import MOST_FAILURES, MOST_ROWS, png_url, render_page, write_page
 from .layout import Drawing, draw_plan
+from .numbers import number_text
 
 MOST_POINTS = 600
 """Points in time that a report shows."""
@@ -30,10 +31,8 @@ _STEPS = 65_534
 _CURVES = ("error_rms", "nash_gap", "amplitude")
 _MEASURES = {"regret": "regret (nats)", "error": "distance to the equilibrium"}
 
-_MOST_ROWS = 1_000
-"""Rows of the table of players."""
-
-_MOST_TROUBLES = 50
+_MOST_MOMENTS = 5
+"""Measurements whose texts stand side by side."""
 
 _DENSE = 1_000
 """Largest number of players whose influence matrix is shown."""
@@ -50,14 +49,7 @@ _COLUMNS = {
 _MOST_CLASSES = 12
 """Classes up to whose number the table of players has a column for each."""
 
-_CURRENT = ("player", "moves", "regret", "error", "staleness")
-"""What the records tell of each player while a run goes on."""
-
 _SAMPLES = "What players generate: on the left before they listened to anyone, on the right at the end."
-
-_SIGNATURES = (
-    "The program looks for models that swing or run away, players that send poor data or lag behind, and slow links."
-)
 
 
 def write_report(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPath:
@@ -75,7 +67,7 @@ def write_report(run: RunPath | str | Run, out: RunPath | str | None = None) -> 
         StorageError: nothing here can reach the storage of a URL.
     """
     view = read_run(run, MOST_POINTS) if isinstance(run, str | RunPath) else run
-    return write_page(render_report(view), view.path / "report.html" if out is None else run_path(out))
+    return write_page(render_report(view), view.path, out)
 
 
 def render_report(view: Run) -> str:
@@ -94,45 +86,40 @@ def run_page(view: Run, drawing: Drawing | None, *, live: str | None = None) -> 
         drawing: its graph, see `draw_plan`.
         live: state of the run, by which a live page asks for news; None for a page that stands alone.
     """
-    at, words = chosen_records(view, drawing), view.folder / "words.txt"
-    table, titles, alike = players_table(view), titles_of(view.graph), view.resemblance
-    moments = _moments(view, titles)
-    data = {
-        **report_data(view, at, drawing),
-        "sheets": [sheet_data(sheet, titles) for sheet in read_sheets(view.folder)],
-        "story": [sheet_data(sheet, titles) for sheet in read_story(view.folder)],
-        "classes": (view.summary or {}).get("class_names") or [],
-        "live": live,
-        "ended": view.ended,
-    }
+    at, words_file, resemblance = chosen_records(view, drawing), view.folder / "words.txt", view.resemblance
+    resembling = [] if resemblance is None else resemblance.frame().itertuples(index=False)
+    written = _written_texts(view)
+    if not len(at):
+        shown = "There is no record yet." if view.summary is None else "No record can be read."
+    elif len(at) < len(view.run):
+        shown = f"The page shows {len(at)} of {len(view.run)} records, evenly spaced."
+    else:
+        shown = f"All {len(at)} records are shown."
     return render_page(
         "report_page.html",
         scripts=["report_page.js", "report_table.js", *(["live_page.js"] if live else [])],
-        data=data,
+        data={**_script_data(view, at, drawing), "live": live, "ended": view.ended},
         live=live is not None,
         settings=view.experiment.model_dump(mode="json"),
-        settings_title="The experiment, every default written out",
         name=view.experiment.name,
-        outcome=(view.summary or {}).get("outcome", "not ended"),
+        outcome=view.outcome or "not ended",
+        ended=view.ended,
         about=view.about,
         notes=view.notes,
         headline=view.headline,
         played=_played(view),
         predicted=_predicted(view),
         happened=happened(view),
-        judged=_judged(view),
-        troubles=[_trouble(event) for event in view.troubles[:_MOST_TROUBLES]],
-        untold=max(0, len(view.troubles) - _MOST_TROUBLES),
-        shown=_shown(view, len(at)),
+        diagnosis=view.diagnosis,
+        troubles=[_event_cells(event) for event in view.troubles[:MOST_FAILURES]],
+        more_troubles=max(0, len(view.troubles) - MOST_FAILURES),
+        shown=shown,
         undrawn="No graph is drawn: the directory holds none." if drawing is None else drawing.note,
-        columns=table.heads,
-        rows=table.cells,
-        left_out=table.left_out,
-        table_title=table.title,
-        resembling=[] if alike is None else [list(map(_cell, row)) for row in alike.frame().itertuples(index=False)],
+        players=players_table(view),
+        resembling=[list(map(_cell, row)) for row in resembling],
         pictures=_pictures(view) if live is None or view.ended else [],
-        words=words.read_text("utf-8") if words.is_file() and not moments["rows"] else "",
-        written=moments,
+        words=words_file.read_text("utf-8") if words_file.is_file() and not written["rows"] else "",
+        written=written,
     )
 
 
@@ -157,106 +144,66 @@ def _predicted(view: Run) -> list[str]:
     if view.prediction is None:
         return ["The directory holds no prediction: the run has not begun to play."]
     rate, floor, rho = (view.prediction[key] for key in ("rate", "noise_floor_rms", "spectral_radius"))
-    said = [
+    lines = [
         "Theory does not know how fast the players approach the equilibrium."
         if rate is None
-        else f"The distance to the equilibrium should shrink by {100 * (1 - np.exp(rate)):.3g} % a move."
-    ]
-    said += [
+        else f"The distance to the equilibrium should shrink by {100 * (1 - np.exp(rate)):.3g} % a move.",
         "Theory does not know how much of it remains."
         if floor is None
-        else f"In the end {floor:.3g} of it should remain, because messages are random samples (the noise floor)."
+        else f"In the end {floor:.3g} of it should remain, because messages are random samples (the noise floor).",
     ]
-    return said if rho is None else [*said, f"The spectral radius of the weights is {rho:.3g}."]
+    return lines if rho is None else [*lines, f"The spectral radius of the weights is {rho:.3g}."]
 
 
 def happened(view: Run) -> list[str]:
     """The results of a run, in sentences."""
     if view.summary is None:
-        return [_so_far(view)]
+        if not len(view.run):
+            return ["The run has not ended. There is no record yet."]
+        distance, regret = (number_text(view.column(name)[-1], ".3g", "unknown") for name in ("error_rms", "nash_gap"))
+        return [
+            f"The run has not ended: it goes on, or was interrupted. {len(view.run)} records reach to "
+            f"{view.times[-1]:g} moves a player. The distance to the equilibrium is now {distance}, the largest regret "
+            f"{regret} nats."
+        ]
     s = view.summary
     error, gap = s["equilibrium_error"], s["nash_gap"]
-    said = [
+    lines = [
         f"The outcome is “{s['outcome']}”.",
         f"{s['moves']:,} moves and {s['messages']:,} messages ({decimal(s['bytes'])}) took {s['seconds']:.1f} s.",
     ]
     if error["rms"] is not None:
-        said.append(f"Over the last quarter the distance to the equilibrium was {error['rms']:.3g}.")
+        lines.append(f"Over the last quarter the distance to the equilibrium was {error['rms']:.3g}.")
     if gap["max"] is not None:
-        said.append(f"The largest regret (the Nash gap) was {gap['max']:.3g} nats.")
+        lines.append(f"The largest regret (the Nash gap) was {gap['max']:.3g} nats.")
     if s["measured"]["rate"] is not None:
-        said.append(f"The distance shrank by {100 * (1 - np.exp(s['measured']['rate'])):.3g} % a move.")
+        lines.append(f"The distance shrank by {100 * (1 - np.exp(s['measured']['rate'])):.3g} % a move.")
     conducts = {p["player"]: p.get("conduct") for p in view.players or ()}
-    if (fared := honesty_sentence(conducts, s.get("honest_error"))) is not None:
-        said.append(f"{fared[0].upper()}{fared[1:]}.")
-    if (told := privacy_sentence(s.get("privacy", {}), s.get("players", 0))) is not None:
-        said.append(f"{told}.")
+    if (honesty := honesty_sentence(conducts, s.get("honest_error"))) is not None:
+        lines.append(f"{honesty[0].upper()}{honesty[1:]}.")
+    if (privacy := privacy_sentence(s.get("privacy", {}), s.get("players", 0))) is not None:
+        lines.append(f"{privacy}.")
     spent = [(p["player"], p.get("epsilon"), p.get("exhausted")) for p in view.players or ()]
-    if (warned := unpaid_sentence(spent)) is not None:
-        said.append(f"{warned[0].upper()}{warned[1:]}.")
+    if (unpaid := unpaid_sentence(spent)) is not None:
+        lines.append(f"{unpaid[0].upper()}{unpaid[1:]}.")
     if (alike := view.resemblance) is not None:
         pairs = "" if alike.pairs is None else f", pairs of columns with {alike.pairs:.2f}"
-        said.append(f"Columns of generated rows resemble real ones with {alike.columns:.2f}{pairs}, where 1 is alike.")
+        lines.append(f"Columns of generated rows resemble real ones with {alike.columns:.2f}{pairs}, where 1 is alike.")
     if view.diagnosis is None:
-        said.append("There is no diagnosis in the directory, so the page cannot say why.")
-    return said
+        lines.append("There is no diagnosis in the directory, so the page cannot say why.")
+    return lines
 
 
-def _so_far(view: Run) -> str:
-    """What can be said of a run that has not ended."""
-    if not len(view.run):
-        return "The run has not ended. There is no record yet."
-    time, error, gap = (float(view.column(name)[-1]) for name in ("time", "error_rms", "nash_gap"))
-    return (
-        f"The run has not ended: it goes on, or was interrupted. {len(view.run)} records reach to {time:g} moves a "
-        f"player. The distance to the equilibrium is now {_number(error)}, the largest regret {_number(gap)} nats."
-    )
-
-
-def _number(value: float) -> str:
-    return "unknown" if value != value else f"{value:.3g}"
-
-
-def _judged(view: Run) -> dict[str, Any]:
-    """`reasons` for the outcome (sentences), failure `signatures` (`name`, `text`), and what was `looked_for`."""
-    found = view.diagnosis or {"reasons": [], "signatures": []}
-    if view.diagnosis is not None:
-        known = "" if found["signatures"] else "It found none."
-    else:
-        known = "What it found is not on record." if view.ended else "It does so at the end."
-    return {
-        "reasons": found["reasons"],
-        "signatures": [{"name": s["name"], "text": f"{s['sentence']}; {s['remedy']}"} for s in found["signatures"]],
-        "looked_for": f"{_SIGNATURES} {known}".strip(),
-    }
-
-
-def _trouble(event: Mapping[str, Any]) -> list[str]:
+def _event_cells(event: Mapping[str, Any]) -> list[str]:
     """A warning or an error of a journal as text: time, player, event and detail."""
     heads = ("time", "player", "event")
     detail = "; ".join(f"{k}: {v}"[:300] for k, v in event.items() if k not in (*heads, "level") and v is not None)
     return [*("" if event.get(name) is None else str(event[name]) for name in heads), detail]
 
 
-def _shown(view: Run, points: int) -> str:
-    """Which records the page shows, in a sentence."""
-    if not points:
-        return "There is no record yet." if view.summary is None else "No record can be read."
-    if points < len(view.run):
-        return f"The page shows {points} of {len(view.run)} records, evenly spaced."
-    return f"All {points} records are shown."
-
-
 @dataclass(frozen=True)
 class PlayersTable:
-    """Headings and cells, as text.
-
-    Arguments:
-        title: what the figures are.
-        heads: of the columns.
-        cells: of the rows, a player each.
-        left_out: number of players without a row.
-    """
+    """Headings and cells as text, a row a player; `left_out` is the number of players without a row."""
 
     title: str
     heads: Sequence[str]
@@ -267,9 +214,13 @@ class PlayersTable:
 def players_table(view: Run) -> PlayersTable:
     """The table of a run, with the columns that at least one player has."""
     if view.players is not None:
-        shown, title, count = view.players[:_MOST_ROWS], "How each player ended", len(view.players)
+        shown, title, count = view.players[:MOST_ROWS], "How each player ended", len(view.players)
     else:
-        shown, title, count = _current(view), "How each player is at the last record", len(view.names)
+        floors = (view.prediction or {}).get("floors", {})
+        last = view.player_rows.slice(max(0, len(view.player_rows) - len(view.names)), MOST_ROWS)
+        rows = last.select(["player", "moves", "regret", "error", "staleness"]).to_pylist()
+        shown = [{**row, "floor": floors.get(row["player"])} for row in rows]
+        title, count = "How each player is at the last record", len(view.names)
     names = [name for name in _COLUMNS if any(p.get(name) is not None for p in shown)]
     classes = next((list(shares) for p in shown if (shares := p.get("shares_by_class"))), [])
     classes = classes if len(classes) <= _MOST_CLASSES else []
@@ -286,36 +237,21 @@ def players_table(view: Run) -> PlayersTable:
     return PlayersTable(title, heads, cells, max(0, count - len(shown)))
 
 
-def _current(view: Run) -> list[dict[str, Any]]:
-    """The players at the last record, each with its predicted floor."""
-    floors = (view.prediction or {}).get("floors", {})
-    last = view.player_rows.slice(max(0, len(view.player_rows) - len(view.names)), _MOST_ROWS)
-    return [{**row, "floor": floors.get(row["player"])} for row in last.select(_CURRENT).to_pylist()]
-
-
-_MOST_MOMENTS = 5
-"""Measurements whose texts stand side by side."""
-
-
-def _moments(view: Run, titles: Mapping[str, str]) -> dict[str, Any]:
+def _written_texts(view: Run) -> dict[str, Any]:
     """What players wrote: `times`, evenly chosen, and `rows`, a player and its texts at each."""
-    found = view.written
-    times = [list(found)[int(k)] for k in evenly_spaced(len(found), _MOST_MOMENTS)]
-    players = dict.fromkeys(player for time in times for player in found[time])
-    rows = [(titles.get(p, p), [found[time].get(p, []) for time in times]) for p in players]
+    texts, titles = view.written, titles_of(view.graph)
+    times = [list(texts)[int(k)] for k in evenly_spaced(len(texts), _MOST_MOMENTS)]
+    players = dict.fromkeys(player for time in times for player in texts[time])
+    rows = [(titles.get(p, p), [texts[time].get(p, []) for time in times]) for p in players]
     return {"times": [f"after {time:g} moves" if time else "before the first move" for time in times], "rows": rows}
 
 
 def _cell(value: Any) -> str:
-    if value is None or value != value:
-        return "–"
-    if isinstance(value, list):
-        return ", ".join(map(str, value))
-    return f"{value:.4g}" if isinstance(value, float) else str(value)
+    return ", ".join(map(str, value)) if isinstance(value, list) else number_text(value)
 
 
-def _pictures(view: Run) -> list[dict[str, Any]]:
-    """Pictures as data URLs with their captions: those in the directory, and those drawn from what is read."""
+def _pictures(view: Run) -> list[tuple[str, str, bool]]:
+    """Of each picture its caption, its data URL, and whether it takes the whole width of the page."""
     resemblance = draw_resemblance(view)
     influence = draw_influence(view) if len(view.graph or ()) <= _DENSE else None
     figures = {
@@ -325,13 +261,11 @@ def _pictures(view: Run) -> list[dict[str, Any]]:
         "Influence: whose data (column) each player's model (row) is made of at equilibrium.": influence,
     }
     samples = view.folder / "samples.png"
-    found = [(_SAMPLES, samples.read_bytes(), True)] if samples.is_file() else []
-    found += [
-        (caption, figure.encoded(dpi=120), figure.get_figwidth() > _WIDE)
-        for caption, figure in figures.items()
-        if figure is not None
-    ]
-    return [{"caption": caption, "url": png_url(png), "wide": wide} for caption, png, wide in found]
+    pictures = [(_SAMPLES, png_url(samples.read_bytes()), True)] if samples.is_file() else []
+    for caption, figure in figures.items():
+        if figure is not None:
+            pictures.append((caption, png_url(figure.encoded(dpi=120)), figure.get_figwidth() > _WIDE))
+    return pictures
 
 
 # --- what the script of the page draws --------------------------------------------------------------------------------
@@ -342,31 +276,27 @@ def chosen_records(view: Run, drawing: Drawing | None = None) -> NDArray[np.int6
 
     Evenly spaced, at most `MOST_POINTS`, and so few that there are at most 300,000 figures of single players.
     """
-    count, players = len(view.detailed), len(_columns(view.names, drawing))
+    count, players = len(view.detailed), len((drawing or view).names)
     most = max(2, min(MOST_POINTS, _MOST_CELLS // max(1, players)))
     return view.detailed[evenly_spaced(count, most)]
 
 
-def report_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> dict[str, Any]:
-    """What the script draws, for JSON.
-
-    Arguments:
-        at: numbers of the records shown.
-        drawing: which players are drawn, and where; None where there is no graph.
+def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> dict[str, Any]:
+    """What the script draws of the records numbered `at`, for JSON.
 
     Returns:
         `times`, `curves` (name → values), `predicted`, `names`, `measures` (figures of players: 16 bit on a logarithmic
         scale, base64, time by time; code 0 is unknown), `bands` (limits that theory expects of the errors: `low` and
-        `high` of all together, and `players`, packed like `measures`), and `graph` (positions in [0, 1], edges by
-        number, α).
+        `high` of all together, and `players`, packed like `measures`), `graph` (positions in [0, 1], edges by
+        number, α), `sheets` and `story` (pictures of samples), and `classes` (their names).
     """
     predicted, titles = view.prediction or {}, titles_of(view.graph)
-    curves = {name: _plain(view.column(name)[at]) for name in _CURVES}
+    curves = {name: _json_numbers(view.column(name)[at]) for name in _CURVES}
     measures = {}
-    columns = _columns(view.names, drawing)
+    columns = np.arange(len(view.names)) if drawing is None else drawing.columns
     if len(view.player_rows):
         regrets = np.ma.masked_invalid(view.figures("regret", at))
-        curves["regret_mean"] = _plain(regrets.mean(axis=1).filled(np.nan))
+        curves["regret_mean"] = _json_numbers(regrets.mean(axis=1).filled(np.nan))
         for name, label in _MEASURES.items():
             values = _drawn(view.figures(name, at), columns)
             if np.isfinite(values).any():
@@ -374,13 +304,16 @@ def report_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> di
     if drawing is not None and drawing.influence is not None:
         measures["influence"] = {"label": "influence (mean share in all models)", **_packed(drawing.influence[None])}
     return {
-        "times": _plain(view.times[at]),
+        "times": _json_numbers(view.times[at]),
         "curves": {name: values for name, values in curves.items() if any(v is not None for v in values)},
         "predicted": {"floor": predicted.get("noise_floor_rms"), "rate": predicted.get("rate")},
         "bands": _bands(view, view.times[at], columns),
-        "names": [titles.get(name, name) for name in (view.names if drawing is None else drawing.names)],
+        "names": [titles.get(name, name) for name in (drawing or view).names],
         "measures": measures,
         "graph": None if drawing is None else drawing.data(),
+        "sheets": [_sheet_data(sheet, titles) for sheet in read_sheets(view.folder)],
+        "story": [_sheet_data(sheet, titles) for sheet in read_story(view.folder)],
+        "classes": (view.summary or {}).get("class_names") or [],
     }
 
 
@@ -388,41 +321,35 @@ def _bands(view: Run, times: NDArray[np.float64], columns: NDArray[np.int64]) ->
     """Limits of the errors that theory expects at some times, of all players together and of each one drawn."""
     if view.expected is None or len(view.expected) % (len(view.names) + 1):
         return None
-    known = view.expected["time"].to_numpy().reshape(-1, len(view.names) + 1)[:, 0]
-    found = {}
+    # The table has, at each time, a row for all players together and then one for each.
+    table = {name: view.expected[name].to_numpy().reshape(-1, len(view.names) + 1) for name in ("time", "low", "high")}
+    together, players = {}, {}
     for name in ("low", "high"):
-        values = view.expected[name].to_numpy().reshape(len(known), -1)
-        found[name] = np.stack([np.interp(times, known, column) for column in values.T], axis=1)
-    players = {name: _packed(_drawn(values[:, 1:], columns)) for name, values in found.items()}
-    return {**{name: _plain(values[:, 0]) for name, values in found.items()}, "players": players}
+        limits = np.stack([np.interp(times, table["time"][:, 0], column) for column in table[name].T], axis=1)
+        together[name], players[name] = _json_numbers(limits[:, 0]), _packed(_drawn(limits[:, 1:], columns))
+    return {**together, "players": players}
 
 
-def sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:
-    """A sheet of samples for JSON: `time`, `players` (by their titles), `url`, which holds the picture."""
+def _sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:
     players = [titles.get(name, name) for name in sheet.players]
     return {"time": sheet.time, "players": players, "url": png_url(sheet.png)}
 
 
-def _columns(names: tuple[str, ...], drawing: Drawing | None) -> NDArray[np.int64]:
-    return np.arange(len(names)) if drawing is None else drawing.columns
-
-
 def _drawn(values: NDArray[np.float64], columns: NDArray[np.int64]) -> NDArray[np.float64]:
     """The columns of those drawn, `[T, n]`, NaN for players without records."""
-    picked: NDArray[np.float64] = np.where(columns >= 0, values[:, columns], np.nan)
-    return picked
+    return np.where(columns >= 0, values[:, columns], np.nan)
 
 
 def _packed(values: NDArray[np.float64]) -> dict[str, Any]:
     """`[T, N]` as 16-bit codes: k ≥ 1 is low·(high/low)^((k−1)/65534), 0 what is unknown; zeros count as the least."""
-    known = np.isfinite(values)
-    positive = values[known & (values > 0)]
+    finite = np.isfinite(values)
+    positive = values[finite & (values > 0)]
     low, high = (float(positive.min()), float(positive.max())) if positive.size else (1e-12, 1.0)
     span = max(np.log(high / low), 1e-12)
-    scaled = np.log(np.where(known & (values > 0), values, low) / low) / span
-    codes = np.where(known, 1 + (scaled * _STEPS).round(), 0).clip(0, _STEPS + 1).astype("<u2")
+    scaled = np.log(np.where(finite & (values > 0), values, low) / low) / span
+    codes = np.where(finite, 1 + (scaled * _STEPS).round(), 0).clip(0, _STEPS + 1).astype("<u2")
     return {"low": low, "high": high, "times": len(values), "codes": base64.b64encode(codes.tobytes()).decode()}
 
 
-def _plain(values: NDArray[np.float64]) -> list[float | None]:
+def _json_numbers(values: NDArray[np.float64]) -> list[float | None]:
     return [float(f"{v:.6g}") if np.isfinite(v) else None for v in values]

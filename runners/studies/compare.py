@@ -4,19 +4,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import yaml
 
 from ..experiments.experiment import dump_experiment
 from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
 from ..storage.paths import RunPath, finite, without_credentials
-from .measures import summary_columns
+from .measures import CURVE_POINTS, mean_or_none, summary_columns
 from .results import Study, StudyStore
 from .study import FigureSection, StudyError, StudyFile
-
-_POINTS = 100
-"""Of the curve of a run, at most."""
 
 _APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
 """Sections of experiments by which runs are not told apart."""
@@ -25,8 +21,6 @@ _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accurac
 """What is drawn over time, if all runs have values for it."""
 
 _LOGARITHMIC = ("error_rms", "nash_gap")
-
-_MISSING = object()
 
 
 def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = None) -> Study:
@@ -50,15 +44,18 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
             raise StudyError(f"{run.path} has not ended; go on with: nashgossip resume {run.path}")
     plans = [yaml.safe_load(without_credentials(dump_experiment(run.experiment))) for run in read]
     settings = [dict(_flat({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
-    keys = [key for key in dict.fromkeys(key for one in settings for key in one) if _differ(settings, key)]
-    points = list(dict.fromkeys(repr([one.get(key) for key in keys]) for one in settings))
-    groups = [points.index(repr([one.get(key) for key in keys])) for one in settings]
-    names = _names(read, groups)
+    shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
+    keys = list(dict.fromkeys(key for one in settings for key in one if key not in shared))
+    points: dict[str, int] = {}
+    groups = [points.setdefault(repr([one.get(key) for key in keys]), len(points)) for one in settings]
+    # A point is named after the directory of its first run, and numbered if two points would have one name.
+    names = [Path(str(read[groups.index(group)].path)).name for group in groups]
+    if len(set(names)) < len(points):
+        names = [f"{name} ({group + 1})" for name, group in zip(names, groups, strict=True)]
     # One differing key with plain values becomes the varied key. Otherwise each setting is a variant of `run`.
     alone = len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float | bool) for one in settings)
     key, values = (keys[0], [one[keys[0]] for one in settings]) if alone else ("run", names)
     variants = {"run": {name: {k: one[k] for k in keys if k in one} for name, one in zip(names, settings, strict=True)}}
-    seeds = max(groups.count(group) for group in groups)
     curves = [_curve(run) for run in read]
     file = StudyFile(
         name="compare",
@@ -66,10 +63,10 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
         experiment=plans[0],
         variants={} if alone or not keys else variants,
         vary={key: list(dict.fromkeys(values))} if keys else {},
-        seeds=seeds,
+        seeds=max(map(groups.count, groups)),
         figures=_figures(curves, key if keys else None),
     )
-    found = {}
+    trials = {}
     for number, (run, group) in enumerate(zip(read, groups, strict=True)):
         row = {
             "trial": number,
@@ -81,11 +78,11 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
             "seconds": (run.summary or {}).get("seconds"),
             "error": None,
         }
-        found[number] = finite({"row": row, "curve": curves[number]})
-    with StudyStore.opened(out if out is not None else StudyStore.fresh("compare"), file) as store:
-        for number, trial in found.items():
+        trials[number] = finite({"row": row, "curve": curves[number]})
+    with StudyStore.opened(out, file) as store:
+        for number, trial in trials.items():
             store.finish(number, trial)
-        return store.tabulate(found)
+        return store.tabulate(trials)
 
 
 def _flat(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
@@ -97,39 +94,27 @@ def _flat(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]
             yield f"{prefix}{name}", value
 
 
-def _differ(settings: Sequence[Mapping[str, Any]], key: str) -> bool:
-    return any(one.get(key, _MISSING) != settings[0].get(key, _MISSING) for one in settings)
-
-
-def _names(runs: Sequence[Run], groups: Sequence[int]) -> list[str]:
-    """The name of each run: the first directory with the same settings."""
-    first = {group: Path(str(run.path)).name for group, run in reversed(list(zip(groups, runs, strict=True)))}
-    twice = len(set(first.values())) < len(first)
-    return [f"{first[group]} ({group + 1})" if twice else first[group] for group in groups]
-
-
 def _curve(run: Run) -> dict[str, list[Any]]:
-    """Records and measurements of a run over time; a figure that there is not at a time is None."""
-    found: dict[float, dict[str, Any]] = {}
-    for row in run.run.take(evenly_spaced(len(run.run), _POINTS)).to_pylist():
-        found[row["time"]] = {name: row[name] for name in ("messages", "bytes", "nash_gap", "error_rms")}
+    """Records and measurements of a run over time; None where a figure is missing."""
+    rows: dict[float, dict[str, Any]] = {}
+    for row in run.run.take(evenly_spaced(len(run.run), CURVE_POINTS)).to_pylist():
+        rows[row["time"]] = {name: row[name] for name in ("messages", "bytes", "nash_gap", "error_rms")}
     for measurement in run.measurements:
         means = {
-            "total_variation": measurement.total_variations,
-            "bits_per_byte": [None if s is None else s.bits_per_byte for s in measurement.scores],
-            "accuracy": measurement.accuracies,
-            "held_out": measurement.held_out,
+            "total_variation": mean_or_none(measurement.total_variations),
+            "bits_per_byte": mean_or_none(s.bits_per_byte for s in measurement.scores if s is not None),
+            "accuracy": mean_or_none(measurement.accuracies),
+            "held_out": mean_or_none(measurement.held_out),
         }
-        known = {name: [value for value in values if value is not None] for name, values in means.items()}
-        found.setdefault(measurement.time, {}).update({n: float(np.mean(v)) for n, v in known.items() if v})
-    times = sorted(found)
-    names = dict.fromkeys(name for row in found.values() for name in row)
-    return {"time": times, **{name: [found[time].get(name) for time in times] for name in names}}
+        rows.setdefault(measurement.time, {}).update({name: mean for name, mean in means.items() if mean is not None})
+    times = sorted(rows)
+    names = dict.fromkeys(name for row in rows.values() for name in row)
+    return {"time": times, **{name: [rows[time].get(name) for time in times] for name in names}}
 
 
 def _figures(curves: Sequence[Mapping[str, list[Any]]], by: str | None) -> dict[str, FigureSection]:
-    known = [name for name in _CURVES if all(sum(v is not None for v in curve.get(name, ())) > 1 for curve in curves)]
+    names = [name for name in _CURVES if all(sum(v is not None for v in curve.get(name, ())) > 1 for curve in curves)]
     return {
         name: FigureSection(kind="curves", y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear")
-        for name in known
+        for name in names
     }

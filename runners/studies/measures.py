@@ -1,9 +1,8 @@
 """What is measured of a trial, and the columns that it fills."""
 
 import difflib
-import functools
 import inspect
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
@@ -11,16 +10,16 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.distance import pdist
 
-from ...games import FleetGame, Game
+from ...games import ExponentialFamily, FleetGame, Game
 from ...games.theory.collapse import location_statistics, predict_collapse
 from ...games.theory.costs import equilibrium_with, predict_privacy, wanted_distances
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.tables import closed_form_of
 from ...topology import UnanchoredError, fates, homogenisation, influence, require_name, self_weights
-from ..evaluation.monitor import Record
 from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Number, Outcome, PlayerOutcome
 from ..experiments.experiment import Experiment
-from .study import StudyError, StudyFile
+from ..storage.paths import flat
+from .study import FigureSection, StudyError, StudyFile
 
 Figures: TypeAlias = dict[str, Any]
 """Column → value; None where it is not known."""
@@ -31,9 +30,8 @@ MEASURED_CURVES = ("bits_per_byte", "bits_together")
 CURVE_COLUMNS = ("trial", "time", "messages", "bytes", "nash_gap", "error_rms", "amplitude", *MEASURED_CURVES)
 """Of `curves.parquet`."""
 
-_BEFORE = ("trial", "point", "replicate")
-_AFTER = ("seed", "outcome", "error", "seconds")
-"""Columns of every trial, before and after those of the varied keys."""
+CURVE_POINTS = 100
+"""Of the curve of a trial, at most."""
 
 _SUMMARY = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name != "seconds"}
 """Figure of a run → its column. Seconds are those of the whole trial."""
@@ -100,12 +98,9 @@ _MOST_ROUNDS = 100_000
 
 @dataclass(frozen=True, eq=False)
 class Played:
-    """One trial that has been played.
+    """One trial that has been played. Its properties raise `NoClosedFormError` where the players have no such thing.
 
     Arguments:
-        plan: the experiment.
-        game: its game.
-        outcome: how it ended.
         late: mean parameters of all players at records of the last quarter, `[K, N, d]`; None where they have none.
     """
 
@@ -123,23 +118,33 @@ class Played:
     @property
     def closed_form(self) -> ClosedForm:
         """What theory says of the players, if they are of one exponential family."""
-        found = closed_form_of(self.require_players())
-        if not isinstance(found, ClosedForm):
+        closed_form = closed_form_of(self.require_players())
+        if not isinstance(closed_form, ClosedForm):
             raise NoClosedFormError("the players are not of one exponential family")
-        return found
+        return closed_form
+
+    @property
+    def family(self) -> ExponentialFamily:
+        """That of the first player."""
+        game = self.require_players()
+        if (family := game.specs[game.players[0]].family) is None:
+            raise NoClosedFormError("the players are of no exponential family")
+        return family
+
+    @property
+    def end(self) -> NDArray[np.float64]:
+        """Mean parameters at the last record, `[N, d]`."""
+        if self.late is None:
+            raise NoClosedFormError("the players are of no exponential family")
+        return np.asarray(self.late[-1])
 
 
 @dataclass(frozen=True)
 class Measure:
-    """Something that a study can ask for of its trials.
-
-    Arguments:
-        columns: that it fills.
-        read: reads them off what was played, and takes options by name.
-    """
+    """Columns that a study can ask for. `read(played, **options)` returns their values, in order or by name."""
 
     columns: tuple[str, ...]
-    read: Callable[..., Figures]
+    read: Callable[..., Sequence[Any] | Figures]
 
 
 MEASURES: dict[str, Measure] = {}
@@ -147,38 +152,36 @@ MEASURES: dict[str, Measure] = {}
 
 
 def measured(played: Played, measures: Mapping[str, Mapping[str, Any]]) -> Figures:
-    """The figures of `summary`, which every trial has, and of the measures that are asked for.
-
-    Those that need a prediction are None where theory has none.
-
-    Arguments:
-        played: the trial.
-        measures: name → options.
-    """
-    found = _with_ratio({_SUMMARY[k]: value for k, value in played.outcome.figures().items() if k in _SUMMARY})
+    """The figures of the run, which every trial has, and those of the measures (name → options)."""
+    row = _run_columns(played.outcome.figures())
     for name, options in measures.items():
+        measure = MEASURES[name]
         try:
-            found |= MEASURES[name].read(played, **options)
-        except NoClosedFormError:  # the trial counts all the same, without what theory cannot say of it
-            found |= dict.fromkeys(MEASURES[name].columns)
+            values = measure.read(played, **options)
+        except NoClosedFormError:  # the trial counts all the same, with None where theory has no prediction
+            values = dict.fromkeys(measure.columns)
         except StudyError as error:
             raise StudyError(f"measure {name} {error}") from None
-    return found
+        row.update(values if isinstance(values, dict) else zip(measure.columns, values, strict=True))
+    return row
 
 
 def summary_columns(summary: Mapping[str, Any]) -> Figures:
     """The single figures of a `summary.json`, by the columns that they have in studies."""
-    found = {}
-    for name, column in _SUMMARY.items():
-        section, dot, key = name.rpartition(".")
-        found[column] = ((summary.get(section) or {}) if dot else summary).get(key)
-    return _with_ratio(found)
+    return _run_columns(dict.fromkeys(_SUMMARY) | flat(summary))
 
 
-def _with_ratio(found: Figures) -> Figures:
-    """Also `rate_ratio`, the measured slope ÷ the predicted one."""
-    rates = found["measured_rate"], found["predicted_rate"]
-    return found | {"rate_ratio": rates[0] / rates[1] if None not in rates and rates[1] else None}
+def _run_columns(figures: Mapping[str, Any]) -> Figures:
+    """Figures of `RUN_COLUMNS` under their names in studies, and `rate_ratio`: measured ÷ predicted slope."""
+    row = {column: figures[name] for name, column in _SUMMARY.items() if name in figures}
+    rate, predicted = row["measured_rate"], row["predicted_rate"]
+    return row | {"rate_ratio": rate / predicted if rate is not None and predicted else None}
+
+
+def mean_or_none(values: Iterable[float | None]) -> float | None:
+    """The mean of the values that are not None; None if there are none."""
+    numbers = [value for value in values if value is not None]
+    return float(np.mean(numbers)) if numbers else None
 
 
 def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
@@ -208,8 +211,9 @@ def table_columns(study: StudyFile) -> list[str]:
     Those of single players (`players: {single: true}`) are left out: the players are not known before the game is
     built.
     """
-    measured = [column for name in study.measure for column in MEASURES[name].columns]
-    return list(dict.fromkeys([*_BEFORE, *study.vary, *_AFTER, *_SUMMARY.values(), "rate_ratio", *measured]))
+    of_trial = ["trial", "point", "replicate", *study.vary, "seed", "outcome", "error", "seconds"]
+    of_measures = [column for name in study.measure for column in MEASURES[name].columns]
+    return list(dict.fromkeys([*of_trial, *summary_columns({}), *of_measures]))
 
 
 def require_figures(study: StudyFile) -> None:
@@ -218,57 +222,44 @@ def require_figures(study: StudyFile) -> None:
     Raises:
         StudyError: a figure has no `x`, or asks for a column that will not exist; the nearest one is suggested.
     """
-    known = table_columns(study)
+    columns = table_columns(study)
+    # Columns of single players, such as `accuracy_3`, can be checked only by how they begin.
+    prefixes = tuple(f"{name}_" for name in _PLAYER_NUMBERS) if study.measure.get("players", {}).get("single") else ()
     for name, section in study.figures.items():
-        asked = [*section.where, *section.best, *section.best.values(), *([section.by] if section.by else [])]
+        asked = selecting_columns(section)
         if section.kind == "curves":
             axes = (section.x or "time", *section.y)
             require_columns(CURVE_COLUMNS, axes, "curves.parquet", f"figure {name!r}")
         elif section.x:
             asked += [section.x, *section.y]
         else:
-            raise StudyError(f"figure {name!r} has no x, expected a column of table.parquet such as {known[3]!r}")
-        single = [column for column in asked if _of_single(study, column)]
-        require_columns([*known, *single], asked, "table.parquet", f"figure {name!r}")
+            raise StudyError(f"figure {name!r} has no x, expected a column of table.parquet such as {columns[3]!r}")
+        single = [column for column in asked if column.startswith(prefixes)]
+        require_columns([*columns, *single], asked, "table.parquet", f"figure {name!r}")
     for expected in () if study.claim is None else study.claim.expected:
         for key, value in {**expected.where, **(expected.other or {})}.items():
             if isinstance(values := study.vary.get(key), list) and value not in values:
                 raise StudyError(f"the claim expects something of {key}={value}, which the study does not play")
-        require_columns(known, [expected.of, *expected.where, *(expected.other or {})], "table.parquet", "the claim")
+        require_columns(columns, [expected.of, *expected.where, *(expected.other or {})], "table.parquet", "the claim")
 
 
-def _of_single(study: StudyFile, column: str) -> bool:
-    """Whether it can be a figure of one player, such as `accuracy_3`."""
-    if not study.measure.get("players", {}).get("single"):
-        return False
-    return any(column.startswith(f"{name}_") for name in _PLAYER_NUMBERS)
+def selecting_columns(section: FigureSection) -> list[str]:
+    """The columns by which a figure selects and groups trials."""
+    return [*section.where, *section.best, *section.best.values(), *([section.by] if section.by else [])]
 
 
-def require_columns(known: Sequence[str], names: Sequence[str], where: str, who: str = "a figure") -> None:
-    """Checks that columns are among those that are known.
-
-    Raises:
-        StudyError: one is not; the nearest one is suggested.
-    """
+def require_columns(columns: Sequence[str], names: Sequence[str], where: str, who: str = "a figure") -> None:
+    """Raises `StudyError` for a name that is not among the columns, and suggests the nearest one."""
     for name in names:
-        if name not in known:
-            near = difflib.get_close_matches(name, known, n=1)
-            hint = f"did you mean {near[0]!r}?" if near else f"it has {', '.join(known)}"
+        if name not in columns:
+            near = difflib.get_close_matches(name, columns, n=1)
+            hint = f"did you mean {near[0]!r}?" if near else f"it has {', '.join(columns)}"
             raise StudyError(f"{who} asks for column {name!r}, which {where} has not; {hint}")
 
 
-def _measure(*columns: str) -> Callable[[Callable[..., Sequence[Any]]], Callable[..., Figures]]:
-    """Makes a measure of a function that returns the values of these columns. Its name is that of the function."""
-
-    def register(read: Callable[..., Sequence[Any]]) -> Callable[..., Figures]:
-        @functools.wraps(read)
-        def figures(played: Played, **options: Any) -> Figures:
-            return dict(zip(columns, read(played, **options), strict=True))
-
-        MEASURES[read.__name__.removeprefix("_")] = Measure(columns, figures)
-        return figures
-
-    return register
+def _measure(*columns: str) -> Callable[[Callable[..., Any]], Measure]:
+    """Registers a function that returns the values of these columns, under its own name."""
+    return lambda read: MEASURES.setdefault(read.__name__.removeprefix("_"), Measure(columns, read))
 
 
 @_measure("edges", "effective_sources", "influence_top", "influence_concentration")
@@ -310,10 +301,8 @@ def _reading(played: Played) -> Sequence[Any]:
     `held_out` is the mean log-density of the players' own holdouts, by which settings can be chosen.
     """
     first, last = played.outcome.measurements[0], played.outcome.measurements[-1]
-    held = [value for value in last.held_out if value is not None]
-    before = [s.untouched for s in first.scores if s is not None and s.untouched is not None]
-    means = [float(np.mean(known)) if known else None for known in (before, held)]
-    return means[0], first.bits_per_byte, last.bits_per_byte, last.bits_together, means[1]
+    untouched = mean_or_none(s.untouched for s in first.scores if s is not None)
+    return untouched, first.bits_per_byte, last.bits_per_byte, last.bits_together, mean_or_none(last.held_out)
 
 
 _GROUPS = 10
@@ -322,8 +311,8 @@ _GROUPS = 10
 @_measure(*(f"accuracy_group_{k}" for k in range(_GROUPS)))
 def _groups(played: Played) -> Sequence[Any]:
     """Accuracy on the test rows of each group (`data.test_groups`), mean over the players that tell classes."""
-    known = [p.scores.by_part for p in played.outcome.players if p.scores is not None and p.scores.by_part]
-    means = np.mean(known, axis=0)[:_GROUPS].tolist() if known else []
+    accuracies = [p.scores.by_part for p in played.outcome.players if p.scores is not None and p.scores.by_part]
+    means = np.mean(accuracies, axis=0)[:_GROUPS].tolist() if accuracies else []
     return [*means, *[None] * (_GROUPS - len(means))]
 
 
@@ -333,12 +322,14 @@ def _reach(
 ) -> Sequence[Any]:
     """When the target was reached and not left again for the next tenth of the run: time, messages and bytes."""
     trace = [record.without_players() for record in played.outcome.trace]
-    limit, of = _target(played, gap, error, floors)
-    values = np.array([np.nan if (v := of(r)) is None else v for r in trace], float)
-    first = _settled(values <= limit, len(trace) // 10) if limit is not None else None
-    if first is None:
-        return limit, False, None, None, None
-    return limit, True, trace[first].time, trace[first].messages, trace[first].bytes
+    limit, hold, streak = _target(played, gap, error, floors), len(trace) // 10, 0
+    for k, record in enumerate(trace):
+        value = record.error_rms if gap is None else record.nash_gap
+        streak = streak + 1 if limit is not None and value is not None and value <= limit else 0
+        if streak > hold:
+            first = trace[k - hold]
+            return limit, True, first.time, first.messages, first.bytes
+    return limit, False, None, None, None
 
 
 @_measure("averaging_rounds", "averaging_bytes")
@@ -352,7 +343,7 @@ def _averaging(
     anchors does (Lian et al., *Can decentralized algorithms outperform centralized algorithms?*, 2017, has the mixing).
     """
     closed_form = played.closed_form
-    limit, _ = _target(played, gap, error, floors)
+    limit = _target(played, gap, error, floors)
     size = 8 * closed_form.anchors.shape[1] * sum(i != j for i, j in played.require_players().graph.edges)
     means, rounds = closed_form.start.copy(), 0
     while limit is not None and rounds < _MOST_ROUNDS:
@@ -367,25 +358,12 @@ def _averaging(
     return None, None
 
 
-def _target(
-    played: Played, gap: float | None, error: float | None, floors: float | None
-) -> tuple[float | None, Callable[[Record], float | None]]:
-    if gap is not None:
-        return gap, lambda record: record.nash_gap
-    if error is not None:
-        return error, lambda record: record.error_rms
+def _target(played: Played, gap: float | None, error: float | None, floors: float | None) -> float | None:
+    """The Nash gap or the error to reach, by the one option that is given; None for `floors` without a prediction."""
+    if floors is None:
+        return error if gap is None else gap
     floor = played.outcome.prediction.noise_floor_rms
-    return (None if floor is None or floors is None else floors * floor), lambda record: record.error_rms
-
-
-def _settled(within: NDArray[np.bool_], hold: int) -> int | None:
-    """The first record from which on the next `hold` are within, too."""
-    held = 0
-    for k, here in enumerate(within):
-        held = held + 1 if here else 0
-        if held > hold:
-            return k - hold
-    return None
+    return None if floor is None else floors * floor
 
 
 @_measure(
@@ -407,28 +385,23 @@ def _collapse(played: Played) -> Sequence[Any]:
     All are of the end, means over players and location statistics. Noise is the mean square of μ − E μ, drift that of
     πᵀμ from its start, which only games without anchors have.
     """
-    game = played.require_players()
-    family = game.specs[game.players[0]].family
-    if family is None or played.late is None:
-        raise NoClosedFormError("the players are of no exponential family")
-    anchors = np.stack([game.specs[p].private_mean() for p in game.players])
-    own = [game.specs[p].initial_mean() for p in game.players]
-    start = np.stack([mu if first is None else first for mu, first in zip(anchors, own, strict=True)])
-    end, k = played.late[-1], location_statistics(family)
-    variances = [float(family.variance(means)[..., :k].mean()) for means in (start, end)]
-    left = variances[1] / variances[0] if variances[0] else None
+    game, family, end = played.require_players(), played.family, played.end
+    anchors, k = _private_means(game), location_statistics(family)
+    initial = [game.specs[p].initial_mean() for p in game.players]
+    start = np.stack([mu if first is None else first for mu, first in zip(anchors, initial, strict=True)])
+    before, after = (float(family.variance(means)[..., :k].mean()) for means in (start, end))
+    left = after / before if before else None
     try:
         predicted = predict_collapse(game, played.plan.play.moves)
     except NoClosedFormError:
-        return variances[0], None, variances[1], left, *[None] * 7
+        return before, None, after, left, *[None] * 7
     noise = float(predicted.error[-1].mean()), float(((end[:, :k] - predicted.level) ** 2).mean())
     expected = float(predicted.variance[-1].mean())
-    share = expected / variances[0] if variances[0] else None
-    found = [variances[0], expected, variances[1], left, share, *noise]
+    values = [before, expected, after, left, expected / before if before else None, *noise]
     if self_weights(game.graph).any():
-        return *found, None, None, None, None
+        return *values, None, None, None, None
     drift = ((predicted.weights @ end[:, :k] - predicted.weights @ anchors[:, :k]) ** 2).mean()
-    return *found, predicted.factor, predicted.half_life, float(predicted.drift[-1].mean()), float(drift)
+    return *values, predicted.factor, predicted.half_life, float(predicted.drift[-1].mean()), float(drift)
 
 
 @_measure("noise_in_messages_predicted", "noise_in_messages")
@@ -437,11 +410,9 @@ def _noise(played: Played) -> Sequence[Any]:
     game = played.require_players()
     predicted = predict_collapse(game, played.plan.play.moves)
     specs = [game.specs[p] for p in game.players]
-    family, k = specs[0].family, predicted.level.shape[1]
-    if family is None or played.late is None:
-        raise NoClosedFormError("the players are of no exponential family")
+    family, end, k = played.family, played.end, predicted.level.shape[1]
     unit = np.array([family.variance(spec.private_mean())[:k].mean() / spec.samples for spec in specs])
-    measured = ((played.late[-1][:, :k] - predicted.level) ** 2).mean(axis=1)
+    measured = ((end[:, :k] - predicted.level) ** 2).mean(axis=1)
     return float((predicted.error[-1] / unit).mean()), float((measured / unit).mean())
 
 
@@ -459,11 +430,8 @@ def _fates(played: Played) -> Sequence[Any]:
     game = played.require_players()
     expected = fates(game.graph, "rounds" if played.plan.play.runner == "rounds" else "poisson")
     level = predict_collapse(game, played.plan.play.moves).level
-    family, k = game.specs[game.players[0]].family, level.shape[1]
-    if family is None or played.late is None:
-        raise NoClosedFormError("the players are of no exponential family")
-    start = np.stack([game.specs[p].private_mean() for p in game.players])
-    end, real = played.late[-1], family.variance(start)[:, :k].mean()
+    family, end, k = played.family, played.end, level.shape[1]
+    real = family.variance(_private_means(game))[:, :k].mean()
     drifted = ((end[:, :k] - level) ** 2).mean(axis=1) > _DRIFTED * real
     gone = family.variance(end)[:, :k].mean(axis=1) < _GONE * real
     return len(expected.drifting), int(drifted.sum()), len(expected.uniform), int(gone.sum())
@@ -472,12 +440,9 @@ def _fates(played: Played) -> Sequence[Any]:
 @_measure("events_left")
 def _events(played: Played) -> Sequence[Any]:
     """Share of the words, bits and counts of the private data that players can still generate, a mean over players."""
-    game = played.require_players()
-    if played.late is None:
-        raise NoClosedFormError("the players are of no exponential family")
-    anchors = np.stack([game.specs[p].private_mean() for p in game.players])
-    there = anchors > 0
-    return (float(((played.late[-1] > 0) & there).sum() / there.sum()),)
+    game, end = played.require_players(), played.end
+    occurring = _private_means(game) > 0
+    return (float(((end > 0) & occurring).sum() / occurring.sum()),)
 
 
 @_measure("nearer_least_predicted", "nearer_least")
@@ -542,20 +507,21 @@ def _speed(played: Played) -> Sequence[Any]:
     return seconds, moves / seconds if seconds > 0 else None
 
 
+@_measure(*(f"mean_{name}" for name in _PLAYER_NUMBERS))
 def _players(played: Played, *, single: bool = False) -> Figures:
     """Means over players of what `players.json` tells of each, as far as it is known; with `single` also of each."""
     played.require_players()
-    found: Figures = {}
+    row: Figures = {}
     for name, read in _PLAYER_NUMBERS.items():
         each = {str(p.player): read(p) for p in played.outcome.players if p.present}
-        known = [v for v in each.values() if v is not None]
-        found[f"mean_{name}"] = float(np.mean(known)) if known else None
-        if single and known:
-            found |= {f"{name}_{player}": value for player, value in each.items()}
-    return found
+        row[f"mean_{name}"] = mean = mean_or_none(each.values())
+        if single and mean is not None:
+            row |= {f"{name}_{player}": value for player, value in each.items()}
+    return row
 
 
-MEASURES["players"] = Measure(tuple(f"mean_{name}" for name in _PLAYER_NUMBERS), _players)
+def _private_means(game: Game) -> NDArray[np.float64]:
+    return np.stack([game.specs[p].private_mean() for p in game.players])
 
 
 def _distance(points: NDArray[np.float64]) -> float:

@@ -7,15 +7,13 @@ from typing import Any
 import pyarrow as pa
 from markupsafe import Markup, escape
 
-from ..reports.frame import render_page, svg_markup, write_page
-from ..storage.paths import RunPath, run_path
+from ..reports.frame import MOST_FAILURES, MOST_ROWS, render_page, svg_markup, write_page
+from ..reports.numbers import MISSING
+from ..storage.paths import RunPath
 from .figures import draw_figure
 from .measures import column_title
 from .results import FAILED, MAIN_COLUMNS, Study, figure_columns, mean_words, read_study
-from .study import FigureSection, StudyError, finding_cells
-
-_MOST_ROWS = 1_000
-_MOST_FAILURES = 50
+from .study import StudyError, finding_cells
 
 _KINDS = {
     "dots": "every trial",
@@ -41,8 +39,8 @@ def write_study_report(study: RunPath | str | Study, out: RunPath | str | None =
         RunDirectoryError: the file cannot be written.
         StorageError: nothing here can reach the storage of a URL.
     """
-    found = read_study(study) if isinstance(study, str | RunPath) else study
-    return write_page(render_study(found), found.path / "report.html" if out is None else run_path(out))
+    results = read_study(study) if isinstance(study, str | RunPath) else study
+    return write_page(render_study(results), results.path, out)
 
 
 def render_study(found: Study) -> str:
@@ -50,99 +48,84 @@ def render_study(found: Study) -> str:
 
     Figures are those that the study file asks for, as SVG. The tables show at most 1,000 points and trials each.
     """
-    rows, about = found.table.to_pylist(), found.path / "about.json"
+    file, rows, about = found.file, found.table.to_pylist(), found.path / "about.json"
     failed = [row for row in rows if row["outcome"] == FAILED]
+    mode = "all combinations" if file.mode == "grid" else "a sample"
     figures, notes = _figures(found)
     notes += found.notes
     if len(rows) < found.planned:
         notes.append(f"{found.planned - len(rows)} of {found.planned} trials have not been played")
     return render_page(
         "report_study.html",
-        scripts=["report_table.js"],
-        data=None,
-        settings=found.file.model_dump(mode="json", by_alias=True),
-        settings_title="The study, with its experiment written out",
-        name=found.file.name,
+        settings=file.model_dump(mode="json", by_alias=True),
+        name=file.name,
         outcome=f"{len(rows)} of {found.planned} trials",
         about=json.loads(about.read_text("utf-8")) if about.is_file() else {},
         notes=notes,
         answer=found.answer,
-        claim=found.file.claim,
+        claim=file.claim,
         verdict=found.verdict,
         findings=[finding_cells(finding) for finding in found.findings],
-        studied=_studied(found),
+        studied=[
+            file.description or f"The study {file.name}.",
+            f"Varied: {', '.join(found.varied)} ({mode})." if found.varied else "Nothing is varied but the seed.",
+            f"{found.planned // file.replicates} points, each played with {file.replicates} seeds.",
+        ],
         happened=_happened(found, rows),
-        failures=[(row["trial"], str(row["error"])) for row in failed[:_MOST_FAILURES]],
-        untold=max(0, len(failed) - _MOST_FAILURES),
+        failures=[(row["trial"], str(row["error"])) for row in failed[:MOST_FAILURES]],
+        more_failures=max(0, len(failed) - MOST_FAILURES),
         figures=figures,
         points=_table(found.points, figure_columns(found.points.column_names), [*found.varied, "trials"]),
         trials=_table(found.table, found.table.column_names, ["trial", *found.varied, "replicate", "outcome"]),
     )
 
 
-def _studied(found: Study) -> list[str]:
-    file, varied = found.file, ", ".join(found.varied)
-    how = "all combinations" if file.mode == "grid" else "a sample"
-    said = [file.description or f"The study {file.name}."]
-    said.append(f"Varied: {varied} ({how})." if varied else "Nothing is varied but the seed.")
-    said.append(f"{found.planned // file.replicates} points, each played with {file.replicates} seeds.")
-    return said
-
-
-def _happened(found: Study, rows: list[dict[str, Any]]) -> list[str]:
+def _happened(study: Study, rows: list[dict[str, Any]]) -> list[str]:
     if not rows:
         return ["No trial is finished yet."]
-    summary = found.summary()
+    summary = study.summary()
     outcomes = ", ".join(f"{count} {name}" for name, count in summary["outcomes"].items())
-    failed = f", {found.failed} of them failed" if found.failed else ""
-    said = [f"{len(rows)} of {found.planned} trials are finished{failed}. Outcomes: {outcomes}."]
+    failed = f", {study.failed} of them failed" if study.failed else ""
+    lines = [f"{len(rows)} of {study.planned} trials are finished{failed}. Outcomes: {outcomes}."]
     rates = summary["rates"]
     if rates["compared"]:
-        said.append(
+        lines.append(
             f"The speed differs from theory by {100 * rates['mean_deviation']:.2g} % on average and "
             f"{100 * rates['largest_deviation']:.2g} % at most (measured in {rates['compared']} trials)."
         )
-    return said
+    return lines
 
 
-def _figures(found: Study) -> tuple[list[dict[str, Any]], list[str]]:
-    """Figures with their captions, and what could not be drawn, in sentences."""
+def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
+    """Caption and SVG of each figure, and what could not be drawn, in sentences."""
     drawn, notes = [], []
-    for name, section in found.figures.items():
+    for name, section in study.figures.items():
         try:
-            figure = draw_figure(found, name)
+            figure = draw_figure(study, name)
         except StudyError as error:
             notes.append(f"figure {name!r} is left out: {error}")
             continue
         if figure is None:
             notes.append(f"figure {name!r} is left out: no trial knows anything of it")
             continue
-        caption = _caption(section)
-        drawn.append({"svg": svg_markup(figure, caption, f"{found.file.name} {name}"), "caption": caption})
+        shown, over = " and ".join(map(column_title, section.y)), column_title(section.x or "time")
+        by = f", by {column_title(section.by)}" if section.by else ""
+        title = section.title or f"{shown} over {over}{by}"
+        caption = f"{title[0].upper()}{title[1:]}: {_KINDS[section.kind]}."
+        drawn.append((caption, svg_markup(figure, caption, f"{study.file.name} {name}")))
     return drawn, notes
-
-
-def _caption(section: FigureSection) -> str:
-    over = column_title(section.x or "time")
-    by = f", by {column_title(section.by)}" if section.by else ""
-    shown = " and ".join(map(column_title, section.y))
-    title = section.title or f"{shown} over {over}{by}"
-    return f"{title[0].upper()}{title[1:]}: {_KINDS[section.kind]}."
 
 
 def _table(table: pa.Table, names: Sequence[str], first: Sequence[str]) -> dict[str, Any]:
     """Headings, cells, and how many rows are `left`: of the first columns, and of the others that tell rows apart."""
-    told = [
-        name
-        for name in names
-        if name not in (*first, "point") and len(set(map(repr, table.column(name).to_pylist()))) > 1
-    ]
-    told.sort(key=lambda name: MAIN_COLUMNS.index(name) if name in MAIN_COLUMNS else len(MAIN_COLUMNS))
-    shown = [*(name for name in first if name in names), *told]
+    others = [name for name in names if name not in (*first, "point")]
+    varying = [name for name in others if len(set(map(repr, table.column(name).to_pylist()))) > 1]
+    varying.sort(key=lambda name: MAIN_COLUMNS.index(name) if name in MAIN_COLUMNS else len(MAIN_COLUMNS))
+    shown = [*(name for name in first if name in names), *varying]
     return {
         "heads": [escape(column_title(name)).replace(".", Markup(".<wbr>")) for name in shown],  # keys are long
-        "rows": [[_cell(row, name) for name in shown] for row in table.slice(0, _MOST_ROWS).to_pylist()],
-        "left": max(0, len(table) - _MOST_ROWS),
+        "rows": [[_cell(row, name) for name in shown] for row in table.slice(0, MOST_ROWS).to_pylist()],
+        "left": max(0, len(table) - MOST_ROWS),
     }
 
 
@@ -150,4 +133,4 @@ def _cell(row: dict[str, Any], name: str) -> dict[str, str]:
     """Text, and the number by which it sorts; of what is not known a dash."""
     value, text = row[name], mean_words(row, name)
     number = isinstance(value, int | float) and not isinstance(value, bool)
-    return {"text": text, "value": "" if text == "–" else repr(float(value)) if number else text}
+    return {"text": text, "value": "" if text == MISSING else repr(float(value)) if number else text}

@@ -6,7 +6,7 @@ from matplotlib.text import Text
 
 from ..evaluation.outcome import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
-from ..reports.figures import draw_convergence, draw_influence, draw_measurements, draw_mixtures, draw_resemblance
+from ..reports import figures as run_figures
 from ..runs.run import Run, read_run
 from ..storage.paths import RunPath, run_path, write_whole
 from .figures import draw_figure
@@ -19,7 +19,6 @@ _COLUMN, _PAGE = 3.35, 6.9
 _LETTERS = 7.0
 """Points of the largest letters in a figure."""
 
-_FORMATS = ("pdf", "svg", "png")
 
 _MOST = 8
 """Columns of a table in LaTeX."""
@@ -52,8 +51,13 @@ def save_for_paper(source: RunPath | str | Run, folder: RunPath | str) -> list[R
         tables = {"points": (study.frame("points"), words.rename(columns=axis_title))}
     else:
         run = source if isinstance(source, Run) else read_run(source)
-        draw = (draw_convergence, draw_measurements, draw_mixtures, draw_influence, draw_resemblance)
-        figures = {each.__name__.removeprefix("draw_"): each(run) for each in draw}
+        figures = {
+            "convergence": run_figures.draw_convergence(run),
+            "measurements": run_figures.draw_measurements(run),
+            "mixtures": run_figures.draw_mixtures(run),
+            "influence": run_figures.draw_influence(run),
+            "resemblance": run_figures.draw_resemblance(run),
+        }
         frame = run.frame("outcome").dropna(axis="columns", how="all") if run.ended else pd.DataFrame()
         meanings = {column.name: column.meaning for column in PLAYER_COLUMNS}
         numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"][:_MOST]
@@ -62,30 +66,22 @@ def save_for_paper(source: RunPath | str | Run, folder: RunPath | str) -> list[R
     where.mkdir(parents=True, exist_ok=True)
     for name, figure in figures.items():
         if figure is not None:
-            fit(figure)
-            written += [_write(where / f"{name}.{kind}", figure.encoded(kind, dpi=300)) for kind in _FORMATS]
-    for name, (everything, some) in tables.items():
-        known = everything.dropna(axis="columns", how="all")
-        written.append(_write(where / f"{name}.csv", known.to_csv(index=False).encode()))
-        latex = some.to_latex(index=False, escape=True, float_format="%.4g", na_rep="–")
-        written.append(_write(where / f"{name}.tex", latex.encode()))
+            _fit(figure)
+            written += run_figures.save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
+    for name, (everything, excerpt) in tables.items():
+        csv, latex = where / f"{name}.csv", where / f"{name}.tex"
+        write_whole(csv, everything.dropna(axis="columns", how="all").to_csv(index=False).encode())
+        write_whole(latex, excerpt.to_latex(index=False, escape=True, float_format="%.4g", na_rep="–").encode())
+        written += [csv, latex]
     return written
 
 
-def fit(figure: Picture) -> None:
+def _fit(figure: Picture) -> None:
     """Makes a figure as wide as one column, or as two where panels stand side by side, with letters of 7 points."""
     width, height = figure.get_size_inches()
     wide = _PAGE if len({round(panel.get_position().x0, 2) for panel in figure.axes}) > 1 else _COLUMN
     figure.set_size_inches(wide, height * wide / width)
-
-    def size(text: Text) -> float:
-        return float(text.get_fontsize())
-
-    largest = max((size(text) for text in figure.findobj(Text) if text.get_text()), default=_LETTERS)
+    largest = max((float(text.get_fontsize()) for text in figure.findobj(Text) if text.get_text()), default=_LETTERS)
     for text in figure.findobj(Text):
-        text.set_fontsize(max(5.0, min(size(text), _LETTERS * size(text) / largest + 1.0)))
-
-
-def _write(file: RunPath, content: bytes) -> RunPath:
-    write_whole(file, content)
-    return file
+        size = float(text.get_fontsize())
+        text.set_fontsize(max(5.0, min(size, _LETTERS * size / largest + 1.0)))

@@ -17,6 +17,7 @@ import numpy as np
 import pyarrow as pa
 
 from ..experiments.old_keys import renewed_column
+from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
 from ..storage.formats import format_of, write_format
 from ..storage.lock import is_vacant, only_writer
@@ -67,11 +68,8 @@ _MAIN_FIGURES = {
 _SURE = 0.01
 """Probability by chance below which a difference counts as sure."""
 
-_MOST_PLACES, _LARGE = 6, 1e7
-"""Decimal places, and size, up to which a number is written out."""
-
-_ROUNDING = 1e-6
-"""Relative standard error up to which none is told."""
+Rows = list[dict[str, Any]]
+"""Of a table: column → value each."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -114,14 +112,15 @@ class Study:
         """Which setting is the best, and whether that is sure; None where nothing tells them apart."""
         points = self.points.to_pylist()
         for name, (sign, having) in _GOALS.items():
-            known = [p for p in points if p.get(name) is not None]
-            if len(known) < 2 or not self.varied:
+            candidates = [p for p in points if p.get(name) is not None]
+            if len(candidates) < 2 or not self.varied:
                 continue
-            best, second, *_ = sorted(known, key=lambda p: -sign * p[name])
-            unsure = _chance(best, second, name) > _SURE
+            best, second, *_ = sorted(candidates, key=lambda p: -sign * p[name])
+            first, then = (", ".join(f"{key}={point[key]}" for key in self.varied) for point in (best, second))
+            doubt = "; the difference can be chance" if _chance(best, second, name) > _SURE else ""
             return (
-                f"{self._setting(best)} has {having}, {mean_words(best, name)}. Next is {self._setting(second)} with "
-                f"{mean_words(second, name)}{'; the difference can be chance' if unsure else ''}."
+                f"{first} has {having}, {mean_words(best, name)}. "
+                f"Next is {then} with {mean_words(second, name)}{doubt}."
             )
         return None
 
@@ -144,9 +143,6 @@ class Study:
             return f"{counts['undecided']} of {counts.total()} points are undecided: play more seeds."
         return f"The measurement agrees with the claim in all of its {counts.total()} points."
 
-    def _setting(self, point: Mapping[str, Any]) -> str:
-        return ", ".join(f"{key}={point[key]}" for key in self.varied)
-
     @cached_property
     def figures(self) -> dict[str, FigureSection]:
         """The figures that the study file asks for; where it asks for none, those of the main results.
@@ -156,8 +152,8 @@ class Study:
         """
         if self.file.figures or not self.varied or self.failed == len(self.table):
             return dict(self.file.figures)
-        rows = [row for row in self.table.to_pylist() if row["outcome"] != FAILED]
-        known = {name for name in self.table.column_names if any(row[name] is not None for row in rows)}
+        rows = successful_trials(self)
+        filled = {name for name in self.table.column_names if any(row[name] is not None for row in rows)}
         numbers = [key for key in self.varied if all(isinstance(row[key], int | float) for row in rows)]
         x = (numbers or self.varied)[0]
         others = [key for key in self.varied if key != x]
@@ -165,9 +161,9 @@ class Study:
         if self.file.mode == "grid":
             shape = {"by": next(iter(others), None), "where": {key: rows[0][key] for key in others[1:]}}
         return {
-            name: FigureSection(x=x, y=[column for column in columns if column in known], **shape)
+            name: FigureSection(x=x, y=[column for column in columns if column in filled], **shape)
             for name, columns in _MAIN_FIGURES.items()
-            if columns[0] in known
+            if columns[0] in filled
         }
 
     def frame(self, name: str = "table") -> Any:
@@ -178,8 +174,8 @@ class Study:
         """
         tables = {"table": self.table, "points": self.points, "curves": self.curves}
         if tables.get(name) is None:
-            known = [key for key, table in tables.items() if table is not None]
-            raise ValueError(f"frame is {name!r}, expected one of: {', '.join(known)}")
+            names = [key for key, table in tables.items() if table is not None]
+            raise ValueError(f"frame is {name!r}, expected one of: {', '.join(names)}")
         return tables[name].to_pandas()
 
     @cached_property
@@ -189,7 +185,7 @@ class Study:
         The mean is over the trials that have the figure; `FIGURE_count` is their number, and `FIGURE_error` the
         standard error of the mean. Null if no trial has it; the error is null for a single trial.
         """
-        return _table([self._mean(rows) for rows in self._by_point().values()])
+        return _table([self._mean(rows) for rows in grouped(successful_trials(self), "point").values()])
 
     def differences(self, key: str, value: Any) -> pa.Table:
         """Each point less the one that differs from it in this varied key alone, seed by seed, of a `paired` study.
@@ -207,34 +203,34 @@ class Study:
         """
         if not self.file.paired and isinstance(self.file.seeds, int):
             raise StudyError(f"study {self.file.name} has other seeds at every point; play it with paired: true")
-        points = self._by_point()
-        if not any(here[0].get(key) == value for here in points.values()) or key not in self.varied:
+        points = grouped(successful_trials(self), "point").values()
+        if not any(trials[0].get(key) == value for trials in points) or key not in self.varied:
             raise StudyError(
                 f"no trial has {key} = {value!r}, expected a varied key ({', '.join(self.varied)}) and a value of it"
             )
         others = [name for name in self.varied if name != key]
-        bases = {tuple(here[0][k] for k in others): here for here in points.values() if here[0][key] == value}
-        found = []
-        for here in points.values():
-            base = {row["replicate"]: row for row in bases.get(tuple(here[0][k] for k in others), [])}
-            pairs = [(row, base[row["replicate"]]) for row in here if row["replicate"] in base]
-            apart = [a | {name: _less(a[name], b[name]) for name in self._figures} for a, b in pairs]
-            if here[0][key] != value and apart:
-                found.append(self._mean(apart))
-        return _table(found)
+        bases = {tuple(trials[0][k] for k in others): trials for trials in points if trials[0][key] == value}
+        means = []
+        for trials in points:
+            base = {row["replicate"]: row for row in bases.get(tuple(trials[0][k] for k in others), [])}
+            pairs = [(row, base[row["replicate"]]) for row in trials if row["replicate"] in base]
+            differences = [a | {name: _less(a[name], b[name]) for name in self._averaged} for a, b in pairs]
+            if trials[0][key] != value and differences:
+                means.append(self._mean(differences))
+        return _table(means)
 
     def _mean(self, rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
         """The row of a point: means over its trials, see `points`."""
-        found = {"point": rows[0]["point"], **{key: rows[0][key] for key in self.varied}, "trials": len(rows)}
-        for name in self._figures:
-            known = [row[name] for row in rows if row[name] is not None]
-            found[name] = float(np.mean(known)) if known else None
-            found[f"{name}_error"] = float(np.std(known, ddof=1) / np.sqrt(len(known))) if len(known) > 1 else None
-            found[f"{name}_count"] = len(known)
-        return found
+        point = {"point": rows[0]["point"], **{key: rows[0][key] for key in self.varied}, "trials": len(rows)}
+        for name in self._averaged:
+            values = [row[name] for row in rows if row[name] is not None]
+            point[name] = float(np.mean(values)) if values else None
+            point[f"{name}_error"] = float(np.std(values, ddof=1) / np.sqrt(len(values))) if len(values) > 1 else None
+            point[f"{name}_count"] = len(values)
+        return point
 
-    @property
-    def _figures(self) -> list[str]:
+    @cached_property
+    def _averaged(self) -> list[str]:
         """The columns that are numbers and neither name a trial nor say how it was played."""
         return [
             field.name
@@ -242,14 +238,6 @@ class Study:
             if (pa.types.is_floating(field.type) or pa.types.is_integer(field.type))
             and field.name not in (*_PLAIN, *self.varied)
         ]
-
-    def _by_point(self) -> dict[int, list[dict[str, Any]]]:
-        """Point → rows of its trials that did not fail."""
-        found: dict[int, list[dict[str, Any]]] = {}
-        for row in self.table.to_pylist():
-            if row["outcome"] != FAILED:
-                found.setdefault(row["point"], []).append(row)
-        return found
 
     def summary(self) -> dict[str, Any]:
         """The figures of the study, for JSON; null where one does not apply."""
@@ -295,6 +283,19 @@ class Study:
         return f"{best}<p>{escape(title)}; mean ± standard error over seeds</p>{cells.to_html(index=False)}{more}"
 
 
+def successful_trials(study: Study) -> Rows:
+    """The rows of the trials that did not fail."""
+    return [row for row in study.table.to_pylist() if row["outcome"] != FAILED]
+
+
+def grouped(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
+    """Values of these columns → the rows that have them, in the order of first appearance."""
+    groups: dict[tuple[Any, ...], Rows] = {}
+    for row in rows:
+        groups.setdefault(tuple(row[name] for name in columns), []).append(row)
+    return groups
+
+
 def _chance(one: Mapping[str, Any], other: Mapping[str, Any], name: str) -> float:
     """Probability that the means of two points differ as much by chance (Welch's test); 1 where seeds are too few."""
     if None in (one[f"{name}_error"], other[f"{name}_error"]):
@@ -305,8 +306,8 @@ def _chance(one: Mapping[str, Any], other: Mapping[str, Any], name: str) -> floa
         return 0.0
     from scipy.stats import ttest_ind_from_stats  # takes half a second to import
 
-    found = ttest_ind_from_stats(one[name], spreads[0], counts[0], other[name], spreads[1], counts[1], equal_var=False)
-    return float(found.pvalue)
+    test = ttest_ind_from_stats(one[name], spreads[0], counts[0], other[name], spreads[1], counts[1], equal_var=False)
+    return float(test.pvalue)
 
 
 def _less(one: float | None, other: float | None) -> float | None:
@@ -331,9 +332,8 @@ def read_study(path: RunPath | str) -> Study:
     if not file.is_file():
         raise StudyError(f"{where} is no directory of a study: it holds no study.yaml")
     study = load_study(file)
-    found, notes = _finished(where, study)
-    table, curves = tabulate(found[number] for number in sorted(found))
-    return Study(where, study, study.planned, table, curves, notes)
+    trials, notes = read_trials(where, study)
+    return Study(where, study, study.planned, *tabulate(trials[number] for number in sorted(trials)), notes)
 
 
 def figure_columns(names: Sequence[str]) -> list[str]:
@@ -366,20 +366,11 @@ def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
     """
     value, error, count = row[name], row.get(f"{name}_error"), row.get(f"{name}_count")
     if value is None or (isinstance(value, float) and not math.isfinite(value)):
-        return "–"
-    unit = ""
+        return MISSING
     if name.startswith("bytes") and isinstance(value, int | float):
-        value, error, unit = value / 1e6, None if error is None else error / 1e6, " MB"
-    text = f"{value:.4g}" if isinstance(value, float) else str(value)
-    if error and error > _ROUNDING * abs(value):
-        places = digits - 1 - math.floor(math.log10(error))
-        if 0 <= places <= _MOST_PLACES and abs(value) < _LARGE:
-            text = f"{value:,.{places}f} ± {error:.{places}f}"
-        elif places < 0 and abs(value) < _LARGE:
-            text = f"{round(value, places):,.0f} ± {round(error, places):,.0f}"
-        else:
-            text = f"{text} ± {error:.{digits}g}"
-    text += unit
+        text = with_error(value / 1e6, error and error / 1e6, digits) + " MB"
+    else:
+        text = with_error(value, error, digits)
     return text if count is None or count == row["trials"] else f"{text} ({count} of {row['trials']})"
 
 
@@ -412,14 +403,18 @@ class StudyStore:
 
     @classmethod
     @contextmanager
-    def opened(cls, path: RunPath | str, study: StudyFile) -> Iterator["StudyStore"]:
+    def opened(cls, path: RunPath | str | None, study: StudyFile) -> Iterator["StudyStore"]:
         """Opens the directory of a study, old or new, for writing; until the block ends no other process can.
+
+        Without a path it is a new directory `runs/study-NAME-TIME`.
 
         Raises:
             StudyError: see `StudyStore`; or the directory holds something that is no study.
             BusyError: another process plays this study.
             StorageError: see `StudyStore`; or a link leads out of the directory.
         """
+        if path is None:
+            path = new_folder(Path("runs"), f"study-{readable(study.name)}-{datetime.now(UTC):%Y%m%d-%H%M%S}")
         where = run_path(path)
         if not (where / "study.yaml").is_file() and not is_vacant(where):
             raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
@@ -428,22 +423,13 @@ class StudyStore:
         with only_writer(where):
             yield cls(where, study)
 
-    @staticmethod
-    def fresh(name: str) -> Path:
-        """A new directory `runs/study-NAME-TIME`."""
-        return new_folder(Path("runs"), f"study-{readable(name)}-{datetime.now(UTC).strftime('%Y%m%d-%H%M%S')}")
-
-    def finish(self, number: int, found: Mapping[str, Any]) -> None:
+    def finish(self, number: int, result: Mapping[str, Any]) -> None:
         """Writes a trial that has been played."""
-        _write(self.path / "trials" / f"{number:06d}.json", _json(found))
+        _write(self.path / "trials" / f"{number:06d}.json", _json(result))
 
-    def finished(self) -> dict[int, dict[str, Any]]:
-        """Number → result, of all finished trials."""
-        return _finished(self.path, self._study)[0]
-
-    def tabulate(self, found: Mapping[int, Mapping[str, Any]]) -> Study:
+    def tabulate(self, trials: Mapping[int, Mapping[str, Any]]) -> Study:
         """Writes the tables anew: a row a trial, in their order, the means over seeds, and the points of all curves."""
-        table, curves = tabulate(found[number] for number in sorted(found))
+        table, curves = tabulate(trials[number] for number in sorted(trials))
         study = Study(self.path, self._study, self._study.planned, table, curves)
         for name, rows in (("table", table), ("curves", curves), ("points", study.points)):
             if (content := parquet_bytes(rows)) is not None:
@@ -468,11 +454,11 @@ def _writing(folder: RunPath) -> Iterator[None]:
 
 
 def _require_same(file: RunPath, study: StudyFile) -> None:
-    there = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
+    stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
     differing = [
         field.alias or name
         for name, field in StudyFile.model_fields.items()
-        if name not in ("description", "figures") and getattr(there, name) != getattr(study, name)
+        if name not in ("description", "figures") and getattr(stored, name) != getattr(study, name)
     ]
     if differing:
         raise StudyError(
@@ -481,29 +467,29 @@ def _require_same(file: RunPath, study: StudyFile) -> None:
         )
 
 
-def _finished(where: RunPath, study: StudyFile) -> tuple[dict[int, dict[str, Any]], tuple[str, ...]]:
+def read_trials(where: RunPath, study: StudyFile) -> tuple[dict[int, dict[str, Any]], tuple[str, ...]]:
     """Number → result, of all finished trials, and which files cannot be read, in sentences."""
-    found, notes = dict[int, dict[str, Any]](), list[str]()
+    trials, notes = dict[int, dict[str, Any]](), list[str]()
     for file in listing(where / "trials"):
         if file.suffix != ".json":
             continue
         try:
             trial = json.loads(file.read_text("utf-8"))
             row = {renewed_column(name, study.vary): value for name, value in trial["row"].items()}
-            found[row["trial"]] = {**trial, "row": row}
+            trials[row["trial"]] = {**trial, "row": row}
         except (ValueError, LookupError, TypeError) as error:
             notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
             logging.getLogger(__name__).warning(notes[-1])
-    return found, tuple(notes)
+    return trials, tuple(notes)
 
 
 def _json(value: Any) -> bytes:
     return (json.dumps(value, allow_nan=False) + "\n").encode()
 
 
-def tabulate(found: Iterable[Mapping[str, Any]]) -> tuple[pa.Table, pa.Table | None]:
+def tabulate(results: Iterable[Mapping[str, Any]]) -> tuple[pa.Table, pa.Table | None]:
     """The table of trials, and that of their curves if there are any: `trial` and the columns of the curves."""
-    trials = list(found)
+    trials = list(results)
     table = _table([trial["row"] for trial in trials])
     curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]
     if not curves:
@@ -523,13 +509,12 @@ def _table(rows: Sequence[Mapping[str, Any]]) -> pa.Table:
 
 def _column(values: Sequence[Any]) -> pa.Array:
     """Whole numbers of 64 bits, numbers, truth values or texts; what is none of these, or of several kinds, as JSON."""
-    known = [v for v in values if v is not None]
-    if not known:
-        return pa.array(values, pa.float64())
-    short = all(abs(v) < 1 << 63 for v in known if isinstance(v, int))
-    for kinds, arrow in ((bool, pa.bool_()), (int, pa.int64()), ((int, float), pa.float64()), (str, pa.string())):
-        if short and all(isinstance(v, kinds) and (kinds is bool or not isinstance(v, bool)) for v in known):
-            return pa.array(
-                [None if v is None else float(v) for v in values] if arrow == pa.float64() else values, arrow
-            )
-    return pa.array([v if v is None or isinstance(v, str) else json.dumps(v) for v in values], pa.string())
+    present = [v for v in values if v is not None]
+    if present and all(isinstance(v, bool) for v in present):
+        return pa.array(values, pa.bool_())
+    whole = [v for v in present if not isinstance(v, float)]
+    if not all(type(v) is int and abs(v) < 1 << 63 for v in whole):
+        return pa.array([v if v is None or isinstance(v, str) else json.dumps(v) for v in values], pa.string())
+    if present and len(whole) == len(present):
+        return pa.array(values, pa.int64())
+    return pa.array([None if v is None else float(v) for v in values], pa.float64())

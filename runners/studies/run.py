@@ -26,12 +26,9 @@ from ..experiments.needs import require_play
 from ..experiments.prepare import prepare
 from ..runs.records import evenly_spaced
 from ..storage.paths import RunPath, finite, run_path, without_credentials
-from .measures import CURVE_COLUMNS, MEASURED_CURVES, Played, measured, require_figures, require_measures
-from .results import FAILED, Study, StudyStore
+from .measures import CURVE_COLUMNS, CURVE_POINTS, MEASURED_CURVES, Played, measured, require_figures, require_measures
+from .results import FAILED, Study, StudyStore, read_trials
 from .study import StudyError, StudyFile, load_study, parse_study
-
-_POINTS = 100
-"""Of the curve of a trial, at most."""
 
 _LATE = 0.75
 """Share of a run after which mean parameters are kept for the measures."""
@@ -123,31 +120,29 @@ def study(
     base = file.base()
     trials = plan_trials(file, base)
     require_figures(file)
-    if out is None:
-        if not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
-            out = run_path(source)  # the study goes on
-        else:
-            out = StudyStore.fresh(file.name)
+    if out is None and not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
+        out = source  # the study goes on
     with StudyStore.opened(out, file) as store:
-        found = {number: trial for number, trial in store.finished().items() if trial["row"]["outcome"] != FAILED}
-        pending = [trial for trial in trials if trial.number not in found]
+        stored, _ = read_trials(store.path, file)
+        finished = {number: trial for number, trial in stored.items() if trial["row"]["outcome"] != FAILED}
+        pending = [trial for trial in trials if trial.number not in finished]
         if on_start is not None:
-            on_start(store.path, len(found), len(pending))
+            on_start(store.path, len(finished), len(pending))
         written = time.monotonic()
         try:
             with contextlib.closing(_play_all(file, base, pending, jobs or joblib.cpu_count())) as results:
                 for number, result in results:
-                    found[number] = result
+                    finished[number] = result
                     store.finish(number, result)
                     if on_trial is not None:
                         on_trial(result["row"])
                     if time.monotonic() - written > _SECONDS:
-                        store.tabulate(found)
+                        store.tabulate(finished)
                         written = time.monotonic()
         except KeyboardInterrupt:
-            store.tabulate(found)
+            store.tabulate(finished)
             raise KeyboardInterrupt(f"go on with: nashgossip study {store.path}") from None
-        return store.tabulate(found)
+        return store.tabulate(finished)
 
 
 def _play_all(
@@ -226,8 +221,8 @@ def play_trial(
     except Exception as error:
         row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
     row["seconds"] = round(time.perf_counter() - begun, 4)
-    found: dict[str, Any] = without_credentials(finite({"row": row, "curve": curve}))
-    return found
+    result: dict[str, Any] = without_credentials(finite({"row": row, "curve": curve}))
+    return result
 
 
 def _play(base: Mapping[str, Any], trial: Trial) -> Played:
@@ -246,10 +241,10 @@ def _play(base: Mapping[str, Any], trial: Trial) -> Played:
 
 def _curve(outcome: Outcome) -> dict[str, list[Any]]:
     trace = outcome.trace
-    records = [trace[int(k)].without_players() for k in evenly_spaced(len(trace), _POINTS)]
-    measured = {measurement.time: measurement for measurement in outcome.measurements}
-    found = {name: [getattr(r, name) for r in records] for name in CURVE_COLUMNS[1:] if name not in MEASURED_CURVES}
-    return found | {name: [getattr(measured.get(r.time), name, None) for r in records] for name in MEASURED_CURVES}
+    records = [trace[int(k)].without_players() for k in evenly_spaced(len(trace), CURVE_POINTS)]
+    by_time = {measurement.time: measurement for measurement in outcome.measurements}
+    curve = {name: [getattr(r, name) for r in records] for name in CURVE_COLUMNS[1:] if name not in MEASURED_CURVES}
+    return curve | {name: [getattr(by_time.get(r.time), name, None) for r in records] for name in MEASURED_CURVES}
 
 
 # --- which settings and seed each trial has ---------------------------------------------------------------------------
@@ -282,16 +277,20 @@ def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
     trials: list[Trial] = []
     for p, values in enumerate(points):
         settings = [*fixed, *(_setting(key, value, variants) for key, value in values.items())]
-        plan = _checked(study, base, settings)
+        plan = _checked_experiment(study, base, settings)
         if plan.play.runner in USED_BY["play.workers"] and plan.play.workers is None:
             settings.append("play.workers=1")  # trials share the machine among each other
         for r in range(study.replicates):
-            seed = _seed(study, p, r)
+            if isinstance(study.seeds, int):
+                stream = (_REPLICATE, r) if study.paired else (_REPLICATE, p, r)
+                seed = int(np.random.SeedSequence(study.seed, spawn_key=stream).generate_state(1)[0])
+            else:
+                seed = study.seeds[r]
             trials.append(Trial(len(trials), p, r, seed, values, (*settings, f"seed={seed}")))
     return trials
 
 
-def _checked(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
+def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
     plan = experiment_of(dict(base), f"study {study.name}", settings)
     if plan.play.runner not in _ENGINES:
         raise StudyError(
@@ -304,7 +303,7 @@ def _checked(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str])
     if watching:
         raise StudyError(f"observe.{watching[0]} watches single runs, not the trials of a study; leave it out")
     require_play(plan)
-    # A misspelt name is found before its trials fail one by one; what it takes a game to refuse, they tell.
+    # A misspelt name would fail every trial. Errors that show only when the game is built are left to the trials.
     if plan.topology.generator is not None:
         named("generator", plan.topology.generator, dict.fromkeys([*generator_names(), *ARRAY_GRAPHS]))
     if plan.alpha.scheme is not None:
@@ -323,25 +322,16 @@ def _setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:
     return f"{key}={text.removesuffix('...' + chr(10)).strip()}"
 
 
-def _seed(study: StudyFile, point: int, replicate: int) -> int:
-    if not isinstance(study.seeds, int):
-        return study.seeds[replicate]
-    key = (_REPLICATE, replicate) if study.paired else (_REPLICATE, point, replicate)
-    return int(np.random.SeedSequence(study.seed, spawn_key=key).generate_state(1)[0])
-
-
 def _grid(study: StudyFile) -> list[dict[str, Any]]:
     if study.trials is not None:
         raise StudyError(f"trials is {study.trials}, but a grid has as many points as its lists say; take mode: sample")
-    lists = {}
     for key, values in study.vary.items():
         if not isinstance(values, list) or not values:
             raise StudyError(
                 f"vary.{key} is {values!r:.60}, expected a list of values in a grid; laws such as "
                 "{uniform: [0.1, 0.9]} need mode: sample"
             )
-        lists[key] = values
-    return [dict(zip(lists, chosen, strict=True)) for chosen in itertools.product(*lists.values())]
+    return [dict(zip(study.vary, chosen, strict=True)) for chosen in itertools.product(*study.vary.values())]
 
 
 def _sample(study: StudyFile) -> list[dict[str, Any]]:

@@ -24,6 +24,7 @@ from ..experiments.experiment import (
 from ..experiments.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
 from ..experiments.plain_yaml import YamlError, dump_yaml, read_yaml
 from ..experiments.sections import Section
+from ..reports.numbers import number_text
 from ..storage.formats import format_of, require_readable
 from ..storage.paths import RunPath, require_file_name, run_path, without_credentials
 
@@ -120,17 +121,17 @@ class ClaimSection(Section):
     expected: list[Expectation] = Field(min_length=1)
 
 
-def _named(value: Any) -> Any:
+def _options_by_name(value: Any) -> Any:
     """Converts a list of names, or of mappings from a name to its options, into one mapping."""
     if not isinstance(value, list):
         return value
-    found: dict[str, Any] = {}
+    options: dict[str, Any] = {}
     for entry in value:
-        found |= entry if isinstance(entry, dict) else {str(entry): {}}
-    return found
+        options |= entry if isinstance(entry, dict) else {str(entry): {}}
+    return options
 
 
-def _of_files(name: str) -> str:
+def _figure_name(name: str) -> str:
     """The name of a figure, which is that of its files too."""
     require_file_name(f"{name}.svg")
     return name
@@ -155,14 +156,14 @@ class StudyFile(Section):
     seeds: int | list[int] = 3
     seed: int = Field(0, ge=0)
     paired: bool = False
-    measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(_named)] = Field(default_factory=dict)
+    measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(_options_by_name)] = Field(default_factory=dict)
     curves: bool = True
-    figures: dict[Annotated[str, AfterValidator(_of_files)], FigureSection] = Field(default_factory=dict)
+    figures: dict[Annotated[str, AfterValidator(_figure_name)], FigureSection] = Field(default_factory=dict)
     claim: ClaimSection | None = None
 
     @field_validator("seeds")
     @classmethod
-    def _some(cls, value: int | list[int]) -> int | list[int]:
+    def _valid_seeds(cls, value: int | list[int]) -> int | list[int]:
         if isinstance(value, int):
             fits = 1 <= value <= _MOST_SEEDS
         else:
@@ -193,16 +194,19 @@ class StudyFile(Section):
             ValueError: see `load_experiment`; an experiment that is given whole cannot be played.
         """
         if isinstance(self.experiment, str):
-            found = load_experiment(self.experiment, to_play=False)  # trials join no cluster, and have no trackers
+            experiment = load_experiment(self.experiment, to_play=False)  # trials join no cluster, and have no trackers
         else:
-            found = experiment_of(self.experiment, f"the experiment of study {self.name}")
-        content: dict[str, Any] = yaml.safe_load(dump_experiment(found))
+            experiment = experiment_of(self.experiment, f"the experiment of study {self.name}")
+        content: dict[str, Any] = yaml.safe_load(dump_experiment(experiment))
         content["variants"] = {**content["variants"], **self.variants}
         return content
 
     def whole(self) -> "StudyFile":
         """The same study with the experiment written out, which means the same wherever and whenever it is read."""
         return self.model_copy(update={"experiment": self.base(), "variants": {}})
+
+
+_KEYS = [field.alias or name for name, field in StudyFile.model_fields.items()]
 
 
 def study_names() -> dict[str, str]:
@@ -243,14 +247,14 @@ def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile
             text = where.read_text(encoding="utf-8")
         except (OSError, UnicodeDecodeError) as error:
             raise StudyError(f"{where} cannot be read as text: {error}") from None
-        return parse_study(_study_of(text, where), str(where), settings)
+        return parse_study(_file_content(text, where), str(where), settings)
     if where.suffix in (".yaml", ".yml"):
         raise StudyError(f"there is no file {source}; `nashgossip list` shows the built-in studies")
     raise UnknownNameError("study", source, [*names, *experiment_names()])
 
 
-def _study_of(text: str, where: RunPath) -> str | dict[str, Any]:
-    """What the text says, or a study of the experiment that it holds."""
+def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
+    """The study in a file, or a study of the experiment in it; the text itself for `parse_study` to refuse."""
     try:
         content = read_yaml(text, stored=(where.parent / "about.json").is_file())
     except YamlError:
@@ -278,7 +282,7 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
         raise StudyError(f"{source} holds {what}, expected keys such as experiment and vary")
     tree = dict(content)
     for setting in settings:
-        _apply(tree, setting)
+        _apply_setting(tree, setting)
     try:
         return StudyFile.model_validate(_renewed(tree))
     except ValidationError as error:
@@ -287,41 +291,40 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 
 def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
     """A study whose settings, varied keys and columns have the names of today; see `old_keys`."""
-    found, experiment = dict(tree), tree.get("experiment")
+    study, experiment = dict(tree), tree.get("experiment")
     whole = isinstance(experiment, dict) and is_whole_of_format_1(experiment)
     if isinstance(experiment, dict):
-        found["experiment"] = renewed(experiment)
+        study["experiment"] = renewed(experiment)
     for key in ("set", "vary"):
         if key in tree:
-            found[key] = renewed_settings(tree[key], told=not whole)
+            study[key] = renewed_settings(tree[key], told=not whole)
     if "variants" in tree:
-        found["variants"] = renewed_variants(tree["variants"], told=not whole)
-    fixed, vary = found.get("set") or {}, found.get("vary") or {}
+        study["variants"] = renewed_variants(tree["variants"], told=not whole)
+    fixed, vary = study.get("set") or {}, study.get("vary") or {}
     if isinstance(experiment, dict) and whole and "play.runner" not in vary:
         runner = fixed.get("play.runner") or fixed.get("runner") or experiment["play"].get("runner")
-        found["experiment"] = used_by(found["experiment"], runner, network=True)
+        study["experiment"] = used_by(study["experiment"], runner, network=True)
     if isinstance(vary, dict) and isinstance(figures := tree.get("figures"), dict):
-        found["figures"] = {name: _figure_over(vary, figure) for name, figure in figures.items()}
-    return found
+        study["figures"] = {name: _renewed_figure(vary, figure) for name, figure in figures.items()}
+    return study
 
 
-def _figure_over(vary: Mapping[str, Any], figure: Any) -> Any:
-    """The section of a figure with the columns of these varied keys."""
+def _renewed_figure(vary: Mapping[str, Any], figure: Any) -> Any:
+    """A figure whose columns have today's names of the varied keys."""
     if not isinstance(figure, dict):
         return figure
-    found = {key: renewed_column(value, vary) if key in ("x", "by") else value for key, value in figure.items()}
+    section = {key: renewed_column(value, vary) if key in ("x", "by") else value for key, value in figure.items()}
     if isinstance(where := figure.get("where"), dict):
-        found["where"] = {renewed_column(key, vary): value for key, value in where.items()}
-    return found
+        section["where"] = {renewed_column(key, vary): value for key, value in where.items()}
+    return section
 
 
 def dump_study(study: StudyFile) -> str:
     """The study with every default written out, as YAML without the credentials in its URLs."""
-    content = without_credentials(study.model_dump(mode="json", by_alias=True))
-    return dump_yaml(content)
+    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True)))
 
 
-def _apply(tree: dict[str, Any], setting: str) -> None:
+def _apply_setting(tree: dict[str, Any], setting: str) -> None:
     key, equals, text = setting.partition("=")
     if not equals:
         raise StudyError(f"--set {setting!r} has no '='; expected key=value, such as seeds=5 or alpha.self_weight=0.1")
@@ -331,17 +334,13 @@ def _apply(tree: dict[str, Any], setting: str) -> None:
         raise StudyError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
     key = key.strip()
     first, _, rest = key.partition(".")
-    if first not in _keys() or (first in _OF_EXPERIMENTS and not (rest and first in _MAPPINGS)):
+    if first not in _KEYS or (first in _OF_EXPERIMENTS and not (rest and first in _MAPPINGS)):
         first, rest = "set", key
     if rest:
-        inner = _named(tree.get(first)) if first == "measure" else tree.get(first)
+        inner = _options_by_name(tree.get(first)) if first == "measure" else tree.get(first)
         tree[first] = {**(inner if isinstance(inner, dict) else {}), rest: value}
     else:
         tree[first] = value
-
-
-def _keys() -> list[str]:
-    return [field.alias or name for name, field in StudyFile.model_fields.items()]
 
 
 def _explain(error: Any) -> str:
@@ -349,7 +348,7 @@ def _explain(error: Any) -> str:
     if error["type"] == "extra_forbidden":
         last = str(error["loc"][-1])
         inside = error["loc"][0] == "figures" and len(error["loc"]) > 1
-        near = difflib.get_close_matches(last, FigureSection.model_fields if inside else _keys(), n=1, cutoff=0.4)
+        near = difflib.get_close_matches(last, FigureSection.model_fields if inside else _KEYS, n=1, cutoff=0.4)
         if near:
             return f"unknown key {key!r}; did you mean {near[0]!r}?"
         hint = "keys of the experiment go under `set` and `vary`; " if last in Experiment.model_fields else ""
@@ -366,6 +365,8 @@ _SURE = 2.0
 
 _SAME, _CLOSE = 3.0, 0.05
 """Standard errors, or share of a published number, within which a mean counts as that number."""
+
+_Verdict = Literal["agrees", "does not agree", "undecided", "not measured"]
 
 
 @dataclass(frozen=True)
@@ -386,7 +387,7 @@ class Finding:
     expected: str
     measured: float | None
     error: float | None
-    verdict: Literal["agrees", "does not agree", "undecided", "not measured"]
+    verdict: _Verdict
 
 
 def compare(claim: ClaimSection, points: list[dict[str, Any]]) -> list[Finding]:
@@ -398,53 +399,46 @@ def compare(claim: ClaimSection, points: list[dict[str, Any]]) -> list[Finding]:
     Arguments:
         points: rows of `Study.points`.
     """
-    return [_finding(expected, points) for expected in claim.expected]
+    findings = []
+    for expected in claim.expected:
+        mean, error = _mean(points, expected.where, expected.of)
+        if expected.other is not None:
+            other, other_error = _mean(points, expected.where | expected.other, expected.of)
+        else:
+            other, other_error = next(v for v in (expected.near, expected.above, expected.below) if v is not None), None
+        spread = math.hypot(error or 0.0, other_error or 0.0)
+        verdict: _Verdict = "undecided"
+        if mean is None or other is None:
+            verdict = "not measured"
+        elif expected.near is not None:
+            verdict = "agrees" if abs(mean - other) <= max(_SAME * spread, _CLOSE * abs(other)) else "does not agree"
+        elif abs(mean - other) > _SURE * spread:
+            verdict = "agrees" if (mean > other) == expected.rises else "does not agree"
+        setting = _setting(expected.where) or "every setting"
+        findings.append(Finding(setting, expected.of, expected.words, mean, error, verdict))
+    return findings
 
 
 def finding_cells(finding: Finding) -> tuple[str, str, str, str, str]:
     """A finding as the cells of a table: setting, figure, what is claimed, what was measured, verdict."""
     error = "" if finding.error is None else f" ± {finding.error:.1g}"
-    measured = "–" if finding.measured is None else f"{finding.measured:.3g}{error}"
+    measured = number_text(finding.measured, ".3g") + error
     return finding.setting, finding.figure.replace("_", " "), finding.expected, measured, finding.verdict
 
 
 def claim_names() -> dict[str, str]:
     """The built-in claims: name → what is claimed, sorted."""
-    names = built_in_names("studies")
-    return {name: said for name, said in names.items() if "\nclaim:\n" in built_in_text("studies", name)}
-
-
-def _finding(expected: Expectation, points: list[dict[str, Any]]) -> Finding:
-    mean, error = _mean(points, expected.where, expected.of)
-    spread: float | None = 0.0
-    other: float | None
-    if expected.near is not None:
-        other = expected.near
-    elif expected.other is None:
-        other = expected.above if expected.above is not None else expected.below
-    else:
-        other, spread = _mean(points, {**expected.where, **expected.other}, expected.of)
-    setting, name = _setting(expected.where) or "every setting", expected.of
-    if mean is None or other is None:
-        return Finding(setting, name, expected.words, mean, error, "not measured")
-    if expected.near is not None:
-        agrees = abs(mean - other) <= max(_SAME * (error or 0.0), _CLOSE * abs(other))
-        return Finding(setting, name, expected.words, mean, error, "agrees" if agrees else "does not agree")
-    ahead = mean - other if expected.rises else other - mean
-    if abs(ahead) > _SURE * math.hypot(error or 0.0, spread or 0.0):
-        return Finding(setting, name, expected.words, mean, error, "agrees" if ahead > 0 else "does not agree")
-    return Finding(setting, name, expected.words, mean, error, "undecided")
+    return {name: claim for name, claim in study_names().items() if "\nclaim:\n" in built_in_text("studies", name)}
 
 
 def _mean(points: list[dict[str, Any]], where: Mapping[str, Any], column: str) -> tuple[float | None, float | None]:
     """The mean of a column over the points with these settings, and its standard error."""
-    here = [p for p in points if all(p.get(key) == value for key, value in where.items())]
-    known = [(p[column], p.get(f"{column}_error")) for p in here if p.get(column) is not None]
-    if not known:
+    points = [p for p in points if p.get(column) is not None and all(p.get(key) == where[key] for key in where)]
+    if not points:
         return None, None
-    errors = [error for _, error in known if error is not None]
-    error = math.sqrt(sum(e**2 for e in errors)) / len(known) if len(errors) == len(known) else None
-    return sum(value for value, _ in known) / len(known), error
+    errors: list[Any] = [p.get(f"{column}_error") for p in points]
+    error = None if None in errors else math.sqrt(sum(e**2 for e in errors)) / len(points)
+    return sum(p[column] for p in points) / len(points), error
 
 
 def _setting(where: Mapping[str, Any]) -> str:

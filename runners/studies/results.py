@@ -105,6 +105,8 @@ class Study:
     @property
     def failed(self) -> int:
         """Number of trials that failed."""
+        if not len(self.table):  # a table without rows has no columns
+            return 0
         return sum(outcome == FAILED for outcome in self.table.column("outcome").to_pylist())
 
     @cached_property

@@ -127,3 +127,10 @@ def test_a_map_has_a_caption(small: Path) -> None:
     section = FigureSection(kind="map", x="trial", y=["edges", "equilibrium_error_rms", "predicted_rate"], title="map")
     file = found.file.model_copy(update={"figures": {"map": section}})
     assert "Map: each setting shaded by its mean over seeds" in render_study(replace(found, file=file))
+
+
+def test_a_study_without_figures_has_a_page_before_its_first_trial(tmp_path: Path) -> None:
+    StudyStore(tmp_path, parse_study({**CONTENT, "figures": {}}).whole())
+    study = read_study(tmp_path)
+    assert "No trial is finished yet." in render_study(study)
+    assert study.summary()["failed"] == 0

@@ -230,7 +230,7 @@ def players_table(view: Run) -> PlayersTable:
     for row, player in zip(cells, shown, strict=True):
         shares, errors = player.get("shares_by_class") or {}, (player.get("quality") or {}).get("share_errors")
         row[place:place] = [_cell(shares.get(name)) for name in classes]
-        if shares and errors:
+        if classes and shares and errors:
             row[place : place + len(classes)] = [
                 f"{shares[name]:.2f} ± {error:.2f}" for name, error in zip(classes, errors, strict=True)
             ]

@@ -36,7 +36,7 @@ from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.experiment import dump_experiment
 from nashgossip.runners.reports import draw_sheets, render_report
 from nashgossip.runners.reports.layout import draw_plan
-from nashgossip.runners.reports.run_page import chosen_records
+from nashgossip.runners.reports.run_page import chosen_records, players_table
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError, read_sheets
 from nashgossip.runners.runs.samples import draw_sheet, write_sheet
 from nashgossip.runners.storage import Journal
@@ -419,3 +419,11 @@ def test_a_page_thins_records_evenly_and_reads_the_players_of_those_that_it_show
     page = render_report(view)
     assert "The page shows 600 of 1500 records" in page
     assert render_report(few) == page
+
+
+@pytest.mark.parametrize(("classes", "columns"), [(12, 12), (13, 0)])
+def test_shares_with_errors_have_columns_up_to_twelve_classes(ring: Path, classes: int, columns: int) -> None:
+    view, shares = read_run(ring), {f"kind {k}": 1 / classes for k in range(classes)}
+    for player in view.players:
+        player.update(own_class_names=["kind 0"], shares_by_class=shares, quality={"share_errors": [0.01] * classes})
+    assert players_table(view).cells[0].count("0.08 ± 0.01") == columns

@@ -227,7 +227,7 @@ def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
             break
         for j, i, attributes in G.edges(data=True):
             total[j, i] = total.get((j, i), 0.0) + share * float(attributes["alpha"])
-    mean: DiGraph = nx.DiGraph(nx.create_empty_copy(sequence.graphs[0]))
+    mean: DiGraph = nx.DiGraph(_without_edges(sequence.graphs[0]))
     mean.add_weighted_edges_from(((j, i, alpha) for (j, i), alpha in total.items()), weight="alpha")
     return mean
 
@@ -316,7 +316,9 @@ def _links(edges: EdgeArrays, *, one_way: bool) -> tuple[NDArray[np.intp], int]:
     first, second = (j, i) if one_way else (np.minimum(j, i), np.maximum(j, i))
     travels = (j != i) & (edges.alpha > 0)
     link_of = np.full(len(j), -1, dtype=np.intp)
-    links, link_of[travels] = np.unique((first * edges.n_players + second)[travels], return_inverse=True)
+    pairs = first * edges.n_players + second  # one number for each pair of players
+    links, numbers = np.unique(pairs[travels], return_inverse=True)
+    link_of[travels] = numbers
     return link_of, len(links)
 
 
@@ -506,7 +508,15 @@ def rewired(
         raise SequenceError(f"the graph would change {end / step:.3g} times, expected at most {most}; raise every")
     times = [0.0] + [k * step for k in range(1, math.ceil(end / step) + 1) if k * step < end]
     graphs = _swapping(G, share, np.random.default_rng(seed))
-    return sequence(list(zip(times, graphs, strict=False)), self_weight=self_weight, scheme=scheme)
+    return sequence([(time, next(graphs)) for time in times], self_weight=self_weight, scheme=scheme)
+
+
+def _without_edges(G: AnyGraph) -> AnyGraph:
+    """The players of G in a plain graph; `nx.create_empty_copy` would call the constructor of a user's subclass."""
+    H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
+    H.graph.update(G.graph)
+    H.add_nodes_from(G.nodes(data=True))
+    return H
 
 
 def _swapping(G: AnyGraph, fraction: float, rng: np.random.Generator) -> Iterator[AnyGraph]:
@@ -514,7 +524,7 @@ def _swapping(G: AnyGraph, fraction: float, rng: np.random.Generator) -> Iterato
     position = {player: k for k, player in enumerate(G)}
     edges = [(j, i) for j, i in G.edges if j != i]
     edges.sort(key=lambda edge: sorted(position[end] for end in edge))  # draws must not depend on how G was built
-    H: AnyGraph = nx.create_empty_copy(G)
+    H = _without_edges(G)
     H.add_edges_from(edges)
     swap: Any = nx.directed_edge_swap if G.is_directed() else nx.double_edge_swap
     edges_each = 3 if G.is_directed() else 2

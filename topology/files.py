@@ -61,6 +61,7 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
             if encoding is None:
                 raise GraphFileError(f"{where} is no text in an encoding that is known here; save the file as UTF-8")
             content = content.decode(encoding).removeprefix("\ufeff")
+        # a table alone must know the direction to be read: it decides whether its numbers can be α
         parsed = read_table(str(where), content, directed) if kind == "edge list" else read(str(where), content)
         if not parsed.players:
             raise GraphFileError(f"{where} holds no player, expected at least one; check that it was written in full")

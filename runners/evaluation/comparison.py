@@ -72,14 +72,18 @@ def compare(
         if replay is None:
             floor = _floor(times[late], squares[late], prediction, significance)
         else:
-            expected, error = replay.mean(late)
-            measured, root = float(np.sqrt(squares[late].mean())), float(np.sqrt(expected))
-            floor = None if root == 0 else _judged("floor", root, measured, error / (2 * root), _LIMIT)
+            floor = _replayed_floor(squares, late, replay)
     return tuple(comparison for comparison in (rate, floor) if comparison is not None)
 
 
 _LIMIT = 4.0
 """Standard errors by which a run may be off its replay; chance goes further once in 16,000 runs."""
+
+
+def _replayed_floor(squares: Array, late: NDArray[np.bool_], replay: Replay) -> Comparison | None:
+    expected, error = replay.mean(late)
+    measured, root = float(np.sqrt(squares[late].mean())), float(np.sqrt(expected))
+    return None if root == 0 else _judged("floor", root, measured, error / (2 * root), _LIMIT)
 
 
 def _replayed_rate(times: Array, amplitudes: Sequence[float | None], mode: Mode, replay: Replay) -> Comparison | None:

@@ -136,6 +136,7 @@ class Totals:
 
 
 _KEPT = 2048
+"""Records that a trace keeps. It must be even: the ring of `Trace` needs a slot for one more before it thins."""
 
 _IN_MEMORY = 2**24
 """Bytes of a trace from which on its file is on disk."""
@@ -288,8 +289,8 @@ class Monitor:
         self.players: Sequence[Hashable] = game.players
         self.phases, self._graphs, self._examiner = phases, graphs, examiner
         self._game = game if isinstance(game, Game) else None
-        # A run is a list of periods, one for each graph; `phase` is the number of the one in force.
-        self.phase, self._starts = 0, [0.0]
+        # A run is a list of periods, one for each graph; `_period` is the number of the one in force.
+        self._period, self._starts = 0, [0.0]
         self._closed_forms: list[ClosedForm | FleetClosedForm | TableClosedForm | None]
         self.prediction: Prediction
         if isinstance(game, FleetGame):
@@ -327,12 +328,12 @@ class Monitor:
 
     def read(self, observed: Observation) -> Record:
         """The record of an observation, which is also added to the trace."""
-        self.phase = self._period_at(observed.time)
+        self._period = self._period_at(observed.time)
         closed_form, present = self.closed_form, observed
         if self.phases is not None:
-            views = list(compress(observed.players, self.phases.present[self.phase]))
+            views = list(compress(observed.players, self.phases.present[self._period]))
             present = replace(observed, players=views, mean_parameters=None)
-        mode = self.prediction.mode if self.phase == len(self._starts) - 1 else None
+        mode = self.prediction.mode if self._period == len(self._starts) - 1 else None
         regrets = errors = amplitude = None
         if isinstance(closed_form, TableClosedForm):
             tables = [view.mean for view in present.players if view.mean is not None]
@@ -345,7 +346,7 @@ class Monitor:
             if self.phases is None:
                 self._late_means.add(observed.time, means)
         if self.phases is not None and regrets is not None and errors is not None:
-            regrets, errors = self.phases.spread(regrets, self.phase), self.phases.spread(errors, self.phase)
+            regrets, errors = self.phases.spread(regrets, self._period), self.phases.spread(errors, self._period)
         record = self._keep(Record.of(observed, regrets, errors, amplitude))
         if observed.close and self._examiner is not None:
             self.measurements.append(examine_present(self._examiner, observed, self.phases))
@@ -353,14 +354,19 @@ class Monitor:
 
     def remember(self, record: Record) -> None:
         """Adds a record of the same run, as read back from disk, to the trace."""
-        self.phase = self._period_at(record.time)
+        self._period = self._period_at(record.time)
         self._late_means.add(record.time, None)
         self._keep(record)
 
     @property
+    def phase(self) -> int:
+        """The number of the phase in force; 0 where no player comes or goes."""
+        return 0 if self.phases is None else self._period
+
+    @property
     def closed_form(self) -> ClosedForm | FleetClosedForm | TableClosedForm | None:
         """The closed form of the game on the graph in force; None if it has none."""
-        return self._closed_forms[self.phase]
+        return self._closed_forms[self._period]
 
     @property
     def changing(self) -> bool:
@@ -524,7 +530,7 @@ class Monitor:
     def _keep(self, record: Record) -> Record:
         """Marks the present and the honest players in a record, and adds it to the trace and the log of moves."""
         if self.phases is not None:
-            record = replace(record, present=self.phases.present[self.phase])
+            record = replace(record, present=self.phases.present[self._period])
         if self.honest is not None:
             record = replace(record, honest=self.honest)
         self.last, views = record, record.players

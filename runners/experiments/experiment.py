@@ -130,17 +130,24 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
         raise ExperimentError(f"{where} cannot be read as text: {error}") from None
     stored = (where.parent / "about.json").is_file()
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
-    data, columns = content.get("data"), where.parent / "columns.json"
-    one_table = isinstance(data, dict) and data.get("source") == "table" and not data.get("players")
-    if stored and one_table and content["data"].get("columns") is None and columns.is_file():
-        # A stored run keeps the columns that it used: a later version might choose others.
-        used = [column["name"] for column in json.loads(columns.read_text("utf-8")) if column["variable"] is not None]
-        content["data"] = {**content["data"], "columns": used}
+    if stored:
+        content = _with_columns(content, where.parent / "columns.json")
     experiment = experiment_of(content, source, settings)
     if to_play:
         observed = has_consent(where) and experiment.observe == experiment_of(content, source).observe
         _require_consent(experiment, source, settings or [], observed=observed)
     return experiment
+
+
+def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
+    """Pins a stored experiment to the columns that its run used: a later version might choose others."""
+    data = content.get("data")
+    if not file.is_file() or not isinstance(data, dict) or data.get("source") != "table":
+        return content
+    if data.get("columns") is not None or data.get("players"):
+        return content
+    used = [column["name"] for column in json.loads(file.read_text("utf-8")) if column["variable"] is not None]
+    return {**content, "data": {**data, "columns": used}}
 
 
 def _require_consent(plan: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:

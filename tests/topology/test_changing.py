@@ -456,3 +456,12 @@ def test_no_mean_over_no_time(horizon, message):
 def test_parallel_edges_are_refused():
     with pytest.raises(GraphError, match=r"got MultiGraph; collapse parallel edges with networkx.Graph\(G\)"):
         rewired(nx.MultiGraph(nx.cycle_graph(8)), fraction=0.2, every=1, until=3, seed=0)
+
+
+def test_a_subclass_of_graph_is_rewired_as_its_edges_are() -> None:
+    class Ring(nx.Graph):
+        def __init__(self, n: int = 10) -> None:
+            super().__init__(nx.cycle_graph(n))
+
+    own, plain = (rewired(G, every=1, until=3, fraction=0.2, seed=0) for G in (Ring(12), nx.cycle_graph(12)))
+    assert [set(G.edges) for G in own.graphs] == [set(G.edges) for G in plain.graphs]

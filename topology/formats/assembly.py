@@ -3,7 +3,7 @@
 import re
 import unicodedata
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias
 
@@ -72,14 +72,19 @@ def assembled(where: str, parsed: FileGraph, *, directed: bool | None = None, la
     G.add_nodes_from((final[p], parsed.players[p]) for p in (sorted(final, key=final.__getitem__) if whole else final))
     G.add_edges_from((final[j], final[i], data) for j, i, data, _ in edges)
     notes = [*parsed.notes, *repeats]
-    spellings = defaultdict(list)  # names that differ in letter case or blanks alone may be typing errors
-    for name in () if whole else final.values():
-        spellings[plain_name(name).casefold()].append(name)
-    if alike := next((same for same in spellings.values() if len(same) > 1), None):
+    if not whole and (alike := _alike(final.values())):
         notes.append(f"players {name_some(alike)} are different ones")
     if notes:
         G.graph["read"] = f"{where}: {'; '.join(notes)}"
     return G
+
+
+def _alike(names: Iterable[Any]) -> list[Any]:
+    """The first names that differ in letter case or blanks alone, and may be typing errors."""
+    spellings = defaultdict(list)
+    for name in names:
+        spellings[plain_name(name).casefold()].append(name)
+    return next((same for same in spellings.values() if len(same) > 1), [])
 
 
 WEIGHTS = ("weight", "weights", "gewicht", "poids", "peso", "vikt", "vekt", "waga", "value")

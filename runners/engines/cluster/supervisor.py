@@ -52,7 +52,9 @@ class Supervisor:
         self._tell = partial(tell, self._log, "laboratory")
         self._policy = FailurePolicy(pool, self._tell)
         self.graph_index = layout.first_graph
-        self.counts = Counts(self._game.players, self._persistence.resume or {}, layout.absent[self.graph_index])
+        earlier = layout.absent[: self.graph_index]
+        left = [p for p in layout.absent[self.graph_index] if any(p not in absent for absent in earlier)]
+        self.counts = Counts(self._game.players, self._persistence.resume or {}, left)
         self._saved: Counts | None = None  # in rounds, the counts at the last checkpoint
         self._observed_at = self.counts.time
         self._views: dict[Hashable, PlayerView] = {}  # as last reported
@@ -155,7 +157,9 @@ class Supervisor:
             self.call("enter", done, on=joining)
         self.call("connect", graph_index, on=joining)
         if self.counts.unreported - self._layout.absent[graph_index]:
-            self._poll(thorough=True)  # their counts from before the resume, before they send more
+            # Their first report is taken for their counts from before the resume. Ask at once: in gossip, what they
+            # send before it is not counted.
+            self._poll(thorough=True)
         if waits:
             self.call("introduce", on=joining)
             self.call("start")
@@ -420,14 +424,14 @@ class Counts:
     Arguments:
         players: all that ever play.
         before: the totals of the run that is resumed, see `Persistence.resume`; empty for a new one.
-        absent: players that are absent at the start. What they have sent is in the totals of `before` already.
+        left: players that left before the run was resumed. What they have sent is in the totals of `before` already.
 
     `moves` is player → moves made. `received` and `rejected` are player → what became of messages to it, as in
     `PlayerView`. `time` is in moves per player. `unreported` are the players that left before the run was resumed and
     have not reported since.
     """
 
-    def __init__(self, players: Iterable[Hashable], before: Mapping[str, Any], absent: Iterable[Hashable] = ()) -> None:
+    def __init__(self, players: Iterable[Hashable], before: Mapping[str, Any], left: Iterable[Hashable] = ()) -> None:
         names = list(players)
         self.moves: dict[Hashable, int] = dict(zip(names, before.get("moves", [0] * len(names)), strict=True))
         self.time: float = before.get("time", 0.0)
@@ -441,7 +445,7 @@ class Counts:
         self._recorded: dict[Hashable, Mapping[str, int | None]] = dict(
             zip(names, before.get("heard", ()), strict=False)
         )
-        self.unreported = {player for player in absent if self.moves[player]}
+        self.unreported = set(left)
 
     def begin(self) -> None:
         """Starts the watch: what actors take to start does not count as seconds of play."""

@@ -42,8 +42,8 @@ def test_messages_count_once_when_a_player_leaves_a_shared_process_and_comes_bac
 
 
 def test_after_a_resume_the_first_report_of_a_newcomer_counts_but_not_that_of_a_player_that_comes_back() -> None:
-    before = {"moves": [5, 3, 0], "messages": 16, "bytes": 160}
-    counts = Counts(["stays", "returns", "joins"], before, absent=["returns", "joins"])
+    before = {"moves": [5, 0, 0], "messages": 16, "bytes": 160}
+    counts = Counts(["stays", "returns", "joins"], before, left=["returns"])
     for name, sent, messages in (("stays", 10, 16), ("returns", 6, 16), ("joins", 2, 18), ("returns", 9, 21)):
         counts.take(0, report({name: 5}, sent))
         assert (counts.totals["messages"], counts.totals["bytes"]) == (messages, 10 * messages)

@@ -50,11 +50,11 @@ FAULTS = {
         ("np.minimum(np.cumsum(shares), 1.0) * n", "np.floor(np.minimum(np.cumsum(shares), 1.0) * n)"),
     ],
     ("agents/streams.py", "agents/test_player.py"): [
-        ("(player, PURPOSES.index(purpose))", "(0, PURPOSES.index(purpose))"),
+        ("seed, player, PURPOSES.index(purpose)", "seed, 0, PURPOSES.index(purpose)"),
     ],
     ("agents/player.py", "agents/test_player.py agents/test_memory.py games/test_listening.py"): [
         ("Source(batch, weight / total, own)", "Source(batch, weight, own)"),
-        ("self.streams[method]", 'self.streams["measure"]'),
+        ('self.streams["generate"]', 'self.streams["measure"]'),
         ("alpha_ij * (len(message.batch) / rows)", "alpha_ij"),
         ("0 if drawn.shared else index + 1", "0"),
     ],
@@ -63,13 +63,13 @@ FAULTS = {
         ("np.partition(keys, budget - 1)[budget - 1]", "np.partition(keys, budget)[budget]"),
         ("for listener in listeners:", "for listener in listeners[:-1] or listeners:"),
     ],
-    ("runners/engines/world.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
+    ("runners/engines/network.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
         ("rng.random() < link.loss", "rng.random() > link.loss"),
         ("takes / self._network.speed", "takes * self._network.speed"),
         ("at = self.time + takes / self._unit", "at = self.time + takes"),
     ],
     ("runners/engines/loop.py", "runners/engines/test_rounds.py"): [
-        ("last = simulation.time >= moves", "last = simulation.time >= moves - 1"),
+        ("last = self.time >= moves", "last = self.time >= moves - 1"),
     ],
 }
 """A file and its tests → what is right there, and what is planted in its place."""

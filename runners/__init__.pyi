@@ -36,7 +36,7 @@ from .experiments.game import build_game as build_game
 from .playing import ENGINES as ENGINES
 from .playing import Playthrough as Playthrough
 from .playing import play as play
-from .reports.animation import animate as animate
+from .reports.figures import animate as animate
 from .reports.figures import draw_convergence as draw_convergence
 from .reports.figures import draw_graph as draw_graph
 from .reports.figures import draw_influence as draw_influence

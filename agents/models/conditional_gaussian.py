@@ -11,8 +11,8 @@ from scipy.special import logsumexp
 
 from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable
 from ...games.space import from_matrix, require_real
-from .checks import require_choice
 from .exponential_family import Array, ExponentialFamilyModel, PartialFamily
+from .protocol import require_choice
 
 
 @final

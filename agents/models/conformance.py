@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
 from ...games import Batch, Space, Variable
-from ...games.data.texts import is_text
+from ...games.space import is_text
 from .estimators import copied_arrays
 from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
 

@@ -14,8 +14,7 @@ from numpy.typing import NDArray
 
 from ...games import Batch, ExponentialFamily, Space, SpaceError
 from ...games.space import from_matrix, require_real, to_matrix
-from .checks import not_learned, require_at_least
-from .protocol import GenerativeModel, HasClasses, Source, State
+from .protocol import GenerativeModel, HasClasses, Source, State, not_learned, require_at_least
 from .sampling import allocate
 
 

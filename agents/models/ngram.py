@@ -9,8 +9,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from ...games import Batch, Space, SpaceError
 from ...games.space import is_text
-from .checks import not_learned
-from .protocol import Source, State
+from .protocol import Source, State, not_learned
 
 Array: TypeAlias = NDArray[np.float64]
 Ids: TypeAlias = NDArray[np.int64]

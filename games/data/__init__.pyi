@@ -2,11 +2,11 @@ from .errors import DatasetCorrupt as DatasetCorrupt
 from .errors import DatasetError as DatasetError
 from .errors import DatasetNotFound as DatasetNotFound
 from .errors import DatasetOptionError as DatasetOptionError
+from .mnist import load_built_polymnist as load_built_polymnist
 from .mnist import load_medmnist as load_medmnist
 from .mnist import load_mnist_format as load_mnist_format
+from .mnist import load_published_polymnist as load_published_polymnist
 from .npz import load_npz as load_npz
-from .polymnist import load_built_polymnist as load_built_polymnist
-from .polymnist import load_published_polymnist as load_published_polymnist
 from .registry import load_breast_cancer as load_breast_cancer
 from .registry import load_digits as load_digits
 from .registry import load_random_tables as load_random_tables

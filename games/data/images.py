@@ -114,7 +114,7 @@ def _is_picture(path: Path) -> bool:
 
     if path.is_dir():
         return False
-    if held_by(path) == "image":
+    if media_type(path) == "image":
         return True
     try:
         with Image.open(path, formats=_formats()):
@@ -207,7 +207,7 @@ _OTHERS = {
 }
 
 
-def held_by(file: Path) -> str:
+def media_type(file: Path) -> str:
     """`image`, `audio`, `video`, `text`, `application` or empty, by the end of a file's name."""
     suffix = file.suffix.lower()
     return next((kind for kind, ends in _OTHERS.items() if suffix in ends), _TYPES.get(suffix, "").partition("/")[0])
@@ -216,7 +216,7 @@ def held_by(file: Path) -> str:
 def check_media(files: Sequence[Path], expected: str) -> None:
     """Refuses sound and film, which no model here learns."""
     for file in files:
-        if (kind := held_by(file)) in ("audio", "video"):
+        if (kind := media_type(file)) in ("audio", "video"):
             raise DatasetCorrupt(f"{file} is {kind}, which no model learns; keep only {expected} in this folder")
 
 

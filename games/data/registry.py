@@ -13,8 +13,7 @@ from ..space import Space, Variable
 from .dataset import Dataset
 from .errors import DatasetOptionError
 from .images import check_binarize, image_dataset, shades
-from .mnist import load_medmnist, load_mnist_format
-from .polymnist import load_built_polymnist, load_published_polymnist
+from .mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
 from .texts import load_python_texts
 from .words import load_words
 

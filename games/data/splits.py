@@ -162,7 +162,7 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
     return [str(owner) for owner in matches]
 
 
-def told_owners(dataset: Dataset, players: Sequence[str]) -> list[str]:
+def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
     """Notes for the user on rows that no player has, and on players that have other names in the table."""
     if dataset.owners is None:
         return []

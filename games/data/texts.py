@@ -19,11 +19,10 @@ from numpy.typing import ArrayLike, NDArray
 from ...topology import require_name
 from ...topology.encodings import encoding_of
 from ..space import TEXT_BYTES, Space, Variable
-from ..space import is_text as is_text
 from .cells import Cells, Table
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
-from .images import check_media, held_by, name_files
+from .images import check_media, media_type, name_files
 from .table import TABLE_SUFFIXES, read_cells
 
 
@@ -323,7 +322,7 @@ def _folder(where: Path, encoding: str | None) -> Table:
     folders = {file: parts[file][0] for file in files if len(parts[file]) > 1}
     with_text = {folders.get(file) for file in texts}
     for file, folder in folders.items():
-        if folder not in with_text and held_by(file) != "image":
+        if folder not in with_text and media_type(file) != "image":
             raise DatasetCorrupt(
                 f"{file} is no text, and no other file in its folder is; save it as plain text in UTF-8"
             )
@@ -335,7 +334,7 @@ def _folder(where: Path, encoding: str | None) -> Table:
 
 def _read_files(where: Path, files: Sequence[Path], encoding: str | None) -> tuple[dict[Path, str], tuple[str, ...]]:
     """The texts of those files that hold one, and notes on the encodings that had to be guessed."""
-    files = [file for file in files if held_by(file) != "image"]
+    files = [file for file in files if media_type(file) != "image"]
     size = sum(file.stat().st_size for file in files)
     if size > _MOST_BYTES / 2:  # more than memory holds
         raise DatasetCorrupt(

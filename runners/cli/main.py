@@ -70,11 +70,11 @@ def main() -> None:
     """Entry point. Exit status: 0 done, 1 the run failed, 2 the request was wrong, 130 interrupted."""
     outlive_readers()
     try:
-        with interruptible(saves=False, abandon=lambda: os._exit(INTERRUPTED)) as told_to_stop:
+        with interruptible(saves=False, abandon=lambda: os._exit(INTERRUPTED)) as stop_requested:
             try:
                 app()
             except Exception:
-                if not told_to_stop():
+                if not stop_requested():
                     raise
                 # the signal went to the processes of Ray too, and made them fail
                 typer.echo("error: interrupted", err=True)
@@ -479,7 +479,7 @@ def report(
 
     The page is one HTML file that needs no network.
     """
-    from ..reports import animation, run_page
+    from ..reports import figures, run_page
     from ..storage.paths import run_path
     from ..studies.page import write_study_report
     from ..studies.papers import save_for_paper
@@ -490,7 +490,7 @@ def report(
             is_study = (run_path(directory) / "study.yaml").is_file()
             if is_study and animate:
                 raise StudyError(f"{directory} is a study, but --animate is for a run; leave it out, or play a run")
-            write = write_study_report if is_study else animation.animate if animate else run_page.write_report
+            write = write_study_report if is_study else figures.animate if animate else run_page.write_report
             file = write(directory, out)
             saved = [] if save is None else save_for_paper(directory, save)
         term.say(f"{'picture' if animate else 'report'}: {file}")
@@ -630,8 +630,8 @@ def data(
 
     No row is shown, and nothing is played.
     """
+    from ..experiments.data_view import view_data, view_file
     from ..experiments.experiment import ExperimentError, experiment_names, load_experiment
-    from ..experiments.understood import view_data, view_file
     from ..storage.paths import run_path
     from .tables import data_parts
 

@@ -17,7 +17,7 @@ from ...topology import UnanchoredError, effective_sources, influence, self_weig
 from ..engines.observation import LazySequence
 from ..evaluation.costs import privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS, Outcome, PlayerOutcome
-from ..experiments.understood import DataView, shorten, told_rows
+from ..experiments.data_view import DataView, rows_line, shorten
 from ..runs.progress import harmless
 from ..studies.measures import column_title
 from ..studies.results import MAIN_COLUMNS, Study, figure_columns, mean_words
@@ -286,7 +286,7 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
         yield ""
     yield from data.notes
     if data.rows:
-        yield told_rows(data.rows)
+        yield rows_line(data.rows)
     if data.spare:
         yield f"{data.spare:,} rows are kept for tests, or belong to nobody"
 

@@ -27,9 +27,8 @@ from ...topology import GraphSequence
 from ...topology.old_names import takes_old
 from ..storage.checkpoints import CheckpointError
 from .averaging import Exchange, average_parameters, parameters_of
-from .network import Network, edges_of
+from .network import MOVE, OBSERVE, Event, Network, World, edges_of
 from .observation import Measurements, Observation, measured, require_whole
-from .world import MOVE, OBSERVE, Event, World
 
 
 class Simulation:

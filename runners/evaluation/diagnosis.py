@@ -8,7 +8,7 @@ import numpy as np
 
 from ...games import FleetGame, Game, Prediction
 from ...games.theory.noise_floor import floor_limits
-from .comparison import Comparison, compare, critical, fit
+from .comparison import FALSE_ALARMS, Comparison, SenderScores, compare, critical, fit
 from .costs import has_hostile
 from .failures import (
     MISLEADING,
@@ -21,7 +21,6 @@ from .failures import (
     unreached_by_real_data,
 )
 from .monitor import Record, average
-from .senders import FALSE_ALARMS, SenderScores
 
 OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "budget reached")
 """The names of outcomes, in the order in which they are tested."""

@@ -13,9 +13,10 @@ from ...agents.evaluation import RegretEstimate, Scores, bits_together
 from ...agents.guard import energy_test, features
 from ...agents.models.text_judge import distinct_ngrams, self_similarity
 from ...games import Batch, Game, GameError, Space
-from ...games.data.texts import decode_texts, is_text
+from ...games.data.texts import decode_texts
 from ...games.data.words import Alphabet
 from ...games.player_spec import class_histogram, class_shares_among, label_of
+from ...games.space import is_text
 from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ...topology import UnanchoredError
 from ...topology.old_names import old_member, takes_old

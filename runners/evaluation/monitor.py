@@ -29,9 +29,8 @@ from ...games.theory.tables import TableClosedForm, closed_form_or_none
 from ...topology import GraphSequence
 from ...topology.old_names import old_member, takes_old
 from ..engines.observation import LazySequence, Observation, PlayerArrays
-from .comparison import is_certain, measured_slope
+from .comparison import RunningMean, SenderScores, is_certain, measured_slope, score_senders
 from .examiner import Examiner, Measurement
-from .senders import RunningMean, SenderScores, score_senders
 
 
 @dataclass(frozen=True, eq=False)

@@ -17,11 +17,12 @@ from ...games import Batch, Dataset, ExponentialFamily, Space, family_for, load_
 from ...games.data.dataset import with_same_words
 from ...games.data.images import load_images
 from ...games.data.npz import load_npz
-from ...games.data.splits import Shard, holdout, split_by_owner, told_owners
+from ...games.data.splits import Shard, holdout, owner_notes, split_by_owner
 from ...games.data.table import TABLE_SUFFIXES, load_table, load_tables
-from ...games.data.texts import is_text, load_texts
+from ...games.data.texts import load_texts
 from ...games.data.words import Lexicon
 from ...games.families.registry import synthetic_data, synthetic_family
+from ...games.space import is_text
 from ...topology import require_name
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph, by_player
@@ -160,7 +161,7 @@ def data_notes(experiment: Experiment) -> tuple[str, ...]:
     groups = groups_of(experiment, players)
     notes: list[str] = []
     for dataset, (_, members) in zip(_load_groups(experiment, [own for own, _ in groups]), groups, strict=True):
-        notes += [*dataset.notes, *told_owners(dataset, [players[k] for k in members])]
+        notes += [*dataset.notes, *owner_notes(dataset, [players[k] for k in members])]
         if dataset.label is not None and not dataset.classed.all():
             count = int((~dataset.classed).sum())
             notes.append(f"{count:,} rows have no {dataset.label}: players learn from them, and no class owns them")

@@ -12,7 +12,7 @@ import numpy as np
 
 from ...games import FleetGame, Game, PlayerSpec
 from ...games.families.registry import synthetic_family
-from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph, synthetic_fleet
+from ...games.fleet.game import ARRAY_GRAPHS, array_graph, synthetic_fleet
 from ...games.game import ROWS_OF
 from ...games.player_spec import without_rows
 from ...topology.old_names import takes_old

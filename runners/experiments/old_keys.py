@@ -30,9 +30,9 @@ def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
     {'play': {'moves': 10, 'measurements': 5}, 'model': {'kind': 'hvae'}}
     """
     whole = is_whole_of_format_1(content)
-    current = _renewed(content, "", told=not whole)
+    current = _renewed(content, "", warn=not whole)
     if "variants" in current:
-        current["variants"] = renewed_variants(current["variants"], told=not whole)
+        current["variants"] = renewed_variants(current["variants"], warn=not whole)
     if whole and isinstance(topology := current.get("topology"), dict) and topology.get("directed") is False:
         topology["directed"] = None  # the default then; what GraphML says of itself held all the same
     cluster, play = current.get("cluster"), current.get("play")
@@ -42,23 +42,23 @@ def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
     return current
 
 
-def renewed_variants(variants: Any, *, told: bool = True) -> Any:
+def renewed_variants(variants: Any, *, warn: bool = True) -> Any:
     """The section `variants` of an experiment or a study: name → choice → settings."""
     if not isinstance(variants, dict):
         return variants
     return {
-        name: {choice: renewed_settings(settings, told=told) for choice, settings in choices.items()}
+        name: {choice: renewed_settings(settings, warn=warn) for choice, settings in choices.items()}
         if isinstance(choices, dict)
         else choices
         for name, choices in variants.items()
     }
 
 
-def renewed_settings(settings: Any, *, told: bool = True) -> Any:
+def renewed_settings(settings: Any, *, warn: bool = True) -> Any:
     """A mapping from dotted keys, or short ones, to values or lists of values."""
     if not isinstance(settings, dict):
         return settings
-    return _renewed({_full_key(str(key), value): value for key, value in settings.items()}, "", told=told)
+    return _renewed({_full_key(str(key), value): value for key, value in settings.items()}, "", warn=warn)
 
 
 def _full_key(key: str, value: Any = None) -> str:
@@ -90,32 +90,32 @@ def is_whole_of_format_1(content: Mapping[str, Any]) -> bool:
     return all(isinstance(content.get(section), dict) and key in content[section] for section, key in sections)
 
 
-def _renewed(tree: Mapping[str, Any], prefix: str, *, told: bool) -> dict[str, Any]:
-    """The mapping below a dotted `prefix` with today's keys and values; `told` says whether to warn of old ones."""
+def _renewed(tree: Mapping[str, Any], prefix: str, *, warn: bool) -> dict[str, Any]:
+    """The mapping below a dotted `prefix` with today's keys and values; `warn` says whether to warn of old ones."""
     current: dict[str, Any] = {}
     for name, value in tree.items():
         key = f"{prefix}{name}"
         if key in _NEW_KEYS:
             name = _NEW_KEYS[key].removeprefix(prefix)
-            if told:
+            if warn:
                 _tell(f"{key} is called {_NEW_KEYS[key]} now; it is read as that")
         if key == "gossip.keep" and value == 1:
             value = None  # the default, by whatever name
         elif isinstance(value, list):  # a study varies the key
-            value = [_renewed_value(key, each, told=told) for each in value]
+            value = [_renewed_value(key, each, warn=warn) for each in value]
         else:
-            value = _renewed_value(key, value, told=told)
-        current[name] = _renewed(value, f"{prefix}{name}.", told=told) if isinstance(value, dict) else value
+            value = _renewed_value(key, value, warn=warn)
+        current[name] = _renewed(value, f"{prefix}{name}.", warn=warn) if isinstance(value, dict) else value
     return current
 
 
-def _renewed_value(key: str, value: Any, *, told: bool) -> Any:
+def _renewed_value(key: str, value: Any, *, warn: bool) -> Any:
     if key == "changes.file":
         return _graph_files(value)
     new = _NEW_VALUES.get("model.kind" if key.startswith("model.players.") and key.endswith(".kind") else key, {})
     if not isinstance(value, str) or value not in new:
         return value
-    if told:
+    if warn:
         _tell(f"{key}: {value} is {new[value]} now; it is read as that")
     return new[value]
 

@@ -9,8 +9,8 @@ import numpy as np
 
 from ...agents.models.text_judge import LanguageIdentifier
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
-from ...games.data.texts import is_text
 from ...games.fleet.prediction import FleetSchedule
+from ...games.space import is_text
 from ...topology import GraphSequence, failing_edges, membership, named, read_graph, require_name, rewired, sequence
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import call_where_players_live, ray_session

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from scipy.linalg import eigh
 from scipy.sparse import csgraph, csr_array, load_npz
 
-from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
+from ...games.fleet.game import ARRAY_GRAPHS, array_graph
 from ...topology import solve_listening
 from ..runs.run import Run
 

@@ -67,12 +67,12 @@ class LocalCheckpointing:
             )
         return {"rows": self._saved["rows"]}
 
-    def options(self, flush: Flush, told_to_stop: Callable[[], bool]) -> dict[str, Any]:
+    def options(self, flush: Flush, stop_requested: Callable[[], bool]) -> dict[str, Any]:
         """The additional engine options that save checkpoints and resume from one.
 
         Arguments:
             flush: writes the records that a checkpoint refers to.
-            told_to_stop: whether a signal has come; the engine then saves, and `Interrupted` is raised.
+            stop_requested: whether a signal has come; the engine then saves, and `Interrupted` is raised.
         """
         moves, spacing = self._plan.play.moves, self._plan.play.checkpoint_seconds
         due = time.monotonic() + spacing
@@ -81,7 +81,7 @@ class LocalCheckpointing:
             nonlocal due
             if now >= moves:
                 return  # the run is over: there is nothing to go on with
-            stop = told_to_stop()
+            stop = stop_requested()
             if stop or next_time >= moves or time.monotonic() >= due:
                 self._store.save({"play": play.state(), "time": now, "rows": flush()}, number)
                 if stop:
@@ -121,7 +121,7 @@ class ClusterCheckpointing:
         self._name = json.loads(file.read_text("utf-8"))["run"]
         return {"rows": self._saved["rows"]} if self._rounds else {"resume": True}
 
-    def options(self, flush: Flush, told_to_stop: Callable[[], bool]) -> dict[str, Any]:
+    def options(self, flush: Flush, stop_requested: Callable[[], bool]) -> dict[str, Any]:
         """See `LocalCheckpointing`."""
         resume = self._totals() if self._name else None
         if resume is None:
@@ -131,7 +131,7 @@ class ClusterCheckpointing:
 
         def on_observation(save: Callable[[], None]) -> None:
             nonlocal due
-            if told_to_stop():
+            if stop_requested():
                 save()
                 raise Interrupted
             if not self._rounds and time.monotonic() >= due:

@@ -14,8 +14,9 @@ from ...agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ...agents.blueprint import model_of
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ...games.data.columns import Column, table_of
-from ...games.data.texts import decode_texts, is_text
+from ...games.data.texts import decode_texts
 from ...games.data.words import Alphabet
+from ...games.space import is_text
 from ...topology import require_name
 from ..engines.observation import Observation
 from ..evaluation.outcome import Outcome

@@ -54,7 +54,7 @@ def interruptible(
         signal.signal(number, watch.handle)
     thread.start()
     try:
-        yield watch.told_to_stop
+        yield watch.stop_requested
     finally:
         signal.set_wakeup_fd(other)
         for number, handler in before.items():
@@ -88,7 +88,7 @@ class _Watch:
             self.left.set()
             raise KeyboardInterrupt
 
-    def told_to_stop(self) -> bool:
+    def stop_requested(self) -> bool:
         """Whether a signal has come. If so the engine saves now, for which it may take its time."""
         self._saving = self._signalled
         return self._signalled

@@ -107,6 +107,7 @@ class Run:
     path: RunPath
     """The directory, or its URL."""
 
+    foretell = old_member("write_expected_errors")
     looks = old_member("measurements")
 
     def __init__(self, path: RunPath | str) -> None:
@@ -254,7 +255,7 @@ class Run:
         each = {str(player): floor for player, floor in zip(players, floors, strict=False)}
         self._write("prediction.json", _json({**{name: getattr(prediction, name) for name in names}, "floors": each}))
 
-    def foretell(self, replay: Replay, players: Sequence[Hashable]) -> None:
+    def write_expected_errors(self, replay: Replay, players: Sequence[Hashable]) -> None:
         """Writes the error that is expected at each move, computed before play, for the live page."""
         times = np.arange(len(replay.squares), dtype=float)
         if (content := parquet_bytes(expected_errors(replay, [str(player) for player in players], times))) is not None:

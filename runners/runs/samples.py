@@ -14,7 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...games import Batch, FleetGame, Game, Variable
-from ...games.data.texts import decode_texts, is_text
+from ...games.data.texts import decode_texts
+from ...games.space import is_text
 from ..engines.observation import Observation
 from ..evaluation.examiner import Examiner
 from ..evaluation.outcome import CAN_GENERATE, Outcome

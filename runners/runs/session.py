@@ -21,10 +21,10 @@ from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..evaluation.prediction import simulate_run
 from ..experiments.data import data_notes
+from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment, dump_experiment, load_experiment, parse_experiment
 from ..experiments.graph import bare_graph, graph_notes
 from ..experiments.prepare import Prepared, prepare, reading
-from ..experiments.understood import data_lines
 from ..playing import Playthrough
 from ..storage.formats import write_consent
 from ..storage.paths import without_credentials, write_whole
@@ -118,11 +118,11 @@ class Session:
             )
             stack.enter_context(writer)
             saves = self._checkpointing is not None
-            told_to_stop = stack.enter_context(interruptible(say, saves=saves, abandon=self._abandon))
+            stop_requested = stack.enter_context(interruptible(say, saves=saves, abandon=self._abandon))
             if writer.dropped:
                 say(f"dropped {writer.dropped} rows of players whose record was not written to its end")
 
-            options = self._engine_options(writer, published, told_to_stop)
+            options = self._engine_options(writer, published, stop_requested)
             steps = self._steps(options, resumed=self._resume is not None)
             self._write_prediction(steps.prediction)
             observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(options)))
@@ -170,7 +170,7 @@ class Session:
             say(line)
 
     def _engine_options(
-        self, writer: RecordWriter, published: PublishedBatches | None, told_to_stop: Callable[[], bool]
+        self, writer: RecordWriter, published: PublishedBatches | None, stop_requested: Callable[[], bool]
     ) -> dict[str, Any]:
         """The engine options of the experiment, and those that save checkpoints and collect published batches."""
 
@@ -181,7 +181,7 @@ class Session:
 
         options = dict(self._ready.options)
         if self._checkpointing is not None:
-            options |= self._checkpointing.options(flush, told_to_stop)
+            options |= self._checkpointing.options(flush, stop_requested)
         if self._plan.play.runner == "ray":
             persistence = replace(options["deployment"].persistence, say=self._progress.say, kept=published)
             options["deployment"] = replace(options["deployment"], persistence=persistence)
@@ -210,7 +210,7 @@ class Session:
             with self._optional("a live page has no band"):
                 expected = simulate_run(play.runner, game, self._ready.options, moves=play.moves, known=prediction)
                 if expected is not None and expected.replay is not None:
-                    self._run.foretell(expected.replay, game.players)
+                    self._run.write_expected_errors(expected.replay, game.players)
 
     def _record(
         self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[Record], None]

@@ -18,7 +18,7 @@ from threadpoolctl import threadpool_limits
 
 from ...games import Game
 from ...games.families.registry import FAMILIES
-from ...games.fleet.graphs import ARRAY_GRAPHS
+from ...games.fleet.game import ARRAY_GRAPHS
 from ...topology import SCHEMES, generator_names, named, trusting
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import USED_BY, Experiment, ExperimentError, experiment_of

@@ -297,9 +297,9 @@ def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
         study["experiment"] = renewed(experiment)
     for key in ("set", "vary"):
         if key in tree:
-            study[key] = renewed_settings(tree[key], told=not whole)
+            study[key] = renewed_settings(tree[key], warn=not whole)
     if "variants" in tree:
-        study["variants"] = renewed_variants(tree["variants"], told=not whole)
+        study["variants"] = renewed_variants(tree["variants"], warn=not whole)
     fixed, vary = study.get("set") or {}, study.get("vary") or {}
     if isinstance(experiment, dict) and whole and "play.runner" not in vary:
         runner = fixed.get("play.runner") or fixed.get("runner") or experiment["play"].get("runner")

@@ -97,7 +97,7 @@ def test_old_commands_flags_and_keys_are_taken(release):
     old, today = promised(release), surface()
     for command, flags in old["commands"].items():
         assert set(flags) <= set(today["commands"].get(command, ())), command
-    assert set(renewed_settings(dict.fromkeys(old["keys"]), told=False)) - {*today["keys"]} == set()
+    assert set(renewed_settings(dict.fromkeys(old["keys"]), warn=False)) - {*today["keys"]} == set()
     assert set(old["study_keys"]) <= set(today["study_keys"])
 
 

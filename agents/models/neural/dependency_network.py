@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError, Variable
-from ..checks import require_at_least, require_choice
+from ..protocol import require_at_least, require_choice
 from .conditional_networks import (
     Conditional,
     ConditionalArchitecture,

@@ -11,8 +11,7 @@ from torch import Tensor, nn
 from ....games import Batch, Space
 from ....games.privacy import PrivacyError
 from ....games.space import from_matrix, require_real, to_matrix
-from ..checks import not_learned, require_at_least
-from ..protocol import Source
+from ..protocol import Source, not_learned, require_at_least
 from .steps import RowLosses, use_threads
 from .tensors import chunk_sizes, normal, to_float64, torch_stream
 from .training import SourceRows, TorchModel, whole_rows

@@ -9,7 +9,7 @@ import torch
 from numpy.typing import NDArray
 
 from ....games import Batch, Space, SpaceError, Variable
-from ..checks import require_at_least, require_choice
+from ..protocol import require_at_least, require_choice
 from .hvae_networks import Architecture, Fast, Hierarchy
 from .steps import RowLosses, use_threads
 from .tensors import (

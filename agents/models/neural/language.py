@@ -16,8 +16,9 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError
-from ....games.data.texts import decode_texts, encode_texts, is_text, load_python_texts, text_variable
+from ....games.data.texts import decode_texts, encode_texts, load_python_texts, text_variable
 from ....games.privacy import PrivacyError
+from ....games.space import is_text
 from ....topology import require_name
 from ..protocol import Source
 from .pretrained import PretrainedError, loading, without_progress

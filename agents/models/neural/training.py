@@ -19,8 +19,7 @@ from ....games import Batch, Privacy, Space, SpaceError
 from ....games.privacy import PrivacyError
 from ....topology.old_names import old_member
 from ..accounting import GradientAccountant, PrivacyPlan
-from ..checks import require_at_least
-from ..protocol import ModelError, Source, State
+from ..protocol import ModelError, Source, State, require_at_least
 from ..sampling import PrivateMinibatches, minibatches
 from .stack import Stack
 from .steps import (

@@ -17,9 +17,8 @@ from ....topology.old_names import takes_old
 from ...storage.paths import write_whole
 from ..observation import Measurements, Observation, require_whole
 from .actors import ActorPool
-from .deployment import PACKING, Deployment, Node, estimate_start, require_room
+from .deployment import PACKING, Deployment, Layout, Node, estimate_start, require_room
 from .errors import PlayerLostError, Rollback
-from .layout import Layout
 from .session import RAY_START_S, nodes, nodes_to_start, ray_session, warnings_of_ray
 from .supervisor import Supervisor
 

@@ -19,10 +19,9 @@ from ....agents.models.protocol import WaitingFor
 from ....games.theory.replay import stack_moves
 from ...storage.journal import Journal
 from ..observation import Measurements, Observation
-from .actors import ActorPool, ready_of
+from .actors import ActorPool, FailurePolicy, ready_of
 from .deployment import start_limit
 from .errors import Lost, Rollback, Silent, StoreError, named
-from .failures import FailurePolicy
 
 _ANSWER_S = 2.0
 

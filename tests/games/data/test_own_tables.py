@@ -11,7 +11,7 @@ import pytest
 from nashgossip.games import Dataset
 from nashgossip.games.data.dataset import dataset_of
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetOptionError
-from nashgossip.games.data.splits import SplitError, split_by_owner, split_dataset, told_owners
+from nashgossip.games.data.splits import SplitError, owner_notes, split_by_owner, split_dataset
 from nashgossip.games.data.table import load_table, load_tables
 
 RIVERS = (
@@ -211,7 +211,7 @@ def test_owners_are_found_by_name_however_it_is_typed() -> None:
     data = owned("Zürich ", "basel", "Chur")
     shards = split_by_owner(data, ["Basel", "ZU\u0308RICH"], rng, holdout_fraction=0)
     assert [shard.owner for shard in shards] == ["basel", "Zürich"]
-    assert told_owners(data, ["Basel", "Zürich"]) == ["4 rows of 'Chur' are left out, as no player is called so"]
+    assert owner_notes(data, ["Basel", "Zürich"]) == ["4 rows of 'Chur' are left out, as no player is called so"]
     with pytest.raises(SplitError, match=r"no rows of 'Base', and its rows of .*basel.* are nobody's; spell"):
         split_by_owner(data, ["Base", "Zürich", "Chur"], rng)
 
@@ -220,7 +220,7 @@ def test_rows_are_dealt_in_the_order_of_numbers_if_no_name_agrees() -> None:
     data = owned(*(f"ward {k}" for k in (10, 9, 1)))
     shards = split_by_owner(data, ["x", "y", "z"], np.random.default_rng(0))
     assert [shard.owner for shard in shards] == ["ward 1", "ward 9", "ward 10"]
-    assert "ward 1 plays as x" in told_owners(data, ["x", "y", "z"])[0]
+    assert "ward 1 plays as x" in owner_notes(data, ["x", "y", "z"])[0]
 
 
 def test_classes_are_dealt_by_name_and_rows_without_one_to_nobody() -> None:

@@ -85,10 +85,10 @@ def test_an_engine_that_asks_saves_and_takes_its_time(quick: None) -> None:
         asked.wait(PATIENCE)  # holds the watching thread, so that a busy machine cannot use up its 10 ms
         told.append(sentence)
 
-    with interruptible(say) as told_to_stop:
-        assert not told_to_stop()
+    with interruptible(say) as stop_requested:
+        assert not stop_requested()
         os.kill(os.getpid(), signal.SIGTERM)
-        assert told_to_stop()
+        assert stop_requested()
         asked.set()
         assert wait_until(lambda: told)
         assert not threading.Event().wait(0.1)  # five times as long as a model may learn on

@@ -20,7 +20,7 @@ from nashgossip.agents import EstimatorModel, ExponentialFamilyModel, ModelError
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import Deployment, Outcome, Resources, play
-from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError, failures
+from nashgossip.runners.engines.cluster import PlayerLostError, StallError, StartError
 from nashgossip.runners.engines.cluster.actors import ActorPool
 from nashgossip.runners.playing import ENGINES
 from nashgossip.topology import attach_alpha, generate_graph
@@ -234,7 +234,7 @@ class TestInOneSession:
     def test_a_player_that_hangs_in_gossip_is_named(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         """The clock of patience goes on by 100 s whenever both others have moved, however long that takes."""
         ticks = [[0, 0]]
-        monkeypatch.setattr(failures, "perf_counter", lambda: 100.0 * len(ticks))
+        monkeypatch.setattr("nashgossip.runners.engines.cluster.actors.perf_counter", lambda: 100.0 * len(ticks))
 
         def tick(record: Any) -> None:
             moves = [view.moves for view in record.players[:2]]

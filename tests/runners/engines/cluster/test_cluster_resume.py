@@ -202,16 +202,16 @@ def test_a_sigint_at_the_last_moment_finds_nothing_to_save_and_the_run_ends(desk
             options = prepare(plan, game=game, examined=False).options
             checkpointing = checkpointing_of(plan, directory, options)
             assert checkpointing is not None
-            with RecordWriter(directory.records, game.players) as writer, interruptible() as told_to_stop:
+            with RecordWriter(directory.records, game.players) as writer, interruptible() as stop_requested:
 
                 def on_record(record: Any, writer: RecordWriter = writer) -> None:
                     writer.write(record)
                     if record.time >= 6.0:
                         os.kill(os.getpid(), signal.SIGINT)
 
-                options |= checkpointing.options(writer.flush, told_to_stop)
+                options |= checkpointing.options(writer.flush, stop_requested)
                 outcome = play(game, "ray", seed=4, moves=6, on_record=on_record, **options)
-                assert told_to_stop()
+                assert stop_requested()
             assert outcome.last.time >= 6.0
             assert rows(desk / mode)[-1]["time"] == outcome.last.time
 

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from ...games import Batch, Dataset, FleetGame, Game
-from ...games.data.images import held_by
+from ...games.data.images import media_type
 from ...games.data.table import TABLE_SUFFIXES
-from ...games.fleet.graphs import ARRAY_GRAPHS
+from ...games.fleet.game import ARRAY_GRAPHS
 from ...games.game import title_of
 from .data import Part, data_notes, load_data, parts_of, synthetic_shards
 from .experiment import Experiment, ExperimentError, experiment_of
@@ -87,7 +87,7 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     """
     path = Path(file)
     if path.is_dir():
-        source = "images" if any(held_by(inner) == "image" for inner in path.rglob("*")) else "text"
+        source = "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
     else:
         name = path.name.lower().removesuffix(".gz")
         source = "npz" if name.endswith(".npz") else "table" if name.endswith(TABLE_SUFFIXES) else "text"
@@ -128,7 +128,7 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     if len(first) < len(notes):
         lines.append(f"and {len(notes) - len(first)} lines more: {more}")
     owned = {p: spec.rows + (0 if spec.holdout is None else len(spec.holdout)) for p, spec in game.specs.items()}
-    return [*lines, told_rows({title_of(game.graph, p): owned[p] for p in game.players})]
+    return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players})]
 
 
 def shorten(text: str, most: int) -> str:
@@ -136,12 +136,12 @@ def shorten(text: str, most: int) -> str:
     return text if len(text) <= most else f"{text[: most - 1]}…"
 
 
-def told_rows(rows: Mapping[str, int]) -> str:
+def rows_line(rows: Mapping[str, int]) -> str:
     """The number of rows of each player, in one line.
 
-    >>> told_rows({"Bristol": 120, "Leeds": 80})
+    >>> rows_line({"Bristol": 120, "Leeds": 80})
     'rows: Bristol 120, Leeds 80'
-    >>> told_rows({str(player): 10 + player for player in range(100)})
+    >>> rows_line({str(player): 10 + player for player in range(100)})
     'rows: 5,950 in all, 10 to 109 for each of 100 players'
     """
     line = f"rows: {', '.join(f'{player} {count:,}' for player, count in rows.items())}"

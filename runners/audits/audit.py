@@ -240,11 +240,11 @@ def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Adds the scores of the attacks that need no shadow games."""
-    lens, sides, received = unit.lens, (unit.members, unit.others), unit.received()
+    lens, sides, rows = unit.lens, (unit.members, unit.others), _thinned(unit.received())
     label = unit.victim.spec.label if unit.victim.spec.label in lens.space else None
-    unit.scores["nearest"] = nearest(lens, *sides, _thinned(received))
-    unit.scores["mahalanobis"] = mahalanobis(lens, *sides, _thinned(received, _MOST_VARIED), label)
-    unit.scores["density-ratio"] = density_ratio(lens, *sides, _thinned(received), rng)
+    unit.scores["nearest"] = nearest(lens, *sides, rows)
+    unit.scores["mahalanobis"] = mahalanobis(lens, *sides, _thinned(unit.received(), _MOST_VARIED), label)
+    unit.scores["density-ratio"] = density_ratio(lens, *sides, rows, rng)
 
 
 def _shadow_attack(
@@ -289,23 +289,22 @@ def _statistics(unit: _Unit) -> Matrix:
 
 def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
     """Sums up the membership attacks on a unit, and adds those on canaries and tables, and the search for copies."""
-    lens, received = unit.lens, unit.received()
-    rows = _thinned(received)
+    lens, rows = unit.lens, _thinned(unit.received())
     on_canaries: dict[str, Scores] = {}
     if unit.victim.canaries is not None:
         planted, decoys = (b.restrict(lens.space) for b in unit.victim.canaries)
         on_canaries["nearest"] = nearest(lens, planted, decoys, rows)
-        mean = lens.mean_statistics(received)
+        mean = lens.mean_statistics(unit.received())
         on_canaries["trace"] = Scores(lens.trace(planted, mean), lens.trace(decoys, mean))
     return Finding(
         player=unit.victim.player,
         distance=unit.distance,
         publishers=unit.publishers,
-        rows=len(received),
+        rows=sum(map(len, unit.published)),
         attacks={name: strength(unit.scores[name]) if name in unit.scores else None for name in ATTACKS},
         reconstruction=reconstruction(lens, unit.members, unit.others, unit.published, rows),
         canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
-        tables=attack_table(unit.members, unit.others, received, rng) if is_table(lens.space) else {},
+        tables=attack_table(unit.members, unit.others, unit.received(), rng) if is_table(lens.space) else {},
         bound=auc_bound(unit.victim.spec),
         scores={**unit.scores, **{f"canaries, {name}": scores for name, scores in on_canaries.items()}},
     )

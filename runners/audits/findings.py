@@ -239,7 +239,8 @@ def concluded(
         who = "all players" if finding.player is None else f"player {finding.player}"
         for name, result in (strengths(finding) | dict(finding.tables)).items():
             if result is not None:
-                families.setdefault(type(result), {})[len(tests)] = result.p
+                same_kind = families.setdefault(type(result), {})  # these are corrected together
+                same_kind[len(tests)] = result.p
                 tests.append((finding.distance, f"{name} of {who}"))
     corrected = [
         (value * len(families), number)

@@ -130,9 +130,8 @@ def draw_measurements(run: Outcome | Run) -> Picture | None:
             panel.axhline(0, color="black", linewidth=0.6)
         panel.set(xlabel="moves per player", ylabel=unit, title=title)
     legends = [panel.get_legend_handles_labels() for panel in panels]
-    marks = {
-        label: mark for entry in legends for mark, label in zip(*entry, strict=True)
-    }  # a player has one everywhere
+    # a player has the same mark in every panel
+    marks = {label: mark for entry in legends for mark, label in zip(*entry, strict=True)}
     figure.legend(marks.values(), marks, loc="outside right upper", fontsize=8, frameon=False)
     return figure
 

@@ -257,9 +257,14 @@ def require_columns(columns: Sequence[str], names: Sequence[str], where: str, wh
             raise StudyError(f"{who} asks for column {name!r}, which {where} has not; {hint}")
 
 
-def _measure(*columns: str) -> Callable[[Callable[..., Any]], Measure]:
+def _measure(*columns: str) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     """Registers a function that returns the values of these columns, under its own name."""
-    return lambda read: MEASURES.setdefault(read.__name__.removeprefix("_"), Measure(columns, read))
+
+    def register(read: Callable[..., Any]) -> Callable[..., Any]:
+        MEASURES[read.__name__.removeprefix("_")] = Measure(columns, read)
+        return read
+
+    return register
 
 
 @_measure("edges", "effective_sources", "influence_top", "influence_concentration")

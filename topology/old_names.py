@@ -138,7 +138,6 @@ _MODULES: dict[str, str] = {
     "games.theory.regret_noise": "games.theory.noise_floor",
     "games.verifier": "games.adversaries",
     "runners.audits.shadows": "runners.audits.audit",
-    "runners.audits.tables": "runners.audits.attacks",
     "runners.command": "runners.cli.main",
     "runners.diagnosis": "runners.evaluation",
     "runners.engines.cluster.failures": "runners.engines.cluster.actors",

@@ -19,6 +19,7 @@ from numpy.typing import ArrayLike, NDArray
 from ...topology import require_name
 from ...topology.encodings import encoding_of
 from ..space import TEXT_BYTES, Space, Variable
+from ..space import is_text as is_text  # a released version had it here
 from .cells import Cells, Table
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable

@@ -19,18 +19,9 @@ from ..experiments.players import canaries_of, with_new_noise
 from ..experiments.prepare import prepare
 from ..runs.run import Run
 from ..storage.paths import RunPath
-from .attacks import (
-    Lens,
-    Matrix,
-    attack_table,
-    density_ratio,
-    distances,
-    is_table,
-    mahalanobis,
-    nearest,
-    reconstruction,
-)
+from .attacks import Lens, density_ratio, distances, mahalanobis, nearest, reconstruction
 from .findings import ATTACKS, Audit, Finding, Scores, auc_bound, budgets_of, concluded, exposed, strength
+from .tables import Matrix, attack_table, is_table
 
 _FARTHEST = 3
 """Greatest distance of an attacker from its victim."""

@@ -12,7 +12,7 @@ from scipy.stats import beta, binom, combine_pvalues, mannwhitneyu, norm, rankda
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
 from ..experiments.experiment import Experiment
-from .attacks import TABLE_ATTACKS, Matrix, TableRisk
+from .tables import TABLE_ATTACKS, Matrix, TableRisk
 
 ATTACKS = ("nearest", "mahalanobis", "density-ratio", "likelihood-ratio")
 """Membership attacks, the last of which needs shadow games."""
@@ -133,7 +133,7 @@ class Finding:
         reconstruction: see `attacks.reconstruction`; None for all together.
         canaries: attack → strength and exposure in bits, on canaries against decoys; empty without canaries.
         tables: attack on tables → its risk, None where there are too few rows; empty where rows are no table. See
-            `attacks.attack_table`, and for all together `pooled_risk`.
+            `tables.attack_table`, and for all together `pooled_risk`.
         bound: what the AUC of no attack exceeds on average, by the player's budget: see `auc_bound`; of
             all together the largest; None where one has no bound. It is not that of canaries, which no budget allows.
         scores: attack → its score of each row, to be pooled with those of other runs; not among `figures`.

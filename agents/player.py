@@ -119,6 +119,8 @@ class Player:
     def move(self) -> Move:
         """Learns from the private rows and from what the neighbours said last, then generates for the listeners.
 
+        Engines call `learn` and `publish` apart, so that all players of a moment learn before any generates.
+
         Raises:
             ModelError: the model failed.
         """

@@ -1,4 +1,10 @@
-"""Players as Ray actors."""
+"""Players as Ray actors.
+
+A message leaves by `Host.move` and arrives by `Host.receive`. Between processes it goes one of two ways:
+
+    gossip   Outbox.post → PlayerActor.deliver of the listener
+    rounds   SynchronousPlay.move → a parcel that the supervisor hands on → SynchronousPlay.move of the listener
+"""
 
 import lazy_loader as _lazy
 

@@ -32,8 +32,8 @@ T = TypeVar("T")
 class PlayerActor:
     """Runs the players of one process, one or many; made with `ray.remote(PlayerActor)`.
 
-    Learning runs in a thread beside the event loop, so that messages arrive meanwhile. Sending is fire-and-forget: at
-    most one batch is on its way to another process, and newer messages replace older ones that wait.
+    Learning runs in a thread beside the event loop, so that messages arrive meanwhile. In gossip, sending is
+    fire-and-forget: at most one batch is on its way to another process, and newer messages replace waiting ones.
 
     An actor that finds a checkpoint in its store goes on from there. In asynchronous play it begins a new incarnation,
     whose publications are numbered above all those before. After a crash it plays at once, because no `start` will
@@ -96,7 +96,7 @@ class PlayerActor:
         async with self._starting:
             begun, self._begun = self._begun, True
             if not begun:
-                self._rounds.held = await self._thread.run(lambda: self._host.publications(first=True))
+                self._rounds.held = await self._thread.run(lambda: self._host.move(first=True))
                 self._failures.raise_if_ended()
                 await self._thread.run(lambda: self._checkpointer.save(0))
                 self._plan.tell("begun", players=len(self._host.players), process=os.getpid())
@@ -197,7 +197,7 @@ class PlayerActor:
         Returns:
             Whether it is done, and a parcel for each of `homes`; the same is true of `answer` and `move`.
         """
-        return True, *await self._rounds.published(number, homes)
+        return True, *await self._rounds.publish(number, homes)
 
     async def answer(self, number: int, homes: Sequence[int], *parcels: Parcel) -> tuple[Any, ...]:
         """Has the players answer the requests of a round; see `SynchronousPlay.answer`."""

@@ -87,7 +87,7 @@ class AsynchronousPlay:
         until = began + seconds
         while (now := time.monotonic()) < until and (players := self._next(now)):
             spent = [spending(self._host.players[player]) for player in players]
-            published = self._host.publications(players)
+            published = self._host.move(players)
             if [spending(self._host.players[player]) for player in players] != spent:
                 self._checkpointer.save()  # before delivery, so that a crash cannot refund the privacy budget
             envelopes += self._host.deliver(published)

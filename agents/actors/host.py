@@ -65,7 +65,7 @@ class Host:
         self.bytes: Counter[Hashable] = Counter()
         self._counting = threading.Lock()
 
-    def publications(self, players: Iterable[Hashable] | None = None, *, first: bool = False) -> list[Envelope]:
+    def move(self, players: Iterable[Hashable] | None = None, *, first: bool = False) -> list[Envelope]:
         """Moves players and returns what they publish, undelivered.
 
         Arguments:
@@ -143,7 +143,7 @@ class Host:
                 here[name] = blueprint.build(graph_index)
                 newcomers.append(name)
         self.players = here  # replaced whole, because the event loop reads it meanwhile
-        return self.publications(newcomers, first=True)
+        return self.move(newcomers, first=True)
 
     def state(self) -> dict[str, Any]:
         """Everything that the next moves depend on, as a tree for a checkpoint."""

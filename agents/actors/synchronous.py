@@ -90,11 +90,11 @@ class SynchronousPlay:
             if self.number != number + 1:  # else the move is made, and only its answer was lost
                 self._require(number, answered=self._plan.pulls)
                 await self._hear(self.held if self._answers is None else self._answers, parcels)
-                self.held = await self._thread.run(self._host.publications)
+                self.held = await self._thread.run(self._host.move)
                 self.number, self._answers = number + 1, None
             return self._parcels(self.held, homes)
 
-    async def published(self, number: int, homes: Sequence[int]) -> list[Parcel]:
+    async def publish(self, number: int, homes: Sequence[int]) -> list[Parcel]:
         """A parcel for each of `homes` of what the players have published last; see `answer`."""
         async with self._beat:
             self._require(number)

@@ -1,4 +1,7 @@
-"""Engines play a game and yield what is seen of it. They stand side by side; none knows another."""
+"""Engines play a game and yield what is seen of it.
+
+`rounds` and `virtual` are one loop, in `loop.py`. `ray` is in `cluster/`, and `fleet` in `fleet.py`.
+"""
 
 import lazy_loader as _lazy
 

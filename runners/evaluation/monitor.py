@@ -440,7 +440,7 @@ class Monitor:
             return prediction
         prediction = replace(prediction, replay=expected)
         if prediction.noise_floor_rms == 0 or is_certain(prediction.schedule):
-            return prediction  # a step that decreases never reaches its floor, which is 0
+            return prediction  # a step that decreases never reaches its floor of 0; prompt rounds are exact already
         late = times >= self._window_start
         if mode is not None and expected.amplitudes is not None and expected.noise is not None:
             mode = replace(mode, noise=float(expected.noise[late].mean()))

@@ -45,7 +45,7 @@ class PlayerOutcome:
         moves: moves made.
         regret: in nats, mean over the last quarter of the run.
         error: root mean square of μ − μ*, over the last quarter of the run and the statistics.
-        floor: the predicted noise floor of `error`.
+        floor: the predicted noise floor of `error`, for the moves that were made; see `Monitor.replayed`.
         figures: its figures by name, see `agents.measures`.
         mixture: class shares measured on what it generates, `[k]`.
         predicted_mixture: class shares that the influence matrix predicts, `[k]`.
@@ -248,7 +248,7 @@ class Outcome:
         """A pandas frame with a row a player, the columns of `players.json`; those without any value come last."""
         import pandas as pd
 
-        frame = pd.DataFrame(player_rows(self.players))
+        frame = pd.DataFrame(outcome_rows(self.players))
         return frame[sorted(frame, key=lambda name: bool(frame[name].isna().all()))]
 
     def summary(self) -> dict[str, Any]:
@@ -344,7 +344,7 @@ def _class_names(examiner: Examiner | None) -> tuple[str, ...]:
     return words if len(words) != 1 else (*words, f"not {words[0]}")  # a single category is one of two
 
 
-def player_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
+def outcome_rows(players: Sequence[PlayerOutcome]) -> list[dict[str, Any]]:
     """The figures of players as `players.json` holds them; names of owners and classes only if there are any."""
     columns = [column for column in PLAYER_COLUMNS if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]

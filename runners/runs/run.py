@@ -26,7 +26,7 @@ from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
 from ...topology.old_names import old_member
 from ..evaluation.examiner import Examiner, Measurement
-from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Outcome, player_rows, short_html
+from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Outcome, outcome_rows, short_html
 from ..evaluation.resemblance import Resemblance, resemblance_of
 from ..experiments.experiment import Experiment, load_experiment
 from ..storage.formats import FORMAT, format_of, require_readable, write_consent
@@ -606,7 +606,7 @@ def _diagnosis(outcome: Outcome) -> dict[str, Any]:
 def _players(outcome: Outcome) -> list[dict[str, Any]]:
     listed = outcome.players[:MOST_PLAYERS]
     hostile = any(p.conduct is not None for p in listed)
-    return [{name: v for name, v in row.items() if hostile or name != "conduct"} for row in player_rows(listed)]
+    return [{name: v for name, v in row.items() if hostile or name != "conduct"} for row in outcome_rows(listed)]
 
 
 def _expected(outcome: Outcome) -> pa.Table | None:

@@ -6,6 +6,7 @@ from typing import Any
 
 import yaml
 
+from ...agents.measures import MEASURES
 from ..experiments.experiment import dump_experiment
 from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
@@ -17,7 +18,7 @@ from .study import FigureSection, StudyError, StudyFile
 _APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
 """Sections of experiments by which runs are not told apart."""
 
-_CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", "held_out")
+_CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))
 """What is drawn over time, if all runs have values for it."""
 
 _LOGARITHMIC = ("error_rms", "nash_gap")
@@ -104,7 +105,7 @@ def _curve(run: Run) -> dict[str, list[Any]]:
             "total_variation": mean_or_none(measurement.total_variations),
             "bits_per_byte": mean_or_none(s.bits_per_byte for s in measurement.scores if s is not None),
             "accuracy": mean_or_none(measurement.accuracies),
-            "held_out": mean_or_none(measurement.held_out),
+            **{m.name: mean_or_none(measurement.figure(m.name)) for m in MEASURES},
         }
         rows.setdefault(measurement.time, {}).update({name: mean for name, mean in means.items() if mean is not None})
     times = sorted(rows)

@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.distance import pdist
 
+from ...agents.measures import MEASURES as PLAYER_MEASURES
 from ...games import ExponentialFamily, FleetGame, Game
 from ...games.theory.collapse import location_statistics, predict_collapse
 from ...games.theory.costs import equilibrium_with, predict_privacy, wanted_distances
@@ -68,7 +69,7 @@ _AXES = {
     "nash_gap": "largest regret (nats)",
     "total_variation": "total variation (mean of the players)",
     "accuracy": "accuracy (mean of the players)",
-    "held_out": "held-out log-density (nats a row)",
+    **{measure.name: measure.title for measure in PLAYER_MEASURES},
     "bits_per_byte": "bits per byte of real texts (mean of the models)",
     "bits_together": "bits per byte of real texts (predictions averaged)",
 }

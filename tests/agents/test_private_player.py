@@ -141,7 +141,7 @@ def ensemble_of(game: Game, failed: Any = None) -> Host:
 def test_what_a_family_has_spent_stays_spent_when_it_is_taken_back() -> None:
     ensemble = ensemble_of(game_of())
     saved = ensemble.state()
-    ensemble.publications(first=True)
+    ensemble.move(first=True)
     assert spending(ensemble.players[0]) != spending(ensemble_of(game_of()).players[0])
     ensemble.restart(0, saved)
     assert privacy_spent(ensemble.players[0]) == ALL
@@ -168,6 +168,6 @@ def test_what_a_network_has_spent_before_it_failed_stays_spent_when_it_is_taken_
     ensemble = ensemble_of(game, failed)
     saved = ensemble.state()
     for _ in range(20):
-        ensemble.publications([0])
+        ensemble.move([0])
     assert 0 < spent[0] < spent[1] <= spent[-1] <= 10.0
     assert privacy_spent(ensemble.players[0]).exhausted

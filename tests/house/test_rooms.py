@@ -30,6 +30,7 @@ ORDER = {
         "player",
         "blueprint",
         "evaluation",
+        "measures",
         "actors",
     ],
     "runners": [

@@ -224,7 +224,8 @@ async def test_reports_measurements_and_scores_are_the_players(size: int) -> Non
     assert measured is not None
     assert expected is not None
     np.testing.assert_array_equal(measured["x"], expected["x"])
-    assert await crew.of_each("figures") == {0: {"held_out": held_out(player)}, 1: {"held_out": None}}
+    figures = await crew.of_each("figures")
+    assert {name: each["held_out"] for name, each in figures.items()} == {0: held_out(player), 1: None}
 
 
 async def test_staleness_is_reported_in_the_listener_s_moves() -> None:
@@ -241,6 +242,6 @@ async def test_staleness_is_reported_in_the_listener_s_moves() -> None:
 async def test_a_player_that_knows_nothing_measures_nothing() -> None:
     crew = await connected(blueprints(directed(), 0))
     assert (await crew.of_each("measure", 3))[5] is None
-    assert (await crew.of_each("figures"))[5] == {"held_out": None}
+    assert (await crew.of_each("figures"))[5]["held_out"] is None
     report = only(await crew.actors[5].report())
     assert (report.mean, report.sent) == (None, 0)

@@ -33,12 +33,12 @@ def alone(graph: "nx.Graph[Any]", seed: int = 3) -> Host:
 
 def move(host: Host, player: int) -> list[Envelope]:
     """Moves one player; returns what it publishes for others than those of this host."""
-    return host.deliver(host.publications([player]))
+    return host.deliver(host.move([player]))
 
 
 def test_players_hear_each_other_at_once_and_leave_nothing_for_others() -> None:
     host = alone(nx.cycle_graph(3))
-    assert host.deliver(host.publications(first=True)) == []
+    assert host.deliver(host.move(first=True)) == []
     assert move(host, 0) == []
     assert [p.mailbox.counts["accepted"] for p in host.players.values()] == [2, 3, 3]
     assert dict(host.sent) == {0: 4, 1: 2, 2: 2}
@@ -48,14 +48,14 @@ def test_players_hear_each_other_at_once_and_leave_nothing_for_others() -> None:
 def test_a_move_counts_once_its_model_has_learned(monkeypatch: pytest.MonkeyPatch) -> None:
     """Others look at the players meanwhile, and hold moves and means side by side."""
     host, seen, learn = alone(nx.cycle_graph(3)), list[list[int]](), ExponentialFamilyModel.learn
-    host.deliver(host.publications(first=True))
+    host.deliver(host.move(first=True))
 
     def noted(self: ExponentialFamilyModel, *arguments: Any) -> None:
         seen.append([player.moves for player in host.players.values()])
         learn(self, *arguments)
 
     monkeypatch.setattr(ExponentialFamilyModel, "learn", noted)
-    host.publications()
+    host.move()
     assert seen == [[0, 0, 0]] * 3
     assert [player.moves for player in host.players.values()] == [1, 1, 1]
 
@@ -63,7 +63,7 @@ def test_a_move_counts_once_its_model_has_learned(monkeypatch: pytest.MonkeyPatc
 def test_parcels_for_players_elsewhere_are_handed_out() -> None:
     made = blueprints(game(nx.path_graph(3)), 3)
     here = Host([made[:2]], [frozenset()], {blueprint.name: k for k, blueprint in enumerate(made)})
-    envelopes = here.deliver(here.publications(first=True))
+    envelopes = here.deliver(here.move(first=True))
     assert [(p.sender, p.listener) for p in envelopes] == [(1, 2)]
     assert here.sent[1] == 1  # what goes elsewhere counts when it has arrived
     here.count(envelopes[0])
@@ -72,7 +72,7 @@ def test_parcels_for_players_elsewhere_are_handed_out() -> None:
 
 def test_a_state_goes_on_exactly_and_counts_on() -> None:
     first, second = alone(nx.cycle_graph(4)), alone(nx.cycle_graph(4))
-    first.deliver(first.publications(first=True))
+    first.deliver(first.move(first=True))
     for player in (0, 1, 2, 3, 1):
         move(first, player)
     second.load(first.state())
@@ -91,7 +91,7 @@ def test_players_join_leave_and_come_back_with_what_they_knew() -> None:
     absent = [graphs.absent_at(piece.start) for piece in graphs]
     host = Host(blueprints_by_graph, absent, {p: p for p in whole.players})
     assert list(host.players) == [0, 1, 2]
-    host.deliver(host.publications(first=True))
+    host.deliver(host.move(first=True))
     joined = host.connect(1)
     assert {(p.sender, p.listener) for p in joined} == {(3, 0), (3, 2)}
     assert host.deliver(joined) == []
@@ -112,7 +112,7 @@ def test_players_join_leave_and_come_back_with_what_they_knew() -> None:
 
 def test_a_player_taken_back_numbers_on() -> None:
     host = alone(nx.cycle_graph(3))
-    host.deliver(host.publications(first=True))
+    host.deliver(host.move(first=True))
     saved = host.state()
     move(host, 0)
     before = mean_parameters(host.players[0])
@@ -120,9 +120,9 @@ def test_a_player_taken_back_numbers_on() -> None:
     number_from(host.players[0], 1000)
     assert host.players[0].moves == 0
     assert not np.array_equal(mean_parameters(host.players[0]), before)
-    assert {p.message.sequence for p in host.publications([0]) if p.message is not None} == {1000}
+    assert {p.message.sequence for p in host.move([0]) if p.message is not None} == {1000}
     number_from(host.players[0], 7)  # never back
-    assert {p.message.sequence for p in host.publications([0]) if p.message is not None} == {1001}
+    assert {p.message.sequence for p in host.move([0]) if p.message is not None} == {1001}
     with pytest.raises(LookupError, match="the checkpoint has no player 0"):
         host.restart(0, {**saved, "players": []})
 
@@ -133,7 +133,7 @@ def test_a_player_that_came_back_is_taken_back_to_where_it_was_when_it_was_away(
     blueprints_by_graph = [blueprints(Game(piece, specs), 3) for piece in graphs.graphs]
     positions = {blueprint.name: k for k, blueprint in enumerate(blueprints_by_graph[0])}
     host = Host(blueprints_by_graph, [graphs.absent_at(piece.start) for piece in graphs], positions)
-    host.deliver(host.publications(first=True))
+    host.deliver(host.move(first=True))
     move(host, 2)
     host.connect(1)
     saved = host.state()
@@ -147,7 +147,7 @@ def test_a_player_that_came_back_is_taken_back_to_where_it_was_when_it_was_away(
 def test_a_packet_carries_each_message_once_whoever_hears_it(samples: int) -> None:
     made = blueprints(game(nx.star_graph(3), samples), 3)
     host = Host([made[:1]], [frozenset()], {blueprint.name: k for k, blueprint in enumerate(made)})
-    envelopes = [*host.publications(first=True), Envelope(0, 2, None)]
+    envelopes = [*host.move(first=True), Envelope(0, 2, None)]
     sent, beside = pack(envelopes, lambda content: content)
     assert len(sent[0]) == 1
     assert sent[0][0][2] == [1, 2, 3]
@@ -160,7 +160,7 @@ def test_a_packet_carries_each_message_once_whoever_hears_it(samples: int) -> No
 
 def test_counts_of_two_threads_lose_nothing() -> None:
     host = alone(nx.cycle_graph(3))
-    envelope = host.publications([0], first=True)[0]
+    envelope = host.move([0], first=True)[0]
     assert envelope.message is not None
     interval = sys.getswitchinterval()
     sys.setswitchinterval(1e-6)

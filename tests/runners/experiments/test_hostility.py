@@ -293,10 +293,10 @@ def test_players_of_one_process_play_as_in_rounds() -> None:
     *_, last = rounds(game, seed=2, moves=5, keep_states=True)
     made = blueprints(game, 2)
     ensemble = Host([made], [frozenset()], {blueprint.name: blueprint.index for blueprint in made})
-    held = ensemble.publications(first=True)
+    held = ensemble.move(first=True)
     for _ in range(5):
         assert ensemble.deliver(held) == []
-        held = ensemble.publications()
+        held = ensemble.move()
     for name, player in ensemble.players.items():
         assert json.dumps(player.state(), default=lambda a: a.tolist()) == json.dumps(
             last.states[name], default=lambda a: a.tolist()

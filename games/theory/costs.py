@@ -71,7 +71,8 @@ def poisoned_equilibrium(
         μ, `[N, d]`.
 
     Raises:
-        NoClosedFormError: I − W K is singular: neither real data nor a constant reaches some player.
+        NoClosedFormError: I − W K is singular: neither real data nor a constant reaches some player. Or K
+            amplifies so much that play runs away from the fixed point, whatever the step size.
 
     Source: the best response and its equilibrium are those of Schlesinger & Flach, *Game-theoretic distributed
     learning of generative models*, 2025; what is sent in place of the model enters it as stubborn agents do in
@@ -89,6 +90,9 @@ def poisoned_equilibrium(
         mu = np.full_like(constant, np.nan)
     if not np.isfinite(mu).all() or np.abs(mu - heard @ mu - constant).max() > 1e-6 * (1 + np.abs(constant).max()):
         raise NoClosedFormError("neither real data nor anything constant reaches somebody: the game drifts")
+    # Row sums bound the eigenvalues, so these are computed only where some player amplifies.
+    if np.abs(heard).sum(axis=1).max() > 1 + 1e-9 and np.linalg.eigvals(heard).real.max() > 1:
+        raise NoClosedFormError("what players send amplifies their errors: the game runs away from its fixed point")
     return np.asarray(mu, np.float64)
 
 

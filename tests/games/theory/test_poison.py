@@ -165,3 +165,10 @@ def test_the_general_form_is_the_fixed_point() -> None:
     answers[4] = 0.0
     found = poisoned_equilibrium(closed_form.listening, closed_form.self_weights, closed_form.anchors, bias, answers)
     assert found == pytest.approx(closed_form.best_response(answers @ found + bias))
+
+
+def test_a_fixed_point_that_play_runs_away_from_is_no_equilibrium() -> None:
+    pair = np.array([[0.0, 0.5], [0.5, 0.0]]), np.array([0.5, 0.5]), np.ones((2, 1)), np.zeros((2, 1))
+    assert poisoned_equilibrium(*pair, np.diag([1.0, 3.0]))[:, 0] == pytest.approx([5.0, 3.0])  # ρ(WK) = √3 / 2
+    with pytest.raises(NoClosedFormError, match="runs away from its fixed point"):
+        poisoned_equilibrium(*pair, np.diag([1.0, 5.0]))

@@ -37,6 +37,7 @@ def to_batch(space: Space, rows: Rows) -> Batch:
 
 
 def to_float64(values: Tensor) -> NDArray[np.float64]:
+    """A tensor of any device as an array of float64."""
     return values.cpu().numpy().astype(np.float64)
 
 

@@ -125,9 +125,16 @@ class Simulation:
 
     def _learn(self, movers: Sequence[Player], first: bool) -> None:
         """All players of a moment learn before any of them generates, so that alike models do both batched."""
-        if self._each is not map:
+
+        def learn(player: Player) -> None:
+            player.learn(0 if first else player.moves + 1, alone=self._alone)
+
+        if self._each is map:
+            for player in movers:
+                learn(player)
+        else:
             self._calls.flush()  # other threads defer nothing: a model would learn before it has answered requests
-        list(self._each(lambda player: player.learn(0 if first else player.moves + 1, alone=self._alone), movers))
+            list(self._each(learn, movers))
 
     def _say(self, movers: Sequence[Player], first: bool) -> list[tuple[Hashable, Move]]:
         """Players generate rows for their listeners; returns name and move of each, in the order of `movers`."""

@@ -352,7 +352,8 @@ class World:
 
     def until(self, time: float, priority: int) -> Iterator[Event]:
         """Everything that happens to players before a moment and priority."""
-        while self._moments and self._moments[0] < (time, priority):
+        end = time, priority
+        while self._moments and self._moments[0] < end:
             moment = self.time, what = heapq.heappop(self._moments)
             events = self._events.pop(moment)
             if what == CHANGE:
@@ -383,16 +384,19 @@ class World:
 
     def _arrivals(self, edge: tuple[Hashable, Hashable], size: int) -> list[float]:
         """When something of so many bytes arrives: never, once, or twice."""
-        rng, link = self._wire(edge[0]), self._network.links.get(edge, self._network.link)
-        now, partitions = self.time * self._unit, self._network.partitions
-        cut = edge in self._cut or (partitions and any(part.separates(now, *edge) for part in partitions))
+        network, rng = self._network, self._wire(edge[0])
+        link = network.links.get(edge, network.link) if network.links else network.link
+        cut = bool(self._cut) and edge in self._cut
+        if network.partitions and not cut:
+            cut = any(part.separates(self.time * self._unit, *edge) for part in network.partitions)
         if cut or (link.loss and rng.random() < link.loss):
             self.counts["lost"] += 1
             return []
         arrivals = []
         for _ in range(2 if link.duplication and rng.random() < link.duplication else 1):
-            takes = link.latency.draw(rng, self._link_turn[edge]) + (size / link.bandwidth if link.bandwidth else 0.0)
-            self._link_turn[edge] += 1
+            turn = self._link_turn[edge]
+            takes = link.latency.draw(rng, turn) + (size / link.bandwidth if link.bandwidth else 0.0)
+            self._link_turn[edge] = turn + 1
             at = self.time + takes / self._unit
             if link.ordered:
                 at = self._last_arrival[edge] = max(at, self._last_arrival.get(edge, 0.0))

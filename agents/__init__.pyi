@@ -5,7 +5,6 @@ from .blueprint import Blueprint as Blueprint
 from .blueprint import blueprints as blueprints
 from .messages import Message as Message
 from .messages import Move as Move
-from .models.conditional_gaussian import ConditionalGaussianModel as ConditionalGaussianModel
 from .models.conformance import ConformanceError as ConformanceError
 from .models.conformance import check_model as check_model
 from .models.estimators import Commons as Commons
@@ -25,6 +24,7 @@ from .models.protocol import HasParameters as HasParameters
 from .models.protocol import ModelError as ModelError
 from .models.protocol import Source as Source
 from .models.protocol import State as State
+from .models.tables import ConditionalGaussianModel as ConditionalGaussianModel
 from .models.tables import JointTable as JointTable
 from .models.tables import NaiveBayesModel as NaiveBayesModel
 from .player import Player as Player

@@ -60,20 +60,20 @@ class Player:
         max_rows: longest message accepted, in rows.
         graph: number of the graph that the player has its place in, where graphs take over from each other.
         threads: that the model may use for one operation, as far as it does not choose them itself; None for no limit.
-        log: what each move learned from, as `evaluation.take_moves` hands it out.
+        log: what each move learned from, as `measures.take_moves` hands it out.
     """
 
-    estimate_regret = old_member("agents.evaluation.estimate_regret")
-    held_out = old_member("agents.evaluation.held_out")
-    mean_parameters = old_member("agents.evaluation.mean_parameters", called=True)
-    measure = old_member("agents.evaluation.measure")
+    estimate_regret = old_member("agents.measures.estimate_regret")
+    held_out = old_member("agents.measures.held_out")
+    mean_parameters = old_member("agents.measures.mean_parameters", called=True)
+    measure = old_member("agents.measures.measure")
     number_from = old_member("agents.actors.checkpointing.number_from")
     pause = old_member("agents.released.next_tick")
-    privacy_spent = old_member("agents.evaluation.privacy_spent", called=True)
+    privacy_spent = old_member("agents.measures.privacy_spent", called=True)
     rewire = old_member("connect")
-    score = old_member("agents.evaluation.score")
-    shares = old_member("agents.evaluation.shares", called=True)
-    spending = old_member("agents.evaluation.spending", called=True)
+    score = old_member("agents.measures.score")
+    shares = old_member("agents.measures.shares", called=True)
+    spending = old_member("agents.measures.spending", called=True)
     take_back = old_member("agents.released.take_back")
 
     def __init__(

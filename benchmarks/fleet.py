@@ -13,9 +13,8 @@ import numpy as np
 from nashgossip.games import FleetGame
 from nashgossip.games.families import synthetic_family
 from nashgossip.games.fleet import FleetClosedForm, FleetSchedule, array_graph, predict_fleet, synthetic_fleet
-from nashgossip.games.fleet.arrays import Blocks
-from nashgossip.runners.engines.fleet import Rounds, fleet
-from nashgossip.runners.engines.fleet_clocks import Clocks
+from nashgossip.games.fleet.game import Blocks
+from nashgossip.runners.engines.fleet import Clocks, Rounds, fleet
 
 STATISTICS, DEGREE = 16, 8
 FLOAT = np.dtype("float32")

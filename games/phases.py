@@ -15,8 +15,7 @@ from ..topology import GraphSequence
 from ..topology.old_names import old_member
 from .game import Game
 from .theory.equilibrium import ClosedForm
-from .theory.prediction import Prediction, predict
-from .theory.schedule import Schedule
+from .theory.prediction import Prediction, Schedule, predict
 from .theory.tables import TableClosedForm, closed_form_or_none
 
 _FADED = float(np.log(20.0))

@@ -42,7 +42,7 @@ from .reports.figures import draw_graph as draw_graph
 from .reports.figures import draw_influence as draw_influence
 from .reports.figures import draw_mixtures as draw_mixtures
 from .reports.figures import draw_samples as draw_samples
-from .reports.live import watch_run as watch_run
+from .reports.run_page import watch_run as watch_run
 from .reports.run_page import write_report as write_report
 from .runs.generate import generate as generate
 from .runs.records import read_records as read_records
@@ -51,11 +51,11 @@ from .runs.run import read_run as read_run
 from .runs.session import run_experiment as run_experiment
 from .storage.paths import RunPath as RunPath
 from .storage.paths import run_path as run_path
-from .studies.compare import compare as compare
 from .studies.figures import draw_study as draw_study
-from .studies.papers import save_for_paper as save_for_paper
+from .studies.page import save_for_paper as save_for_paper
 from .studies.results import Study as Study
 from .studies.results import read_study as read_study
+from .studies.run import compare as compare
 from .studies.run import study as study
 from .studies.study import StudyFile as StudyFile
 from .studies.study import load_study as load_study

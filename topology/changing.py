@@ -12,16 +12,18 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from .errors import GraphError, UnanchoredError, name_some
 from .graph import (
     RULES,
     AnyGraph,
     DiGraph,
     EdgeArrays,
+    GraphError,
     Scheme,
+    UnanchoredError,
     attach_alpha,
     edge_arrays,
     is_nonnegative,
+    name_some,
     reached_by_data,
     remaining,
     require_simple,

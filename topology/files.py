@@ -14,11 +14,10 @@ from xml.parsers import expat
 import networkx as nx
 
 from .encodings import encoding_of
-from .errors import GraphFileError, name_some
 from .formats.assembly import FileGraph, assembled, shown_names
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
 from .formats.tables import read_adjacency_list, read_table
-from .graph import AnyGraph
+from .graph import AnyGraph, GraphFileError, name_some
 
 _MOST_BYTES = 1 << 30
 

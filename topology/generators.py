@@ -9,8 +9,7 @@ from typing import Any
 
 import networkx as nx
 
-from .errors import GeneratorError
-from .graph import AnyGraph
+from .graph import AnyGraph, GeneratorError
 from .names import named
 
 

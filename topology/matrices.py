@@ -11,8 +11,7 @@ from scipy.sparse import csgraph
 from scipy.sparse import linalg as sla
 from scipy.spatial.distance import cdist, pdist
 
-from .errors import GraphError
-from .graph import Array, DiGraph, EdgeArrays, edge_arrays, positions, validate
+from .graph import Array, DiGraph, EdgeArrays, GraphError, edge_arrays, positions, validate
 from .old_names import takes_old
 
 SparseMatrix: TypeAlias = "sp.csr_array[np.float64, tuple[int, int]]"

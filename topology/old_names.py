@@ -26,9 +26,8 @@ _MOVED: dict[str, dict[str, str]] = {
     "agents": {
         "agents": "Seat=Blueprint seats=blueprints",
         "agents.actors": "Failure HostPlan Report",
-        "agents.evaluation": "RegretEstimate Scores score=score_model",
         "agents.guard": "Guard Weighed=Weights",
-        "agents.measures": "PlayerReport=PlayerView",
+        "agents.measures": "PlayerReport=PlayerView RegretEstimate Scores score=score_model",
         "agents.messages": "Letter=Received Mailbox",
         "agents.models": (
             "IdentifierError LanguageIdentifier LanguageShares Ledger=GradientAccountant PrivacyPlan allocate "
@@ -123,39 +122,70 @@ _GONE: dict[str, str] = {
 """Old name → what to use instead. Only what no page or example of its release ever showed."""
 
 _MODULES: dict[str, str] = {
+    "agents.actors.transport": "agents.actors.host",
+    "agents.evaluation": "agents.measures",
+    "agents.models.conditional_gaussian": "agents.models.tables",
     "agents.models.generator_with_classifier": "agents.models.estimators",
+    "agents.models.neural.conditional_networks": "agents.models.neural.dependency_network",
     "agents.models.neural.features": "agents.models.neural.pretrained",
-    "agents.reading": "agents.evaluation",
+    "agents.models.neural.hvae_networks": "agents.models.neural.hvae",
+    "agents.models.neural.stack": "agents.models.neural.tensors",
+    "agents.reading": "agents.measures",
     "agents.speaker": "agents.messages",
     "games.collapse": "games.theory",
     "games.data.bundled": "games.data",
+    "games.data.cells": "games.data.columns",
     "games.data.polymnist": "games.data.mnist",
+    "games.fleet.arrays": "games.fleet.game",
     "games.fleet.graphs": "games.fleet.game",
     "games.listening": "games.game",
     "games.scripts": "games.data.words",
     "games.theory.curation": "games.theory.costs",
+    "games.theory.noise_floor": "games.theory.prediction",
     "games.theory.real_share": "games.theory.collapse",
-    "games.theory.regret_noise": "games.theory.noise_floor",
+    "games.theory.regret_noise": "games.theory.prediction",
+    "games.theory.schedule": "games.theory.prediction",
     "games.verifier": "games.adversaries",
+    "runners.audits.attacks": "runners.audits.audit",
     "runners.audits.shadows": "runners.audits.audit",
     "runners.command": "runners.cli.main",
     "runners.diagnosis": "runners.evaluation",
+    "runners.engines.cluster.errors": "runners.engines.cluster.deployment",
     "runners.engines.cluster.failures": "runners.engines.cluster.actors",
     "runners.engines.cluster.layout": "runners.engines.cluster.deployment",
+    "runners.engines.cluster.supervisor": "runners.engines.cluster.play",
+    "runners.engines.fleet_clocks": "runners.engines.fleet",
     "runners.engines.world": "runners.engines.network",
-    "runners.evaluation.evidence": "runners.evaluation.failures",
+    "runners.evaluation.evidence": "runners.evaluation.diagnosis",
+    "runners.evaluation.failures": "runners.evaluation.diagnosis",
     "runners.evaluation.forecast": "runners.evaluation.prediction",
+    "runners.evaluation.resemblance": "runners.evaluation.examiner",
     "runners.evaluation.senders": "runners.evaluation.comparison",
     "runners.evaluation.variety": "runners.evaluation.examiner",
-    "runners.experiments.understood": "runners.experiments.data_view",
+    "runners.experiments.built_in": "runners.experiments.files",
+    "runners.experiments.data_view": "runners.experiments.data",
+    "runners.experiments.old_keys": "runners.experiments.files",
+    "runners.experiments.plain_yaml": "runners.experiments.files",
+    "runners.experiments.players": "runners.experiments.game",
+    "runners.experiments.sections": "runners.experiments.experiment",
+    "runners.experiments.understood": "runners.experiments.data",
     "runners.figure_graph": "runners",
     "runners.figure_shares": "runners",
     "runners.figure_sheets": "runners.reports",
     "runners.pictures": "runners",
     "runners.reports.animation": "runners.reports.figures",
+    "runners.reports.layout": "runners.reports.figures",
+    "runners.reports.live": "runners.reports.run_page",
     "runners.runs.meanwhile": "runners.runs.session",
     "runners.runs.story": "runners.runs.samples",
+    "runners.runs.upgrade": "runners.runs.checkpointing",
+    "runners.storage.formats": "runners.storage.directory",
+    "runners.storage.lock": "runners.storage.directory",
+    "runners.storage.mirror": "runners.storage.directory",
     "runners.studies.claims": "runners.studies.study",
+    "runners.studies.compare": "runners.studies.run",
+    "runners.studies.papers": "runners.studies.page",
+    "topology.errors": "topology.graph",
     "topology.weights": "topology.graph",
 }
 """Old module → where its names are now."""
@@ -298,7 +328,7 @@ def old_member(now: str, *, called: bool = False) -> Any:
 
     Arguments:
         now: the member, also one of a member, as in `keeps.window`; or a function elsewhere that takes the object
-            first, as `agents.evaluation.measure`.
+            first, as `agents.measures.measure`.
         called: whether it is called for the member, which was no method.
     """
     return _OldMember(now, called=called)

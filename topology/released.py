@@ -10,9 +10,8 @@ import networkx as nx
 import numpy as np
 
 from . import changing as today
-from .errors import GraphFileError
 from .files import read_graph
-from .graph import AnyGraph, attach_alpha
+from .graph import AnyGraph, GraphFileError, attach_alpha
 from .names import require_name
 
 Weight = float | Mapping[Any, float]

@@ -13,17 +13,15 @@ from ray.exceptions import RayError, RayTaskError
 
 from ...games import Batch
 from ...topology import trust
-from .. import evaluation
-from ..evaluation import RegretEstimate, Scores
-from ..measures import figures, view_player
+from .. import measures
+from ..measures import RegretEstimate, Scores, figures, view_player
 from ..models.protocol import ModelError, State
 from ..player import Player
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
-from .host import Host, SideThread
+from .host import Envelope, Host, Outbox, Packet, SideThread, messages_in, pack
 from .plan import HostPlan, Report
 from .synchronous import Parcel, SynchronousPlay
-from .transport import Envelope, Outbox, Packet, messages_in, pack
 
 T = TypeVar("T")
 
@@ -179,7 +177,7 @@ class PlayerActor:
         self._gossip.connected(before)
         envelopes = self._host.deliver(publish)
         joined = [player for name, player in self._host.players.items() if name not in before]
-        if any(evaluation.spending(player) for player in joined):
+        if any(measures.spending(player) for player in joined):
             self._checkpointer.save()  # before other processes hear of it
         else:
             self._checkpointer.attempt()
@@ -255,7 +253,7 @@ class PlayerActor:
         """
 
         def rows(player: Player) -> dict[str, NDArray[Any]] | None:
-            batch = evaluation.measure(player, n)
+            batch = measures.measure(player, n)
             return None if batch is None else dict(batch.arrays)
 
         return await self._measure_each(rows)
@@ -265,12 +263,12 @@ class PlayerActor:
         return await self._measure_each(figures)
 
     async def estimate_regret(self, steps: int) -> dict[Hashable, RegretEstimate | None]:
-        """See `evaluation.estimate_regret`."""
-        return await self._measure_each(lambda player: evaluation.estimate_regret(player, steps))
+        """See `measures.estimate_regret`."""
+        return await self._measure_each(lambda player: measures.estimate_regret(player, steps))
 
     async def score(self, label: str, tests: Mapping[Hashable, int], *rows: Batch) -> dict[Hashable, Scores | None]:
-        """See `evaluation.score`; `tests` says of each player which of `rows` are its own."""
-        return await self._measure_each(lambda p: evaluation.score(p, rows[tests[p.name]], label), tests)
+        """See `measures.score`; `tests` says of each player which of `rows` are its own."""
+        return await self._measure_each(lambda p: measures.score(p, rows[tests[p.name]], label), tests)
 
     async def state(self) -> dict[Hashable, State]:
         """See `Player.state`."""
@@ -310,7 +308,7 @@ class PlayerActor:
         # An error is no failure if one was reported already, or if the model may be half-way through an update.
         excused = player.name in self._failures.aside or self._thread.busy
         try:
-            return evaluation.mean_parameters(player)
+            return measures.mean_parameters(player)
         except ModelError as error:
             if not excused:
                 self._failures.skip_or_raise(player.name, error)

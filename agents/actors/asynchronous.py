@@ -8,13 +8,12 @@ from collections.abc import Callable, Hashable, Iterable
 from contextlib import suppress
 from typing import final
 
-from ..evaluation import spending
+from ..measures import spending
 from ..models.protocol import kind_of
 from ..player import Player
 from .checkpointing import Checkpointer, ModelFailures
-from .host import Host, SideThread
+from .host import Envelope, Host, Outbox, SideThread
 from .plan import HostPlan
-from .transport import Envelope, Outbox
 
 _IN_LOOP_S, _IN_THREAD_S = 0.0005, 0.002
 """Seconds of one slice of moves, in the event loop and in the thread."""

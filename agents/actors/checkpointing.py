@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast, final
 
-from ..evaluation import privacy_spent
+from ..measures import privacy_spent
 from ..models.protocol import ModelError
 from ..player import Player
 from .host import Host

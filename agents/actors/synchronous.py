@@ -4,9 +4,8 @@ import asyncio
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from typing import Any, TypeAlias, final
 
-from .host import Host, SideThread
+from .host import Envelope, Host, Packet, SideThread, messages_in, pack
 from .plan import HostPlan
-from .transport import Envelope, Packet, messages_in, pack
 
 Parcel: TypeAlias = tuple[Packet, Sequence[Any]]
 """What the players of one process say to those of another: a packet, and large contents or where they lie."""

@@ -1,16 +1,20 @@
-"""Models of tables with gaps: a joint table of finite variables, and columns that are independent given a class."""
+"""Models of tables with gaps: a joint table, naive Bayes, and real values that are Gaussian given a class."""
 
-from collections.abc import Sequence
-from typing import final
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass
+from typing import Literal, final
 
 import numpy as np
 from numpy.typing import NDArray
+from scipy.linalg import eigh
 from scipy.special import logsumexp
 
-from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, family_for
+from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable, family_for
 from ...games.families.composite import ClassConditional, Product
 from ...games.families.discrete import Cells, completed
+from ...games.space import from_matrix, require_real
 from .exponential_family import Array, ExponentialFamilyModel, PartialFamily
+from .protocol import require_choice
 
 
 @final
@@ -280,3 +284,306 @@ class IndependentColumns(PartialFamily):
                 rows = batch.restrict(block.space)
                 logs += np.stack([block.log_density(rows, mean[self._slices[name]]) for mean in means], axis=1)
         return logs
+
+
+@final
+class ConditionalGaussianModel(ExponentialFamilyModel):
+    """p(c) p(x | c), with x the values of all real variables: N(m_c, Σ), or N(m_c, Σ_c).
+
+    The prior shrinks means and covariance together: in its reference member classes are uniform, and x ~ N(0, I) in
+    each. Give it values of about mean 0 and variance 1. A fixed point of `learn` is a stationary point of
+    Σ_k weight_k · E_k log p(what the rows hold). Where no row has a class, all classes stay alike, for nothing tells
+    one from another.
+
+    Arguments:
+        space: one scalar categorical variable, the class, or none; and real variables without bounds, of any shape.
+        covariance: `shared` by all classes, or one `per-class`.
+        components: directions in which each covariance is free; in all others the variance is the same (probabilistic
+            PCA). For many values and few rows, such as images. None for free covariances.
+        smoothing: pseudo-count λ on the own rows.
+        step: η_t; it does not count the first `learn`, which is taken whole.
+
+    Raises:
+        SpaceError: other variables.
+        ValueError: another covariance, a negative pseudo-count, or not fewer components than values.
+
+    `learn` raises `BoundaryError` without smoothing where a class never occurs or a covariance is singular. All methods
+    that take rows raise `SpaceError` where these hold a variable that the model has not.
+
+    Source: Tipping & Bishop, *Probabilistic Principal Component Analysis*, 1999, for `components`.
+
+    >>> from nashgossip.agents import Source
+    >>> space = Space((Variable("c", "categorical", categories=2), Variable("x", "real", (2,))))
+    >>> model = ConditionalGaussianModel(space, smoothing=1.0)
+    >>> rows = space.batch({"c": [0, 0, 1, 1], "x": [[-3, 0], [-2, 1], [2, 0], [3, 1]]})
+    >>> model.learn([Source(rows, 1.0, own=True)], np.random.default_rng(0))
+    >>> model.class_probabilities(Space((space["x"],)).batch({"x": [[1.0, 0.5]]})).round(2)
+    array([[0.05, 0.95]])
+    """
+
+    family: "ConditionalGaussian"
+
+    def __init__(
+        self,
+        space: Space,
+        *,
+        covariance: Literal["shared", "per-class"] = "shared",
+        components: int | None = None,
+        smoothing: float = 0.0,
+        step: StepSize | None = None,
+    ) -> None:
+        require_choice("covariance", covariance, ("shared", "per-class"))
+        family = ConditionalGaussian(space, shared=covariance == "shared", components=components)
+        super().__init__(family, smoothing=smoothing, step=step)
+
+    @property
+    def parameters(self) -> "ClassGaussians":
+        """Class shares, means and covariances; the reference member's before anything was learned."""
+        return self.family.member(self.mean_parameters)
+
+    def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
+        """Whole rows: what is given is kept, the rest drawn from p(rest | given), one draw a row."""
+        return self.family.rows(*self.parameters.draw(*self.family.values(batch), rng))
+
+    def class_probabilities(self, batch: Batch) -> Array:
+        """p(c | the real values that each row holds, all of them or a part): `[n, classes]`. Exact.
+
+        Raises:
+            SpaceError: the model has no class.
+        """
+        if self.family.label is None:
+            raise SpaceError("this model has no class variable, and tells no classes apart")
+        x, seen, _ = self.family.values(batch)
+        return self.parameters.posterior(x, seen)
+
+
+@final
+class ConditionalGaussian(PartialFamily):
+    """The conditional Gaussian distributions: φ(c, x) = 1{c = k}, 1{c = k} x, and x xᵀ or 1{c = k} x xᵀ.
+
+    Its arguments are those of the model. The statistic of a `shared` covariance is x xᵀ.
+
+    Source: Lauritzen & Wermuth, *Graphical models for associations between variables, some of which are qualitative
+    and some quantitative*, 1989.
+    """
+
+    def __init__(self, space: Space, *, shared: bool, components: int | None = None) -> None:
+        classes = [v for v in space if v.kind == "categorical"]
+        self._blocks = tuple(v for v in space if v.kind != "categorical")
+        if len(classes) > 1 or any(v.shape for v in classes) or not self._blocks:
+            raise SpaceError(
+                f"a conditional Gaussian has at most one categorical variable, a scalar, and at least one real one; "
+                f"the space has {', '.join(f'{v.name} ({v.kind}, shape {v.shape})' for v in space)}"
+            )
+        require_real(Space(self._blocks), "a conditional Gaussian")
+        self.label: Variable | None = classes[0] if classes else None
+        self.space = space
+        ends = np.cumsum([0, *(v.size for v in self._blocks)])
+        self._columns = {v.name: np.arange(ends[k], ends[k + 1]) for k, v in enumerate(self._blocks)}
+        self._classes = 1 if self.label is None else int(self.label.categories or 0)
+        self._dimension = int(ends[-1])
+        self._groups, self._components = 1 if shared else self._classes, components
+        if components is not None and not (type(components) is int and 0 < components < self._dimension):
+            raise ValueError(
+                f"components is {components!r}, expected a whole number above 0 and below {self._dimension}, the "
+                "number of real values"
+            )
+        shares, first = np.full(self._classes, 1 / self._classes), np.zeros(self._classes * self._dimension)
+        second = np.tile(np.eye(self._dimension).ravel() / self._groups, self._groups)
+        self.reference = np.concatenate([shares, first, second])
+        self.size = len(self.reference)
+        self._settings: Hashable = space, self._groups, components
+
+    def __eq__(self, other: object) -> bool:
+        """Families of the same distributions are equal, so that listeners share the statistics of what they hear."""
+        return isinstance(other, ConditionalGaussian) and self._settings == other._settings
+
+    def __hash__(self) -> int:
+        return hash(self._settings)
+
+    def moments(self, mu: Array) -> tuple[Array, Array, Array]:
+        """μ in its parts.
+
+        Returns:
+            E 1{c = k}, `[C]`; E 1{c = k} x, `[C, d]`; E x xᵀ, `[1, d, d]`, or E 1{c = k} x xᵀ, `[C, d, d]`.
+        """
+        C, d = self._classes, self._dimension
+        shares, first, second = np.split(mu, [C, C + C * d])
+        return shares, first.reshape(C, d), second.reshape(self._groups, d, d)
+
+    def member(self, mu: Array) -> "ClassGaussians":
+        """The member with mean parameters μ: Σ = E xxᵀ − Σ_c p(c) m_c m_cᵀ, or Σ_c = E[xxᵀ | c] − m_c m_cᵀ.
+
+        Raises:
+            BoundaryError: a class that never occurs, or a covariance that is not positive definite.
+        """
+        shares, first, second = self.moments(mu)
+        absent = np.flatnonzero(~(shares > 0))
+        if len(absent):
+            raise BoundaryError(
+                f"class {absent[0]} never occurs in what was learned, so that its Gaussian is not known; "
+                "give `smoothing` a pseudo-count above 0"
+            )
+        means = first / shares[:, None]
+        if self._groups == 1:
+            covariances = second - np.einsum("c,ca,cb->ab", shares, means, means)
+        else:
+            covariances = second / shares[:, None, None] - means[:, :, None] * means[:, None, :]
+        covariances = (covariances + np.swapaxes(covariances, 1, 2)) / 2
+        if self._components is not None:
+            covariances = np.stack([_principal(one, self._components) for one in covariances])
+        if not _definite(covariances):
+            raise BoundaryError(
+                f"a covariance of {self._dimension} values is singular: too few rows, or values that depend on each "
+                "other; give `smoothing` a pseudo-count above 0, or take one covariance for all classes, or fewer "
+                "`components`"
+            )
+        return ClassGaussians(shares, means, covariances)
+
+    def require_member(self, mu: Array) -> None:
+        self.member(mu)
+
+    def mean_statistics(self, batch: Batch) -> Array:
+        return self.expected_statistics(batch, self.reference)
+
+    def expected_statistics(self, batch: Batch, mu: Array) -> Array:
+        x, seen, labels = self.values(batch)
+        rest = np.setdiff1d(np.arange(self._dimension), seen)
+        member = self.member(mu) if labels is None or len(rest) else None  # whole rows leave nothing to expect
+        posterior = np.eye(self._classes)[labels] if member is None or labels is not None else member.posterior(x, seen)
+        first = np.zeros((self._classes, self._dimension))
+        second = np.zeros((self._classes, self._dimension, self._dimension))
+        whole = np.empty((len(x), self._dimension))
+        whole[:, seen] = x
+        for c in range(self._classes):
+            weight = posterior[:, c] / len(x)
+            if member is not None and len(rest):
+                whole[:, rest], covariance = member.conditional(c, x, seen, rest)
+                second[c][np.ix_(rest, rest)] = weight.sum() * covariance
+            in_class = slice(None) if labels is None else np.flatnonzero(weight)
+            first[c] = weight[in_class] @ whole[in_class]
+            second[c] += (whole[in_class] * weight[in_class, None]).T @ whole[in_class]
+        if self._groups == 1:
+            second = second.sum(axis=0)
+        return np.concatenate([posterior.mean(axis=0), first.ravel(), second.ravel()])
+
+    def sample(self, mu: Array, n: int, rng: np.random.Generator) -> Batch:
+        return self.rows(*self.member(mu).draw(np.empty((n, 0)), np.empty(0, np.int64), None, rng))
+
+    def log_density(self, batch: Batch, mu: Array) -> Array:
+        x, seen, labels = self.values(batch)
+        joint = self.member(mu).log_joint(x, seen)
+        return np.asarray(logsumexp(joint, axis=1) if labels is None else joint[np.arange(len(x)), labels])
+
+    def values(self, batch: Batch) -> tuple[Array, NDArray[np.int64], NDArray[np.int32] | None]:
+        """The real values that the rows hold, `[n, k]`, their positions, `[k]`, and the classes if they hold those."""
+        unknown = [name for name in batch.space.names if name not in self.space]
+        if unknown:
+            raise SpaceError(f"rows hold {', '.join(unknown)}, but the model is over {', '.join(self.space.names)}")
+        held = [v.name for v in self._blocks if v.name in batch.space]
+        values = [batch[name].reshape(len(batch), self.space[name].size) for name in held]
+        x = np.concatenate([np.empty((len(batch), 0)), *values], axis=1)
+        seen = np.concatenate([np.empty(0, np.int64), *(self._columns[name] for name in held)])
+        return x, seen, None if self.label is None else batch.arrays.get(self.label.name)
+
+    def rows(self, classes: NDArray[np.int64], x: Array) -> Batch:
+        real = from_matrix(Space(self._blocks), x)
+        given = {} if self.label is None else {self.label.name: classes}
+        return self.space.batch(given | dict(real.arrays))
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class ClassGaussians:
+    """p(c) N(x; m_c, Σ) with one covariance of all classes, or p(c) N(x; m_c, Σ_c).
+
+    Arguments:
+        shares: p(c), `[C]`, all above 0.
+        means: m_c, `[C, d]`.
+        covariances: `[1, d, d]` or `[C, d, d]`, positive definite.
+    """
+
+    shares: Array
+    means: Array
+    covariances: Array
+
+    def log_joint(self, x: Array, seen: NDArray[np.int64]) -> Array:
+        """log p(c) + log N(x; m_c, Σ_c) over the values at `seen`, of rows x `[n, |seen|]`: `[n, C]`."""
+        logs = np.empty((len(x), len(self.shares)))
+        for c, share in enumerate(self.shares):
+            root = np.linalg.cholesky(self._covariance(c)[np.ix_(seen, seen)])
+            scaled = np.linalg.solve(root, (x - self.means[c, seen]).T)
+            log_volume = np.log(np.diagonal(root)).sum() + len(seen) * _HALF_LOG_TAU
+            logs[:, c] = np.log(share) - 0.5 * (scaled**2).sum(axis=0) - log_volume
+        return logs
+
+    def conditional(self, c: int, x: Array, seen: NDArray[np.int64], rest: NDArray[np.int64]) -> tuple[Array, Array]:
+        """p(x_rest | c, x_seen): its means, one a row, `[n, |rest|]`, and its covariance `[|rest|, |rest|]`.
+
+        With Σ_ss = L Lᵀ and W = L⁻¹ Σ_sr these are m_r + Wᵀ L⁻¹ (x_s − m_s) and Σ_rr − Wᵀ W.
+        """
+        sigma = self._covariance(c)
+        root = np.linalg.cholesky(sigma[np.ix_(seen, seen)])
+        both = np.concatenate([sigma[np.ix_(seen, rest)], (x - self.means[c, seen]).T], axis=1)
+        solved = np.linalg.solve(root, both)
+        gain, scaled = solved[:, : len(rest)], solved[:, len(rest) :]
+        return self.means[c, rest] + scaled.T @ gain, sigma[np.ix_(rest, rest)] - gain.T @ gain
+
+    def posterior(self, x: Array, seen: NDArray[np.int64]) -> Array:
+        """p(c | x_seen) of each row: `[n, C]`."""
+        log_joint = self.log_joint(x, seen)
+        odds = np.exp(log_joint - log_joint.max(axis=1, keepdims=True))
+        return np.asarray(odds / odds.sum(axis=1, keepdims=True))
+
+    def draw(
+        self, x: Array, seen: NDArray[np.int64], labels: NDArray[np.int32] | None, rng: np.random.Generator
+    ) -> tuple[NDArray[np.int64], Array]:
+        """Classes `[n]` and values `[n, d]` of the rows: what is given is kept, the rest drawn from the conditional."""
+        n, (classes, dimension) = len(x), self.means.shape
+        chosen: NDArray[np.int64]
+        if labels is None:
+            ends = self.posterior(x, seen).cumsum(axis=1)[:, :-1]
+            chosen = (rng.random((n, 1)) > ends).sum(axis=1)
+        else:
+            chosen = labels.astype(np.int64)
+        rest = np.setdiff1d(np.arange(dimension), seen)
+        noise = rng.standard_normal((n, len(rest)))
+        whole = np.empty((n, dimension))
+        whole[:, seen] = x
+        for c in range(classes):
+            rows = np.flatnonzero(chosen == c)
+            if len(rest) and len(rows):
+                centre, spread = self.conditional(c, x[rows], seen, rest)
+                whole[np.ix_(rows, rest)] = centre + noise[rows] @ np.linalg.cholesky(spread).T
+        return chosen, whole
+
+    def _covariance(self, c: int) -> Array:
+        return np.asarray(self.covariances[0 if len(self.covariances) == 1 else c])
+
+
+def _principal(covariance: Array, count: int) -> Array:
+    """The most likely covariance that is free in `count` directions and has one variance in all others, `[d, d]`."""
+    d = len(covariance)
+    variances, directions = eigh(covariance, subset_by_index=[d - count, d - 1])
+    rest = (np.trace(covariance) - variances.sum()) / (d - count)
+    return np.asarray((directions * (variances - rest)) @ directions.T + rest * np.eye(d))
+
+
+_HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)
+
+_SINGULAR = 1e-12
+"""Smallest eigenvalue of a correlation matrix down to which conditionals can be computed in float64."""
+
+
+def _definite(covariances: Array) -> bool:
+    """Whether all of `[K, d, d]` are positive definite, whatever the units of the values."""
+    variances = np.diagonal(covariances, axis1=1, axis2=2)
+    if not (np.isfinite(covariances).all() and (variances > 0).all()):
+        return False
+    scale = np.sqrt(variances)
+    correlations = covariances / (scale[:, :, None] * scale[:, None, :])
+    try:
+        np.linalg.cholesky(correlations - _SINGULAR * np.eye(covariances.shape[1]))
+    except np.linalg.LinAlgError:
+        return False
+    return True

@@ -16,8 +16,22 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
-from .cells import Cells, Conventions, Numbers, Table, Words, alike, conventions_of, is_gap, key_of, word_of
-from .columns import Column, ColumnView, column_views, table_of
+from .columns import (
+    Cells,
+    Column,
+    ColumnView,
+    Conventions,
+    Numbers,
+    Table,
+    Words,
+    alike,
+    column_views,
+    conventions_of,
+    is_gap,
+    key_of,
+    table_of,
+    word_of,
+)
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
 
 

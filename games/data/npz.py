@@ -11,8 +11,7 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ...topology.old_names import takes_old
 from ..space import BatchError, Variable
-from .cells import alike
-from .columns import Column
+from .columns import Column, alike
 from .dataset import Dataset, Values, batch_with_gaps, numbered
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, unreadable
 from .images import check_binarize

@@ -12,10 +12,9 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ...topology import named, require_name
-from ...topology.errors import name_some
+from ...topology.graph import name_some
 from ..space import Batch
-from .cells import key_of
-from .columns import Column
+from .columns import Column, key_of
 from .dataset import Dataset
 
 Rows = NDArray[np.int64]  # indices of rows, sorted

@@ -17,7 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology.encodings import encoding_of
-from .cells import Table, are_codes, clean, is_gap, key_of, number_in
+from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .dataset import Dataset, dataset_of, distinct, require_few_columns
 from .errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
 

@@ -20,7 +20,7 @@ from ...topology import require_name
 from ...topology.encodings import encoding_of
 from ..space import TEXT_BYTES, Space, Variable
 from ..space import is_text as is_text  # a released version had it here
-from .cells import Cells, Table
+from .columns import Cells, Table
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_media, media_type, name_files

@@ -11,10 +11,8 @@ from ...topology import spectral_radius
 from ...topology.matrices import left_eigenvector
 from ...topology.old_names import takes_old
 from ..families.base import Array
-from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
-from ..theory.schedule import Schedule, mode_rates
-from .arrays import Blocks
-from .game import FleetClosedForm, FleetGame
+from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, Schedule, lasts, mode_rates
+from .game import Blocks, FleetClosedForm, FleetGame
 
 _PROBES = (4, 64)
 """Fewest and most vectors of signs."""
@@ -96,7 +94,7 @@ def predict_fleet(
     Poisson clocks, η = 1, instant broadcast: T_ii is the expected sum of V_i/n_i over the meetings of two walkers that
     start at i, move by W one at a time, and both at once from where they meet: 250,000 pairs are followed.
 
-    Slopes are those of `schedule.mode_rates` for λ = ρ(W). Where players have different numbers of listeners under a
+    Slopes are those of `mode_rates` for λ = ρ(W). Where players have different numbers of listeners under a
     fan-out, and for decreasing or unequal steps, none is known.
 
     Arguments:

@@ -19,7 +19,7 @@ from ..families.real import Gaussian, GaussianDiagonal
 from ..game import Game, drawing_noise, learned_weights
 from ..player_spec import GameError, Gossip
 from .equilibrium import NoClosedFormError
-from .noise_floor import lyapunov_series
+from .prediction import lyapunov_series
 from .replay import choice_variance
 
 _MOST_STEPS = 100_000

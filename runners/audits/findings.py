@@ -130,7 +130,7 @@ class Finding:
         publishers: these players.
         rows: that the attacker has received from them.
         attacks: attack → its strength; None where there are too few rows to say.
-        reconstruction: see `attacks.reconstruction`; None for all together.
+        reconstruction: see `audit.reconstruction`; None for all together.
         canaries: attack → strength and exposure in bits, on canaries against decoys; empty without canaries.
         tables: attack on tables → its risk, None where there are too few rows; empty where rows are no table. See
             `tables.attack_table`, and for all together `pooled_risk`.

@@ -10,7 +10,7 @@ from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, 
 from ..reports.frame import MOST_ROWS, render_page, svg_markup
 from ..reports.numbers import number_text, with_interval
 from ..runs.run import RunDirectoryError, versions
-from ..storage.formats import FORMAT
+from ..storage.directory import FORMAT
 from ..storage.paths import RunPath, finite, run_path, write_whole
 from .findings import RATES, Audit, Budget, Finding, Strength, strengths
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 
-from ..experiments.built_in import built_in_list, built_in_names
+from ..experiments.files import built_in_list, built_in_names
 from ..runs.interruption import interruptible
 from .terminal import Terminal, outlive_readers, terminal
 
@@ -238,7 +238,7 @@ def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool 
         changed: whether it goes on otherwise than the directory says, as for more moves.
     """
     from ...agents import ModelError
-    from ..engines.cluster.errors import StartError, TooLargeError
+    from ..engines.cluster.deployment import StartError, TooLargeError
     from ..runs.checkpointing import Interrupted
     from ..runs.progress import ProgressDisplay
     from ..runs.session import Session
@@ -481,8 +481,7 @@ def report(
     """
     from ..reports import figures, run_page
     from ..storage.paths import run_path
-    from ..studies.page import write_study_report
-    from ..studies.papers import save_for_paper
+    from ..studies.page import save_for_paper, write_study_report
     from ..studies.study import StudyError
 
     with terminal() as term:
@@ -510,9 +509,9 @@ def compare(
 
     Runs of the same settings count as seeds of one setting.
     """
-    from ..studies.compare import compare as side_by_side
     from ..studies.figures import draw_study
     from ..studies.page import write_study_report
+    from ..studies.run import compare as side_by_side
     from .tables import study_table
 
     with terminal(as_json=as_json) as term:
@@ -535,7 +534,7 @@ def watch(
     until_end: Annotated[bool, typer.Option("--until-end", help="Stop once the run has ended.")] = False,
 ) -> None:
     """Show a run as a web page while it plays; Ctrl-C ends it."""
-    from ..reports.live import watch_run
+    from ..reports.run_page import watch_run
 
     with terminal() as term, term.request():
         on_start: Callable[[str], None] = lambda address: term.say(f"watch: {address}")  # noqa: E731
@@ -630,7 +629,7 @@ def data(
 
     No row is shown, and nothing is played.
     """
-    from ..experiments.data_view import view_data, view_file
+    from ..experiments.data import view_data, view_file
     from ..experiments.experiment import ExperimentError, experiment_names, load_experiment
     from ..storage.paths import run_path
     from .tables import data_parts

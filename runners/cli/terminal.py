@@ -63,7 +63,7 @@ class Terminal:
     @contextlib.contextmanager
     def request(self) -> Iterator[None]:
         """Every error of a request is a ValueError that says what to do; it ends with status 2."""
-        from ..engines.cluster.errors import StartError
+        from ..engines.cluster.deployment import StartError
 
         try:
             yield

@@ -1,20 +1,34 @@
-"""Exponential families as arrays, in rounds or on clocks."""
+"""Exponential families as arrays, in rounds or on Poisson clocks.
+
+Three facts make this as exact as one event after the other:
+
+- N clocks of rate 1 are one clock of rate N, each of whose ticks belongs to a player drawn at random. In a slice of
+  time of length h it ticks Poisson(N h) times, at moments that are uniform and independent. So all moves of a slice can
+  be drawn at once, before any is made.
+- A listener learns nothing from a message but the mean of φ over its rows. Given the sender's μ, the law of this mean
+  is known (`games.fleet.game.law_of`). So one draw of it stands for the message, whatever its number of rows.
+- Which message a move reads depends on moments alone, not on what messages say. So it is known from the start which
+  moves need each other, and all that do not can be made at once, as operations on whole arrays.
+"""
 
 import time as wall
+from collections import deque
 from collections.abc import Hashable, Iterator
-from dataclasses import replace
-from typing import Any, Literal, final
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import pairwise
+from typing import Any, Literal, TypeAlias, final
 
 import numpy as np
 from numpy.typing import NDArray
+from scipy import sparse as sp
 
 from ...games import Batch, BoundaryError, FleetGame, Game, Gossip
 from ...games.families.base import ExponentialFamily
-from ...games.fleet.arrays import Blocks, Streams, aligned, edge_noise, law_of
+from ...games.fleet.game import Blocks, Streams, aligned, edge_noise, law_of
 from ...games.fleet.prediction import FleetSchedule
-from ...games.theory.schedule import Schedule
+from ...games.theory.prediction import Schedule
 from ...topology.old_names import takes_old
-from .fleet_clocks import ROUNDING, Clocks, batch_sizes
 from .observation import Measurements, Observation, PlayerArrays
 
 _NOISE, _MEASURE = 0, 4
@@ -265,3 +279,329 @@ class Rounds:
 
     def _publish(self, number: int, rows: slice, out: NDArray[Any]) -> None:
         self._law(self.mean[rows], batch_sizes(self._game, rows), self._rngs[number], out[rows])
+
+
+Ints: TypeAlias = NDArray[np.int64]
+
+_CLOCK_NOISE, _EVENTS = 1, 2
+"""Random streams: of what players publish, and of clocks and losses."""
+
+_SLICE = 0.25
+"""Longest slice, in moves per player. A longer one has larger arrays, but longer chains of moves that need each other.
+"""
+
+ROUNDING = 1e-6
+"""Tolerance of times, so that the rounding of a multiple of the slice length does not add a slice."""
+
+
+@dataclass(frozen=True, eq=False)
+class Deliveries:
+    """What is published in a slice of time and gets through, in the order of publication.
+
+    A channel is where a listener looks for the newest message of a neighbour: the neighbour itself where all hear the
+    same, else the edge.
+
+    Arguments:
+        channel: `[D]`.
+        moment: `[D]`, time since the slice began, rising.
+        move: `[D]`, number of the move in its slice that the publication belongs to, rising.
+        row: `[D]`, where the sample mean stands in `values`.
+        values: `[rows, d]`, filled as players move.
+    """
+
+    channel: Ints
+    moment: NDArray[np.float64]
+    move: Ints
+    row: Ints
+    values: NDArray[Any]
+
+    @cached_property
+    def by_channel(self) -> tuple[Ints, Ints, Ints, Ints]:
+        """The deliveries sorted by channel, `[D]`, and in each by time; and of each channel that has any its number,
+        where it begins in that order, and how many it has."""
+        order = np.argsort(self.channel, kind="stable")
+        ordered = self.channel[order]
+        starts = np.flatnonzero(np.diff(ordered, prepend=-1))
+        return order, ordered[starts], starts, np.diff(starts, append=len(order))
+
+    def newest(self, channel: Ints, moment: NDArray[np.float64], channels: int) -> Ints:
+        """For each reading, the newest delivery on `channel` `[R]` earlier than `moment` `[R]`; −1 for none: `[R]`.
+
+        Few channels have more than one delivery in a slice. So it is faster to look at the first of each, then at the
+        second of those that have one, and so on, than to search.
+        """
+        order, used, starts, counts = self.by_channel
+        place_of = np.full(channels, -1, np.int32)
+        place_of[used] = np.arange(len(used), dtype=np.int32)
+        place = place_of[channel]
+        delivery = np.full(len(channel), -1, np.int64)
+        left, turn = np.flatnonzero(place >= 0), 0  # readings that may find a newer one
+        while len(left):
+            left = left[turn < counts[place[left]]]
+            candidate = order[starts[place[left]] + turn]
+            earlier = self.moment[candidate] < moment[left]
+            left = left[earlier]
+            delivery[left] = candidate[earlier]
+            turn += 1
+        return delivery
+
+
+@final
+class Clocks:
+    """The state of a fleet on Poisson clocks of rate 1, one for each player.
+
+    Time is cut into slices, which are no step size: slices of any length play the same game. A constant delay is a
+    whole number of them, so that what is published at some moment of a slice arrives at the same moment of a later one.
+
+    Arguments:
+        seed: of all random streams.
+        dtype: float32 or float64.
+        schedule: delay, loss, fan-out, batches.
+        blocks: threads.
+    """
+
+    def __init__(self, game: FleetGame, seed: int, dtype: Any, blocks: Blocks, schedule: FleetSchedule) -> None:
+        self._game, self._dtype, self._blocks, self._schedule = game, dtype, blocks, schedule
+        self._lag = int(np.ceil(schedule.delay / _SLICE))  # slices that a message takes
+        self._length = schedule.delay / self._lag if self._lag else _SLICE
+        self._slices = 0
+        self.messages = 0
+        self.moves = np.zeros(game.size, np.int64)
+        self._steps = np.zeros(game.size, np.int64)  # moves that had something to learn from
+        self.mean = aligned((game.size, game.family.size), dtype)
+        self.mean[...] = game.start
+        w = game.listening
+        self._weights, self._speakers, self._in_starts = w.data.astype(dtype), w.indices, w.indptr.astype(np.int64)
+        self._law = law_of(game.family, dtype)
+        self._streams = Streams(seed, _CLOCK_NOISE)
+        self._rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_EVENTS,)))
+        self._listeners = np.bincount(w.indices, minlength=game.size)
+        # Where all listeners hear the same, one held message for each speaker will do: N rows instead of E.
+        self._by_edge = bool(schedule.fresh or schedule.loss or schedule.fan_out is not None)
+        if self._by_edge:  # the edges of each speaker, and where they begin
+            self._out_edges = np.argsort(w.indices, kind="stable")
+            self._out_starts = np.concatenate([[0], np.cumsum(self._listeners)])
+        channels = game.edges if self._by_edge else game.size
+        self._held = aligned((channels, game.family.size), dtype)  # what each channel delivered last
+        self._held[...] = 0  # an empty channel is read with weight 0, which would not cancel a NaN
+        self._arrivals = np.zeros(channels, np.int64)
+        self._heard = np.zeros(channels, bool)  # `_arrivals > 0`, kept because every slice scans it
+        self._on_the_way: deque[Deliveries] = deque()  # one entry for each slice
+        everyone = np.arange(game.size)
+        self._opening: Deliveries | None = self._announce(everyone, np.zeros(game.size))
+        self._publish(self._opening, everyone, everyone, self.mean)
+
+    @property
+    def time(self) -> float:
+        """Units of the clocks' time so far: moves per player, on average."""
+        return self._slices * self._length
+
+    @property
+    def received(self) -> dict[str, Ints]:
+        """What became of messages, name → `[N]`; how many were replaced unread is not followed."""
+        arrivals = self._arrivals if self._by_edge else self._arrivals[self._speakers]
+        sums = np.concatenate([[0], np.cumsum(arrivals)])
+        none = np.broadcast_to(np.int64(0), self.moves.shape)
+        return {"accepted": sums[self._in_starts[1:]] - sums[self._in_starts[:-1]], "duplicate": none, "outdated": none}
+
+    @property
+    def staleness(self) -> float:
+        """Not followed."""
+        return float("nan")
+
+    def play(self, until: float) -> None:
+        """Plays slices up to the first that ends at `until` or later."""
+        while self.time < until - ROUNDING:
+            if self._opening is not None and self._slices >= self._lag:  # said at time 0, it arrives now
+                self._hold(self._opening)
+                self._opening = None
+            # The N clocks are one clock of rate N: draw its ticks, then whose they are.
+            count = int(self._rng.poisson(self._length * self._game.size))
+            moment = np.sort(self._rng.random(count)) * self._length
+            player = self._rng.integers(0, self._game.size, size=count)
+            published = self._announce(player, moment)
+            self._on_the_way.append(published)
+            # Without delay `arriving` is `published` itself, whose values are filled in while the players move.
+            arriving = self._on_the_way.popleft() if len(self._on_the_way) > self._lag else None
+            self._move(player, moment, published, arriving)
+            if arriving is not None:  # only now: moves before an arrival had to read the older message
+                self._hold(arriving)
+            self.moves += np.bincount(player, minlength=self._game.size)
+            self._slices += 1
+
+    def _announce(self, player: Ints, moment: NDArray[np.float64]) -> Deliveries:
+        """What moves of these players will publish, and which of it gets through. The values come as players move."""
+        move, channel, schedule = np.arange(len(player)), player, self._schedule
+        if self._by_edge:
+            places, ends = ranges(self._out_starts[player], self._out_starts[player + 1])
+            counts = np.diff(ends)
+            move = np.repeat(move, counts)
+            if schedule.fan_out is not None and (counts > schedule.fan_out).any():
+                # A random fraction added to the number of the move shuffles the edges of each move among themselves.
+                # The first `fan_out` of each are then a sample without replacement, for all moves in one sort.
+                shuffled = np.argsort(move + self._rng.random(len(move)))
+                rank = np.arange(len(move)) - np.repeat(ends[:-1], counts)
+                kept = np.sort(shuffled[rank < schedule.fan_out])  # back in the order of publication
+                places, move = places[kept], move[kept]
+            channel = self._out_edges[places]
+            if schedule.loss:
+                through = self._rng.random(len(move)) >= schedule.loss
+                channel, move = channel[through], move[through]
+        row = np.arange(len(move)) if schedule.fresh else move
+        values = aligned((len(move) if schedule.fresh else len(player), self.mean.shape[1]), self._dtype)
+        return Deliveries(channel, moment[move], move, row, values)
+
+    def _move(
+        self, player: Ints, moment: NDArray[np.float64], published: Deliveries, arriving: Deliveries | None
+    ) -> None:
+        """Makes all moves of a slice, level by level.
+
+        Of each neighbour a move reads what has arrived last: in this slice before its moment, or else what was held
+        when the slice began.
+        """
+        edges, ends = ranges(self._in_starts[player], self._in_starts[player + 1])
+        channel = edges if self._by_edge else self._speakers[edges].astype(np.int64)
+        delivery = np.full(len(edges), -1, np.int64)
+        if arriving is not None:
+            delivery = arriving.newest(channel, np.repeat(moment, np.diff(ends)), len(self._held))
+        # Only without delay do moves read what others publish in the same slice.
+        level = _levels(player, delivery, ends, published if arriving is published else None)
+        order = np.argsort(level, kind="stable")
+        bounds = np.searchsorted(level[order], np.arange(level.max(initial=-1) + 2))
+        own = self._game.self_weights[player].astype(self._dtype)
+        weights = self._weights[edges]
+        total = None
+        if not self._heard.all():  # a neighbour not heard yet leaves its weight to the others, as with `Player`
+            weights = np.where((delivery >= 0) | self._heard[channel], weights, 0)
+            sums = np.concatenate([[0.0], np.cumsum(weights, dtype=np.float64)])
+            total = own + sums[ends[1:]] - sums[ends[:-1]]
+        for low, high in pairwise(bounds):  # a level reads only what lower ones have published
+            moves = order[low:high]
+            picked, starts = ranges(ends[moves], ends[moves + 1])
+            mean = self._read(weights[picked], channel[picked], delivery[picked], starts, arriving)
+            self._step(player[moves], mean, own[moves], None if total is None else total[moves])
+            self._publish(published, moves, player[moves], mean)
+
+    def _read(
+        self, weights: NDArray[Any], channel: Ints, delivery: Ints, starts: Ints, arriving: Deliveries | None
+    ) -> NDArray[Any]:
+        """Σ_j w_ij y_j of the messages read, those held before the slice and those of the slice: `[moves, d]`."""
+        # Two sparse products, so that the messages are never gathered into an array with a row for each reading.
+        new = delivery >= 0
+        held = _matrix(np.where(new, 0, weights), channel, starts, len(self._held))
+        fresh = None
+        if arriving is not None and new.any():
+            pointers = np.concatenate([[0], np.cumsum(new)])[starts]
+            fresh = _matrix(weights[new], arriving.row[delivery[new]], pointers, len(arriving.values))
+        out = aligned((len(starts) - 1, self.mean.shape[1]), self._dtype)
+
+        def read(_: int, rows: slice) -> None:
+            out[rows] = held[rows] @ self._held
+            if fresh is not None and arriving is not None:
+                out[rows] += fresh[rows] @ arriving.values
+
+        self._blocks.run(len(out), read)
+        return out
+
+    def _step(self, players: Ints, mean: NDArray[Any], own: NDArray[Any], total: NDArray[Any] | None) -> None:
+        """μ ← (1 − η)μ + ηm, m = (α_ii μ̂_i + Σ_j w_ij y_j) / total; `mean` holds Σ_j w_ij y_j and becomes the new μ.
+
+        The players are all different, since two moves of one player are never of one level.
+        """
+        game = self._game
+
+        def step(_: int, rows: slice) -> None:
+            movers, response = players[rows], mean[rows]
+            response += own[rows, None] * game.anchors[movers].astype(self._dtype, copy=False)
+            eta = np.asarray(game.step(self._steps[movers], movers), self._dtype)
+            if total is not None:
+                some = total[rows] > 0
+                response /= np.where(some, total[rows], 1).astype(self._dtype)[:, None]
+                eta = np.where(some, eta, 0).astype(self._dtype)  # a player without sources stays as it is
+            if eta.ndim or eta != 1:  # with η = 1 the old μ need not be read
+                before = self.mean[movers]
+                response -= before
+                response *= eta[:, None] if eta.ndim else eta
+                response += before
+            self.mean[movers] = response
+
+        self._blocks.run(len(players), step)
+        self._steps[players] += 1 if total is None else total > 0
+
+    def _publish(self, published: Deliveries, moves: Ints, players: Ints, mean: NDArray[Any]) -> None:
+        """Draws what these moves publish, from the law of a sample mean; `mean` `[moves, d]` is their players' μ."""
+        where, source = moves, np.arange(len(moves))
+        if self._schedule.fresh:  # a row for each delivery instead of one for each move
+            where, ends = ranges(*(np.searchsorted(published.move, moves, side=side) for side in ("left", "right")))
+            source = np.repeat(source, np.diff(ends))
+        rngs = self._streams.upto(len(where))  # one for each block, so that the number of threads changes no draw
+
+        def draw(number: int, rows: slice) -> None:
+            part = np.empty((rows.stop - rows.start, mean.shape[1]), self._dtype)
+            chosen = source[rows]
+            self._law(mean[chosen], batch_sizes(self._game, players[chosen]), rngs[number], part)
+            published.values[where[rows]] = part
+
+        self._blocks.run(len(where), draw)
+
+    def _hold(self, arriving: Deliveries) -> None:
+        """The newest arrival on each channel is held from now on."""
+        order, channel, starts, counts = arriving.by_channel
+        self._held[channel] = arriving.values[arriving.row[order[starts + counts - 1]]]
+        self._heard[channel] = True
+        self._arrivals[channel] += counts
+        self.messages += int(counts.sum() if self._by_edge else (counts * self._listeners[channel]).sum())
+
+
+def batch_sizes(game: FleetGame, players: Any) -> Any:
+    """Rows in a batch of each of these players; one number if it is the same for all."""
+    return game.samples if np.ndim(game.samples) == 0 else np.asarray(game.samples)[players]
+
+
+def ranges(low: Ints, high: Ints) -> tuple[Ints, Ints]:
+    """All numbers from `low[k]` to below `high[k]`, one range after the other, and where each begins and ends there.
+
+    >>> ranges(np.array([2, 0]), np.array([5, 2]))
+    (array([2, 3, 4, 0, 1]), array([0, 3, 5]))
+    """
+    ends = np.zeros(len(low) + 1, np.int64)
+    np.cumsum(high - low, out=ends[1:])
+    return np.arange(ends[-1]) + np.repeat(low - ends[:-1], high - low), ends
+
+
+def _levels(player: Ints, delivery: Ints, ends: Ints, published: Deliveries | None) -> Ints:
+    """When each move of a slice can be made: after the player's last one, and after those whose messages it reads.
+
+    A level is one above the highest of these moves: the length of the longest chain that leads to a move. Levels rise
+    until none does any more. All that a move needs is earlier than it, so that there is no circle, and this ends.
+
+    Arguments:
+        player: `[M]`, the player of each move.
+        delivery: `[R]`, the delivery of this slice that each reading takes; −1 for none.
+        ends: `[M + 1]`, where the readings of each move begin and end.
+        published: the deliveries of this slice; None where those read are of an earlier one.
+    """
+    order = np.argsort(player, kind="stable")  # stable, so that the moves of one player stay in the order of time
+    again = np.flatnonzero(player[order[1:]] == player[order[:-1]])
+    later, earlier = order[again + 1], order[again]
+    reading = np.flatnonzero(delivery >= 0) if published is not None else np.zeros(0, np.int64)
+    reader = np.searchsorted(ends, reading, side="right") - 1
+    source = published.move[delivery[reading]] if published is not None else reading
+    starts = np.flatnonzero(np.diff(reader, prepend=-1))  # a move may have many sources, and waits for the highest
+    level = np.zeros(len(player), np.int64)
+    while True:
+        risen = level.copy()
+        risen[later] = level[earlier] + 1
+        if len(starts):
+            movers = reader[starts]
+            risen[movers] = np.maximum(risen[movers], np.maximum.reduceat(level[source], starts) + 1)
+        if (risen == level).all():
+            return level
+        level = risen
+
+
+def _matrix(data: NDArray[Any], columns: Ints, pointers: Ints, width: int) -> Any:
+    """A sparse matrix of these rows, with the smallest indices that will do."""
+    index = np.int32 if max(len(data), width) < 2**31 else np.int64
+    parts = (data, columns.astype(index), pointers.astype(index))
+    return sp.csr_array(parts, shape=(len(pointers) - 1, width))

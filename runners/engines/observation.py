@@ -8,10 +8,9 @@ from typing import Any, TypeAlias, TypeVar, final, overload
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents import Player, State, evaluation
-from ...agents.evaluation import RegretEstimate, Scores
+from ...agents import Player, State, measures
 from ...agents.measures import PlayerView as PlayerView
-from ...agents.measures import figures
+from ...agents.measures import RegretEstimate, Scores
 from ...games import Batch
 from ...games.space import is_text
 from ...topology.old_names import takes_old
@@ -269,16 +268,16 @@ def measured(
     """Measures players in this process; returns fields of an `Observation`."""
     fields: dict[str, Any] = {}
     if measurements.rows:
-        fields["samples"] = {name: evaluation.measure(p, measurements.rows) for name, p in players.items()}
+        fields["samples"] = {name: measures.measure(p, measurements.rows) for name, p in players.items()}
     if measurements.asks_regrets(first=first):
         steps = measurements.regret_steps
-        fields["regret_estimates"] = {name: evaluation.estimate_regret(p, steps) for name, p in players.items()}
+        fields["regret_estimates"] = {name: measures.estimate_regret(p, steps) for name, p in players.items()}
     if measurements.test is not None:
         fields["scores"] = {
-            name: evaluation.score(p, rows, measurements.label)
+            name: measures.score(p, rows, measurements.label)
             for name, p in players.items()
             if (rows := measurements.test_of(name)) is not None
         }
     if measurements.asks_figures(first=first, last=last):
-        fields["figures"] = {name: figures(p) for name, p in players.items()}
+        fields["figures"] = {name: measures.figures(p) for name, p in players.items()}
     return fields

@@ -14,7 +14,7 @@ from ...games.adversaries import ATTACKS, Attack, Flooder, Poisoner
 from ...games.theory.costs import honest_players, predict_poisoned, predict_privacy
 from ...games.theory.equilibrium import NoClosedFormError
 from ...topology import mixing_matrix
-from .failures import first_names, names_of
+from ...topology.graph import first_names, names_of
 from .monitor import Monitor
 
 _MOST = 2000

@@ -11,8 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import State
-from ...agents.evaluation import RegretEstimate, Scores
-from ...agents.measures import MEASURES
+from ...agents.measures import MEASURES, RegretEstimate, Scores
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.phases import Change, Phases
 from ...games.privacy import PrivacySpent

@@ -8,12 +8,10 @@ from typing import Any, TypeVar
 import networkx as nx
 
 from ...topology import attach_alpha, generate_graph, read_graph
-from ...topology.errors import name_some
 from ...topology.formats.assembly import plain_name
-from ...topology.graph import isolated_players
-from .experiment import ExperimentError
+from ...topology.graph import isolated_players, name_some
+from .experiment import AlphaSection, ExperimentError, TopologySection
 from .needs import require_unused
-from .sections import AlphaSection, TopologySection
 
 T = TypeVar("T")
 

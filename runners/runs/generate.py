@@ -19,19 +19,18 @@ from ...games.data.words import Alphabet
 from ...games.space import is_text
 from ...topology import require_name
 from ..engines.observation import Observation
+from ..evaluation.examiner import table_columns
 from ..evaluation.outcome import Outcome
-from ..evaluation.resemblance import table_columns
 from ..experiments.data import lexicon_of
 from ..experiments.experiment import Experiment
-from ..experiments.game import build_game
+from ..experiments.game import build_game, model_factories
 from ..experiments.graph import by_player
-from ..experiments.players import model_factories
 from ..storage.checkpoints import CheckpointStore, stores_in
 from ..storage.paths import RunPath, readable, write_whole
+from .checkpointing import upgraded_checkpoint
 from .records import MOST_PLAYERS
 from .run import Run
 from .samples import image_variable
-from .upgrade import upgraded_checkpoint
 
 _COLUMNS = "columns.json"
 

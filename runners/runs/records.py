@@ -9,15 +9,14 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from ...agents.evaluation import RegretEstimate, Scores
-from ...agents.measures import MEASURES, PlayerView
+from ...agents.measures import MEASURES, PlayerView, RegretEstimate, Scores
 from ...games.theory.replay import Replay
 from ...topology.old_names import old_member, warn_old
 from ..engines.observation import PlayerArrays
 from ..evaluation.examiner import Measurement, Variety
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
-from ..storage.formats import format_of, require_readable
+from ..storage.directory import format_of, require_readable
 from ..storage.paths import RunPath, listing, run_path
 from ..storage.tables import GrowingTable, RecordsError, read_table, table_parts
 
@@ -85,7 +84,7 @@ MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))
 """Of `moves`: a row a record, with what the moves since the last one learned from.
 
 `heard` holds for each player in turn the number of its moves, the length of a row, and so many rows as
-`agents.evaluation.take_moves` makes them. It is null where the engine does not tell.
+`agents.measures.take_moves` makes them. It is null where the engine does not tell.
 """
 
 EXPECTED_SCHEMA = pa.schema(

@@ -25,14 +25,11 @@ from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
 from ...topology.old_names import old_member
-from ..evaluation.examiner import Examiner, Measurement
+from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblance_of
 from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Outcome, outcome_rows, short_html
-from ..evaluation.resemblance import Resemblance, resemblance_of
 from ..experiments.experiment import Experiment, load_experiment
-from ..storage.formats import FORMAT, format_of, require_readable, write_consent
+from ..storage.directory import FORMAT, Mirror, format_of, is_vacant, only_writer, require_readable, write_consent
 from ..storage.journal import read_journal
-from ..storage.lock import is_vacant, only_writer
-from ..storage.mirror import Mirror
 from ..storage.paths import (
     RunPath,
     StorageError,
@@ -294,7 +291,7 @@ class Run:
             "players.json": lambda: _json(_players(outcome)),
             "expected.parquet": lambda: parquet_bytes(_expected(outcome)),
             "surprises.parquet": lambda: parquet_bytes(distances_to_expected(outcome)),
-            _RESEMBLANCE: lambda: None if (result := resemblance_of(outcome)) is None else _json(result.as_json()),
+            _RESEMBLANCE: lambda: _resemblance(outcome),
             "words.txt": lambda: (word_sheet(outcome, before=self._read(_FIRST_WORDS)) or "").encode() or None,
         }
         failures = []
@@ -607,6 +604,11 @@ def _players(outcome: Outcome) -> list[dict[str, Any]]:
     listed = outcome.players[:MOST_PLAYERS]
     hostile = any(p.conduct is not None for p in listed)
     return [{name: v for name, v in row.items() if hostile or name != "conduct"} for row in outcome_rows(listed)]
+
+
+def _resemblance(outcome: Outcome) -> bytes | None:
+    found = None if outcome.examiner is None else resemblance_of(outcome.examiner.game, outcome.after)
+    return None if found is None else _json(found.as_json())
 
 
 def _expected(outcome: Outcome) -> pa.Table | None:

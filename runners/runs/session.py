@@ -20,16 +20,15 @@ from ..evaluation.costs import has_hostile, has_private
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..evaluation.prediction import simulate_run
-from ..experiments.data import data_notes
-from ..experiments.data_view import data_lines
+from ..experiments.data import data_lines, data_notes
 from ..experiments.experiment import Experiment, dump_experiment, load_experiment, parse_experiment
 from ..experiments.graph import bare_graph, graph_notes
 from ..experiments.prepare import Prepared, prepare, reading
 from ..playing import Playthrough
-from ..storage.formats import write_consent
+from ..storage.directory import write_consent
 from ..storage.paths import without_credentials, write_whole
 from ..storage.tables import RecordsError
-from .checkpointing import checkpointing_of
+from .checkpointing import checkpointing_of, upgrade_run
 from .generate import keep_columns, keep_models
 from .interruption import interruptible
 from .progress import Progress, ProgressDisplay, Screen
@@ -37,7 +36,6 @@ from .records import RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
 from .trackers import Observer, PlayerMetrics, open_observers
-from .upgrade import upgrade_run
 
 _FEW = 20
 """Largest game on Ray whose expected errors are computed for the live page, which takes about a second."""

@@ -22,8 +22,7 @@ from ...topology.old_names import old_member, released, warn_old
 from ..engines.observation import total_moves, total_rejected
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
-from ..experiments.experiment import Experiment, ExperimentError
-from ..experiments.sections import ObserveSection
+from ..experiments.experiment import Experiment, ExperimentError, ObserveSection
 from ..playing import Step
 from ..storage.paths import RunPath, flat, is_local, without_credentials
 

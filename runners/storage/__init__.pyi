@@ -1,6 +1,6 @@
 from .checkpoints import CheckpointError as CheckpointError
 from .checkpoints import CheckpointStore as CheckpointStore
-from .formats import NewerVersionError as NewerVersionError
+from .directory import NewerVersionError as NewerVersionError
 from .journal import Journal as Journal
 from .journal import read_journal as read_journal
 from .paths import StorageError as StorageError

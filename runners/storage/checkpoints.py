@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 from safetensors.numpy import load, save
 
-from .formats import FORMAT, NewerVersionError, require_readable
+from .directory import FORMAT, NewerVersionError, require_readable
 from .paths import DRAFT, RunPath, listing, require_file_name, run_path, write_whole
 
 _TREE, _SUM, _FORMAT = "tree", "checksum", "format"
@@ -45,7 +45,7 @@ class CheckpointStore:
     A checkpoint is a tree of dictionaries, lists, arrays, numbers, strings, booleans and None. Its file
     `NUMBER.safetensors` holds the tensor `tree`, which is the JSON text of everything but arrays, and one tensor for
     each type of number (`float64`, `int64`, …) with the elements of all arrays of that type, in the order of the tree.
-    `checksum` tells whether all of them are as they were written, and `format` is `formats.FORMAT`.
+    `checksum` tells whether all of them are as they were written, and `format` is `directory.FORMAT`.
     The header is therefore small, however large the tree: safetensors limits it to 100 MB.
 
     Arguments:

@@ -16,11 +16,10 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ..experiments.old_keys import renewed_column
+from ..experiments.files import renewed_column
 from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
-from ..storage.formats import format_of, write_format
-from ..storage.lock import is_vacant, only_writer
+from ..storage.directory import format_of, is_vacant, only_writer, write_format
 from ..storage.paths import RunPath, listing, new_folder, readable, run_path, write_whole
 from .study import FigureSection, Finding, StudyError, StudyFile, compare, dump_study, load_study, parse_study
 

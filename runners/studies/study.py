@@ -11,9 +11,9 @@ import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ...topology import UnknownNameError
-from ..experiments.built_in import built_in_names, built_in_text
 from ..experiments.experiment import (
     Experiment,
+    Section,
     dump_experiment,
     experiment_names,
     experiment_of,
@@ -21,11 +21,20 @@ from ..experiments.experiment import (
     load_experiment,
     used_by,
 )
-from ..experiments.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
-from ..experiments.plain_yaml import YamlError, dump_yaml, read_yaml
-from ..experiments.sections import Section
+from ..experiments.files import (
+    YamlError,
+    built_in_names,
+    built_in_text,
+    dump_yaml,
+    is_whole_of_format_1,
+    read_yaml,
+    renewed,
+    renewed_column,
+    renewed_settings,
+    renewed_variants,
+)
 from ..reports.numbers import number_text
-from ..storage.formats import format_of, require_readable
+from ..storage.directory import format_of, require_readable
 from ..storage.paths import RunPath, require_file_name, run_path, without_credentials
 
 _MOST_SEEDS = 10_000

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, Message, ModelError, Player
-from nashgossip.agents.evaluation import mean_parameters
+from nashgossip.agents.measures import mean_parameters
 from nashgossip.agents.player import Neighbour
 from nashgossip.games import (
     Bernoulli,

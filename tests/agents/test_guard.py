@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, Message, Player
-from nashgossip.agents.evaluation import estimate_regret, mean_parameters, shares
 from nashgossip.agents.guard import Guard, Weights
+from nashgossip.agents.measures import estimate_regret, mean_parameters, shares
 from nashgossip.agents.messages import Received
 from nashgossip.agents.player import Neighbour
 from nashgossip.games import Batch, Categorical, Defence, Game, Gaussian, PlayerSpec, Space, Variable

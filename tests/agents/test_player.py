@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from nashgossip.agents import ExponentialFamilyModel, Message, ModelError, Move, Player, Source, State
 from nashgossip.agents.actors.asynchronous import pause
-from nashgossip.agents.evaluation import estimate_regret, held_out, mean_parameters, measure
+from nashgossip.agents.measures import estimate_regret, held_out, mean_parameters, measure
 from nashgossip.agents.player import Neighbour, new_rows
 from nashgossip.agents.streams import PURPOSES, stream
 from nashgossip.games import Batch, Bernoulli, ExponentialFamily, Gaussian, PlayerSpec, Space, StepSize, Variable

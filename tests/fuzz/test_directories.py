@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 
 from nashgossip.runners import read_study, study
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.storage.lock import only_writer
+from nashgossip.runners.storage.directory import only_writer
 from nashgossip.runners.studies.figures import draw_study
 
 from ..small_runs import STUDY

@@ -12,8 +12,7 @@ from typer.testing import CliRunner
 
 from nashgossip import games
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.experiment import Experiment
-from nashgossip.runners.experiments.sections import PlaySection, TopologySection
+from nashgossip.runners.experiments.experiment import Experiment, PlaySection, TopologySection
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])

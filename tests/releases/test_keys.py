@@ -9,7 +9,7 @@ import yaml
 
 from nashgossip.games import Memory
 from nashgossip.runners import build_game
-from nashgossip.runners.experiments import old_keys
+from nashgossip.runners.experiments import files
 from nashgossip.runners.experiments.experiment import ExperimentError, dump_experiment, experiment_of, load_experiment
 from nashgossip.runners.experiments.prepare import build_changes, prepare
 from nashgossip.runners.studies.run import plan_trials
@@ -19,7 +19,7 @@ from nashgossip.topology import attach_alpha, write_graph
 
 @pytest.fixture(autouse=True)
 def said_anew():
-    old_keys._tell.cache_clear()
+    files._tell.cache_clear()
 
 
 def read(key, value):

@@ -9,8 +9,7 @@ from typing import Any, TypeAlias
 
 import networkx as nx
 
-from ..errors import GraphFileError, name_some
-from ..graph import AnyGraph
+from ..graph import AnyGraph, GraphFileError, name_some
 
 Edge: TypeAlias = tuple[Any, Any, dict[str, Any], bool]
 """From whom, to whom, the attributes, and whether it goes both ways."""

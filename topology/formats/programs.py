@@ -12,7 +12,7 @@ from xml.etree import ElementTree
 import networkx as nx
 
 from ..encodings import encoding_of
-from ..errors import GraphFileError
+from ..graph import GraphFileError
 from .assembly import Edge, FileGraph, as_number, from_networkx
 
 

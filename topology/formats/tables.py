@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 
 import networkx as nx
 
-from ..errors import GraphFileError, name_some
+from ..graph import GraphFileError, name_some
 from .assembly import WEIGHTS, Edge, FileGraph, as_number, from_networkx, is_number, plain_name
 
 Row: TypeAlias = tuple[int, list[str]]

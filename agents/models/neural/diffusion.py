@@ -10,10 +10,9 @@ from torch import Tensor, nn
 
 from ....games import Space, SpaceError
 from ....games.privacy import PrivacyError
-from .conditional_networks import is_image
 from .pretrained import PretrainedError, loading
 from .steps import RowLosses
-from .tensors import Rows, chunk_sizes, draw_classes, joined, normal
+from .tensors import Rows, chunk_sizes, draw_classes, is_image, joined, normal
 from .training import SourceRows, TorchModel, whole_rows
 
 _EXTRA = "diffusion"

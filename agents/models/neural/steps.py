@@ -16,8 +16,7 @@ from ....games.privacy import PrivacyError
 from ..accounting import GradientAccountant
 from ..protocol import Source, State, took_step
 from ..sampling import PrivateMinibatches
-from .stack import Around
-from .tensors import Rows, cut, length, torch_stream
+from .tensors import Around, Rows, cut, length, torch_stream
 
 _MOST_NUMBERS, _MOST_ROWS = 2**23, 128
 """How many numbers, and how many rows, the gradients of single rows may take at a time."""

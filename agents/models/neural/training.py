@@ -21,7 +21,6 @@ from ....topology.old_names import old_member
 from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least
 from ..sampling import PrivateMinibatches, minibatches
-from .stack import Stack
 from .steps import (
     LossError,
     MemoryLimitError,
@@ -32,7 +31,7 @@ from .steps import (
     is_out_of_memory,
     use_threads,
 )
-from .tensors import Rows, Stream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
+from .tensors import Rows, Stack, Stream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
 
 Network = TypeVar("Network", bound=nn.Module)
 

@@ -1,10 +1,10 @@
+from .deployment import LoopbackError as LoopbackError
+from .deployment import PlayerLostError as PlayerLostError
+from .deployment import StallError as StallError
+from .deployment import StartError as StartError
 from .deployment import StartEstimate as StartEstimate
+from .deployment import StoreError as StoreError
+from .deployment import TooLargeError as TooLargeError
 from .deployment import estimate_start as estimate_start
 from .deployment import require_room as require_room
-from .errors import LoopbackError as LoopbackError
-from .errors import PlayerLostError as PlayerLostError
-from .errors import StallError as StallError
-from .errors import StartError as StartError
-from .errors import StoreError as StoreError
-from .errors import TooLargeError as TooLargeError
 from .session import loopback as loopback

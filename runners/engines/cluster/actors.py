@@ -23,12 +23,23 @@ from ray.util import list_named_actors
 
 from ....agents import ModelError, PlayerActor
 from ....agents.actors.actor import fetch_plan, find_actor, was_restarted
+from ....agents.actors.host import LARGE
 from ....agents.actors.plan import Failure, Report
 from ....agents.actors.synchronous import OutOfStepError
-from ....agents.actors.transport import LARGE
 from ...storage.checkpoints import CheckpointError
-from .deployment import Layout, equal_share
-from .errors import Lost, PlayerLostError, Rollback, Silent, StallError, StartError, StoreError, named, reason_of
+from .deployment import (
+    Layout,
+    Lost,
+    PlayerLostError,
+    Rollback,
+    Silent,
+    StallError,
+    StartError,
+    StoreError,
+    equal_share,
+    named,
+    reason_of,
+)
 from .session import FEW_S, answers, nodes
 
 RETRY_S = 0.2

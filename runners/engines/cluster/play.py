@@ -1,26 +1,49 @@
-"""Play on Ray: players in actors that gossip directly with each other, asynchronously or in rounds, and survive."""
+"""Play on Ray: actors gossip directly with each other; a supervisor observes them, and in rounds calls each phase."""
 
 import contextlib
 import json
+import logging
 import math
 import time
 import uuid
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from copy import copy
 from dataclasses import replace
-from typing import Literal
+from functools import partial
+from time import perf_counter, sleep
+from typing import Any, Literal, final
 
+import numpy as np
 import ray
+from numpy.typing import NDArray
 
+from ....agents.actors.plan import Report, tell
+from ....agents.measures import PlayerView
+from ....agents.models.protocol import WaitingFor
 from ....games import Game
+from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
 from ....topology.old_names import takes_old
+from ...storage.journal import Journal
 from ...storage.paths import write_whole
 from ..observation import Measurements, Observation, require_whole
-from .actors import ActorPool
-from .deployment import PACKING, Deployment, Layout, Node, estimate_start, require_room
-from .errors import PlayerLostError, Rollback
+from .actors import ActorPool, FailurePolicy, ready_of
+from .deployment import (
+    PACKING,
+    Deployment,
+    Layout,
+    Lost,
+    Node,
+    PlayerLostError,
+    Rollback,
+    Silent,
+    StoreError,
+    estimate_start,
+    named,
+    require_room,
+    start_limit,
+)
 from .session import RAY_START_S, nodes, nodes_to_start, ray_session, warnings_of_ray
-from .supervisor import Supervisor
 
 _INTERVAL_S = 0.1
 
@@ -133,7 +156,9 @@ def packed(deployment: Deployment, game: Game, there: Sequence[Node]) -> Deploym
     return deployment
 
 
-def _asynchronously(supervisor: Supervisor, deployment: Deployment, moves: int, pause: float) -> Iterator[Observation]:
+def _asynchronously(
+    supervisor: "Supervisor", deployment: Deployment, moves: int, pause: float
+) -> Iterator[Observation]:
     """Gossip, observed after every pause of so many seconds."""
     on_observation = deployment.persistence.on_observation or (lambda save: None)
     if deployment.persistence.resume is None:
@@ -156,7 +181,7 @@ def _asynchronously(supervisor: Supervisor, deployment: Deployment, moves: int, 
     yield supervisor.observe(last=True)
 
 
-def _in_rounds(supervisor: Supervisor, deployment: Deployment, moves: int, every: int) -> Iterator[Observation]:
+def _in_rounds(supervisor: "Supervisor", deployment: Deployment, moves: int, every: int) -> Iterator[Observation]:
     """Rounds, with a common checkpoint now and then, to which all go back when a process dies.
 
     `done` rounds are played, `saved` were at the last checkpoint, and the last observation that was shown is that after
@@ -207,3 +232,491 @@ def _in_rounds(supervisor: Supervisor, deployment: Deployment, moves: int, every
             if deployment.on_failure != "restart":
                 raise PlayerLostError("the process of a player died, and rounds were broken off") from error
             taken_back = True
+
+
+_ANSWER_S = 2.0
+
+_REST_S = 5.0
+"""Seconds that players may take for the move under way when the run is told to stop."""
+
+
+@final
+class Supervisor:
+    """Starts, directs, observes and stops the players. The `FailurePolicy` decides what to do when an actor dies.
+
+    Arguments:
+        measurements: when players are looked at closely, and what they are asked.
+        moves: of each player, when the run ends.
+        keep_states: whether the last observation holds the players' states.
+
+    `graph_index` is the number of the graph in force, `counts` how far the run is.
+    """
+
+    def __init__(self, pool: ActorPool, measurements: Measurements, moves: int, *, keep_states: bool) -> None:
+        layout, deployment = pool.layout, pool.layout.deployment
+        self._game, self._layout, self._pool, self._synchronous = layout.game, layout, pool, layout.synchronous
+        self._measurements, self._budget, self._keep_states = measurements, moves, keep_states
+        self._patience, self._storage = deployment.patience, deployment.storage
+        self._persistence = deployment.persistence
+        self._log = None if self._storage is None else Journal(self._storage / "logs" / "laboratory.jsonl")
+        self._tell = partial(tell, self._log, "laboratory")
+        self._policy = FailurePolicy(pool, self._tell)
+        self.graph_index = layout.first_graph
+        earlier = layout.absent[: self.graph_index]
+        left = [p for p in layout.absent[self.graph_index] if any(p not in absent for absent in earlier)]
+        self.counts = Counts(self._game.players, self._persistence.resume or {}, left)
+        self._saved: Counts | None = None  # in rounds, the counts at the last checkpoint
+        self._observed_at = self.counts.time
+        self._views: dict[Hashable, PlayerView] = {}  # as last reported
+        self._move_logs: dict[Hashable, list[NDArray[np.int32]]] = {}  # reported since the last observation
+        self._pending: dict[int, Any] = {}  # actor → the call of `report` that it has not answered yet
+        self._processes: dict[int, int] = {}  # actor → its process; another one means that it has died
+        self._parcels: dict[int, list[Any]] = {}  # actor → references to its parcels for the next beat
+        tests = {player: rows for player in self._game.players if (rows := measurements.test_of(player)) is not None}
+        references = {id(rows): ray.put(rows) for rows in tests.values()}  # players may share their test rows
+        self._tests = {player: references[id(rows)] for player, rows in tests.items()}
+
+    # --- the start and the end ------------------------------------------------------------------------------------
+
+    def start(self) -> None:
+        """Starts the actors of the players that are present, which make their first publications or go on.
+
+        Raises:
+            StartError: they did not start in time, or died while starting.
+            ModelError: a model failed.
+        """
+        self._admit(self._living())
+        if not self._synchronous:  # a checkpoint may be of the graph before; rounds all go back to one
+            self.call("connect", self.graph_index)
+        self.counts.begin()
+
+    def introduce(self) -> None:
+        """Delivers the first publications, and lets every actor move."""
+        self.call("introduce")
+        self.call("start")
+
+    def redo_unsaved_moves(self, pause: float) -> Iterator[None]:
+        """After a resume, waits until all players have made as many moves as are on record; yields after each pause.
+
+        Their checkpoints may be older than the last record. The moves between the two are not counted again.
+        """
+        before = self.counts
+        while True:
+            self.counts = before.copy()
+            present = self._read(None, thorough=True)
+            moves = {p: self._views[p].moves for p in present if p in self._views}
+            if all(moves[p] >= before.moves[p] for p in moves):
+                self.counts.begin()
+                return
+            self._policy.require_progress(moves)
+            sleep(pause)
+            yield
+
+    def stop(self) -> None:
+        """Stops all actors after the moves under way, and saves checkpoints, as the run may be resumed."""
+        self.call("stop", False)
+        if self._storage is not None:
+            self.save_last()
+
+    def save_and_stop(self) -> None:
+        """Stops every actor, and lets all that come to rest within seconds save a checkpoint.
+
+        The others, whose process is dead or whose model learns on, will go on from their last one.
+        """
+        resting = list(self._pool.handles)
+
+        def call_resting(method: str, *arguments: Any, patience: float = self._patience) -> dict[int, Any]:
+            return self._ask(method, *arguments, on=resting, patience=patience, lost=lambda error: False)
+
+        try:
+            call_resting("halt", patience=_REST_S)
+        except Silent as error:
+            resting = [index for index in resting if index not in error.indices]
+            players = self._layout.players_of(*error.indices)
+            self._tell("not saved", players=[str(player) for player in players])
+            self._persistence.say(f"a model still learns: of {named(players)} the last checkpoint stays")
+        with contextlib.suppress(Silent):
+            call_resting("stop", True)
+            self.collect(call_resting)
+
+    def collect(self, call: Callable[[str], Mapping[int, Any]] | None = None) -> None:
+        """Takes over the published batches that actors keep, if any; `call` asks the actors, by default all of them."""
+        if self._persistence.kept is not None:
+            for batches in (call or self.call)("published").values():
+                self._persistence.kept.merge(batches)
+
+    # --- players that join and leave ------------------------------------------------------------------------------
+
+    def connect(self, graph_index: int, done: int = 0) -> None:
+        """Goes over to another graph after `done` rounds; starts and ends the actors of players that join and leave."""
+        needed = set(self._layout.living(graph_index)) - self._policy.skipped
+        waits = not self._synchronous and not needed <= self._pool.handles.keys()
+        began = perf_counter()
+        if waits:  # a process takes seconds to start, in which the others could play the whole stay of its players away
+            self.call("halt")
+        self._poll(thorough=True)  # the last report of players that leave
+        before, self.graph_index = set(self._pool.handles), graph_index
+        self._parcels = {}
+        self.counts.mark()
+        self.call("connect", graph_index)
+        joining = [index for index in self._living() if index not in before]
+        self._admit(joining)
+        if self._synchronous:
+            if self._storage is not None:  # where they have been taken back, there are later checkpoints
+                self.call("restore", 0, on=joining)
+            self.call("enter", done, on=joining)
+        self.call("connect", graph_index, on=joining)
+        if self.counts.unreported - self._layout.absent[graph_index]:
+            # Their first report is taken for their counts from before the resume. Ask at once: in gossip, what they
+            # send before it is not counted.
+            self._poll(thorough=True)
+        if waits:
+            self.call("introduce", on=joining)
+            self.call("start")
+            self._policy.excuse(perf_counter() - began)
+        leaving = before - set(self._living())
+        self.collect(partial(self.call, on=sorted(leaving)))
+        self._end(leaving)
+
+    def _living(self) -> list[int]:
+        """The actors there should be now."""
+        return [index for index in self._layout.living(self.graph_index) if index not in self._policy.skipped]
+
+    def _admit(self, indices: Sequence[int]) -> None:
+        """Starts actors, and waits until all have made their first publications."""
+        self._pool.start(indices)
+        limit = start_limit(len(indices))
+        try:
+            self._pool.require_storage(indices, self.counts.moves, patience=limit, lost=self._policy.lost_at_start)
+            self._ask("begin", on=indices, patience=limit, lost=self._policy.lost_at_start)
+        except Silent as error:
+            raise self._policy.start_error(error.indices, len(indices), limit) from None
+
+    def _end(self, indices: Iterable[int]) -> None:
+        for index in indices:
+            if index in self._pool.handles:
+                self._pool.end(index)
+            self._pending.pop(index, None)
+            self._processes.pop(index, None)
+
+    # --- rounds ---------------------------------------------------------------------------------------------------
+
+    def play_round(self, done: int) -> None:
+        """Plays the round after `done` rounds: each player receives messages, answers requests, and moves."""
+        if (graph_index := self._layout.in_force(done)) != self.graph_index:
+            self.connect(graph_index, done)
+        if not self._parcels:
+            self._beat("publish", done)
+        if self._layout.asking:
+            self._beat("answer", done)
+        self._beat("move", done)
+
+    def _beat(self, method: str, done: int) -> None:
+        """Calls a method of each actor with the messages to it, and keeps references to those that it sends."""
+        listening = self._layout.listening[self.graph_index]
+        homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
+        incoming, self._parcels = self._parcels, {}
+        outgoing = self.call(
+            method,
+            each=lambda index: (done, homes[index], *incoming.get(index, ())),
+            kept=lambda index: len(homes[index]),
+        )
+        self._parcels = {index: [] for index in outgoing}
+        for index, parcels in outgoing.items():
+            for home, parcel in zip(homes[index], parcels, strict=True):
+                self._parcels[home].append(parcel)
+
+    def save(self, number: int) -> None:
+        """Lets every actor save a checkpoint between two rounds."""
+        self.call("save", number)
+        self._saved = self.counts.copy()
+
+    def save_last(self, number: int | None = None) -> bool:
+        """Saves the final checkpoints; whether all actors did. A storage that refuses takes no result away."""
+        try:
+            self.call("save", number)
+        except StoreError as error:
+            self._tell("checkpoint failed", level="error", cause=str(error))
+            return False
+        return True
+
+    def take_back(self, number: int) -> None:
+        """Takes every actor back to a checkpoint, those that died and live again included.
+
+        What is played again is the very same, and is counted once.
+        """
+        self._tell("taken back", checkpoint=number)
+        self.graph_index, self._observed_at, self._parcels = self._layout.saved_in(number), float(number), {}
+        living = self._layout.living(self.graph_index)
+        self._end(set(self._pool.handles) - set(living))
+        self._admit([index for index in living if index not in self._pool.handles])
+        self.call("restore", number, lost=self._policy.lost_at_restore)
+        if self._saved is not None:
+            self.counts = self._saved.copy()
+        self._processes.clear()
+        self._pending.clear()
+
+    # --- calls ----------------------------------------------------------------------------------------------------
+
+    def call(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
+        """Calls one method of all actors, see `ActorPool.call`; again where the policy is to restart.
+
+        Raises:
+            Rollback: a process died in rounds, and is restarted.
+            ModelError: a model failed.
+            PlayerLostError: a process died.
+            StallError: no actor answered for as long as patience allows; it names the players of the silent actors.
+        """
+        options.setdefault("lost", self._policy.lost)
+        try:
+            return self._ask(method, *arguments, patience=self._patience, **options)
+        except Silent as error:
+            self._policy.give_up(self._layout.players_of(*error.indices))
+
+    def _ask(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
+        with WaitingFor(lambda: self._layout.players_of(*list(self._pool.awaited.values()))):
+            return self._pool.call(method, *arguments, **options)
+
+    # --- observations ---------------------------------------------------------------------------------------------
+
+    def observe(
+        self, *, time: float | None = None, first: bool = False, last: bool = False, thorough: bool = False
+    ) -> Observation:
+        """What all players report, about one moment; of those that are away what they reported last.
+
+        In gossip a change of the graph whose time has come takes place before, so that those who join are seen from
+        then on.
+
+        Arguments:
+            time: rounds played; None for the moves per player present, counted on from graph to graph.
+            first: before the first move, and thorough.
+            last: after the last move, and thorough.
+            thorough: waits for every actor.
+
+        Raises:
+            ModelError: a model failed.
+            PlayerLostError: a process died.
+            StallError: a player has made no move for longer than patience allows.
+        """
+        thorough = thorough or first or last or self._synchronous
+        present = self._read(time, thorough=thorough)
+        graph_index = self._layout.in_force(self.counts.time)
+        if graph_index != self.graph_index and not (self._synchronous or last):
+            self.connect(graph_index)
+            present = self._read(time, thorough=True)
+        if self._synchronous and self._saved is None:
+            self._saved = self.counts.copy()
+        now = self.counts.time
+        close = first or last or (now < self._budget and self._measurements.due(self._observed_at, now, self._budget))
+        self._observed_at = now
+        if not thorough:
+            self._policy.require_progress({p: self.counts.moves[p] for p in present if p in self._views})
+        totals = self.counts.totals
+        return Observation(
+            time=now,
+            players=[self._view(p) for p in self._game.players],
+            **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
+            close=close,
+            **(self._measure(first=first, last=last) if close else {}),
+            states=self._answers("state") if last and self._keep_states else {},
+            aside=self._policy.causes,
+        )
+
+    def forget(self, observed: Observation) -> None:
+        """Takes back an observation that is not yielded, so that the next one tells what its moves have heard."""
+        for player, view in zip(self._game.players, observed.players, strict=True):
+            if view.heard is not None and len(view.heard):
+                self._move_logs.setdefault(player, []).insert(0, view.heard)
+
+    def _read(self, time: float | None, *, thorough: bool) -> list[Hashable]:
+        """Polls all actors and advances the time; returns the players that are present and play."""
+        self._poll(thorough=thorough)
+        away = self._layout.absent[self.graph_index] | self._policy.aside.keys()
+        present = [p for p in self._game.players if p not in away]
+        self._policy.require_players(present)
+        if time is None:
+            self.counts.tick(present)
+        else:
+            self.counts.time = time
+        return present
+
+    def _poll(self, *, thorough: bool) -> None:
+        """Takes in reports: of all actors, or of those that answer soon. A busy one is not asked again."""
+        if thorough:
+            self._await_reports(self._patience, thorough=True)  # what was asked before has lower counts
+            for index, report in self.call("report").items():
+                self._take_report(index, report)
+        else:
+            for index, handle in self._pool.handles.items():
+                if index not in self._pending:
+                    self._pending[index] = handle.report.remote()
+            self._await_reports(_ANSWER_S)
+
+    def _await_reports(self, seconds: float, *, thorough: bool = False) -> None:
+        """Takes in the pending reports that come in time; waits for actors that are away only if `thorough`."""
+        calls = {call: index for index, call in self._pending.items() if index in self._pool.handles}
+        waited = [call for call, index in calls.items() if thorough or index not in self._policy.away]
+        ready_of(waited, len(waited), seconds if waited else 0.0)
+        for call in ready_of(calls, len(calls), 0.0):
+            index = calls[call]
+            del self._pending[index]
+            try:
+                self._take_report(index, self._pool.result(index, call))
+            except Lost as error:
+                self._policy.lost(error)
+
+    def _take_report(self, index: int, report: Report) -> None:
+        if report.failure is not None:
+            raise report.failure.error
+        if self._synchronous and self._processes.setdefault(index, report.process) != report.process:
+            raise Rollback
+        self._policy.read(index, report)
+        self.counts.take(index, report)
+        for player in report.players:
+            self._views[player.name] = player
+            if player.heard is not None:
+                self._move_logs.setdefault(player.name, []).append(player.heard)
+        if report.graph_index != self.graph_index:
+            self._pool.handles[index].connect.remote(self.graph_index)
+
+    def _view(self, name: Hashable) -> PlayerView:
+        """The last report of a player, with the counts of the whole run and its moves since the last observation."""
+        view, moves, heard = self._views.get(name), self.counts.moves[name], stack_moves(self._move_logs.pop(name, []))
+        if view is None or name in self._layout.absent[self.graph_index]:
+            return PlayerView(moves, None, {}, {}, 0.0, privacy=None if view is None else view.privacy, heard=heard)
+        received, rejected = dict(self.counts.received[name]), dict(self.counts.rejected[name])
+        return replace(view, moves=moves, received=received, rejected=rejected, heard=heard)
+
+    def _measure(self, *, first: bool, last: bool) -> dict[str, Any]:
+        """Measures all players in their actors; returns fields of an `Observation`, as `observation.measured` does."""
+        measurements, fields = self._measurements, {}
+
+        def test_arguments(index: int) -> tuple[Any, ...]:
+            tests = {p: rows for p, rows in self._tests.items() if self._layout.homes[p] == index}
+            distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
+            return measurements.label, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
+
+        self.collect()
+        if measurements.rows:
+            drawn = self._answers("measure", measurements.rows)
+            fields["samples"] = {
+                p: None if drawn.get(p) is None else self._game.space(p).batch(drawn[p]) for p in self._game.players
+            }
+        if measurements.asks_regrets(first=first):
+            fields["regret_estimates"] = self._answers("estimate_regret", measurements.regret_steps)
+        if self._tests:
+            by_actor = self.call("score", each=test_arguments)
+            fields["scores"] = {p: score for scores in by_actor.values() for p, score in scores.items()}
+        if measurements.asks_figures(first=first, last=last):
+            fields["figures"] = self._answers("figures")
+        return fields
+
+    def _answers(self, method: str, *arguments: Any) -> dict[Hashable, Any]:
+        """Player → what a method of its actor returns for it, in the order of the game; players may be missing."""
+        answers = {p: answer for part in self.call(method, *arguments).values() for p, answer in part.items()}
+        return {p: answers[p] for p in self._game.players if p in answers}
+
+    def warned(self, warning: str) -> None:
+        """Takes a warning of Ray's to the journal, or to the log if there is none."""
+        if self._log is None:
+            logging.getLogger(__name__).info("Ray: %s", warning)
+        self._tell("ray", level="warning", cause=warning)
+
+
+@final
+class Counts:
+    """How far a run is: moves of each player, messages and bytes of all, and time. None of it ever falls.
+
+    An actor that was taken back to its checkpoint reports less than before. It is counted on from where it was last
+    seen, for what it does again in gossip it does with other messages. In rounds, which are played again as they were,
+    the supervisor goes back to a `copy` of that time.
+
+    Arguments:
+        players: all that ever play.
+        before: the totals of the run that is resumed, see `Persistence.resume`; empty for a new one.
+        left: players that left before the run was resumed. What they have sent is in the totals of `before` already.
+
+    `moves` is player → moves made. `received` and `rejected` are player → what became of messages to it, as in
+    `PlayerView`. `time` is in moves per player. `unreported` are the players that left before the run was resumed and
+    have not reported since.
+    """
+
+    def __init__(self, players: Iterable[Hashable], before: Mapping[str, Any], left: Iterable[Hashable] = ()) -> None:
+        names = list(players)
+        self.moves: dict[Hashable, int] = dict(zip(names, before.get("moves", [0] * len(names)), strict=True))
+        self.time: float = before.get("time", 0.0)
+        self._marked = (self.time, self.moves.copy())
+        self._seconds, self._began = before.get("seconds") or 0.0, perf_counter()
+        self._least = {name: before.get(name, 0) for name in ("messages", "bytes", "undelivered")}
+        self._sums = dict.fromkeys(self._least, 0)
+        self._reported: dict[tuple[str, Hashable], int] = {("moves", name): n for name, n in self.moves.items()}
+        self.received: dict[Hashable, dict[str, int]] = {name: {} for name in names}
+        self.rejected: dict[Hashable, dict[str, int]] = {name: {} for name in names}
+        self._recorded: dict[Hashable, Mapping[str, int | None]] = dict(
+            zip(names, before.get("heard", ()), strict=False)
+        )
+        self.unreported = set(left)
+
+    def begin(self) -> None:
+        """Starts the watch: what actors take to start does not count as seconds of play."""
+        self._began = perf_counter()
+
+    def take(self, index: int, report: Report) -> None:
+        """Takes in what an actor reports."""
+        for player in report.players:
+            self.moves[player.name] += self._increase("moves", player.name, player.moves)
+            for counts, reported in ((self.received, player.received), (self.rejected, player.rejected)):
+                mine = counts[player.name]
+                for name, count in reported.items():
+                    mine[name] = mine.get(name, 0) + self._increase(name, player.name, count)
+            self._raise_to_record(player.name)
+            # by player: the sum of an actor falls when one of its players leaves, and jumps when that comes back
+            for name, count in (("messages", player.sent), ("bytes", player.bytes or 0)):
+                increase = self._increase(name, player.name, count)
+                if player.name not in self.unreported:
+                    self._sums[name] += increase
+            self.unreported.discard(player.name)
+        self._sums["undelivered"] += self._increase("undelivered", index, report.superseded + report.unreachable)
+
+    def _raise_to_record(self, player: Hashable) -> None:
+        """Raises the first counts of a player after a resume to those on record, which has no reasons of rejections."""
+        heard = {name: count or 0 for name, count in self._recorded.pop(player, {}).items()}
+        received, rejected = self.received[player], self.rejected[player]
+        lacking = heard.pop("rejected", 0) - sum(rejected.values())
+        received |= {name: max(count, received.get(name, 0)) for name, count in heard.items()}
+        if lacking > 0:
+            rejected["any"] = lacking
+
+    def _increase(self, name: str, reporter: Hashable, count: int) -> int:
+        """By how much a count has risen since this player or actor reported it last."""
+        before = self._reported.get((name, reporter), 0)
+        self._reported[name, reporter] = count
+        return max(0, count - before)
+
+    def mark(self) -> None:
+        """Another graph is in force from now on: time goes on by the moves of those who are there then."""
+        self._marked = (self.time, self.moves.copy())
+
+    def tick(self, present: Sequence[Hashable]) -> None:
+        """Counts the time on: the moves per player present since the last `mark`."""
+        if present:
+            began, moves = self._marked
+            new_moves = sum(self.moves[p] - moves[p] for p in present)
+            self.time = max(self.time, began + new_moves / len(present))
+
+    @property
+    def totals(self) -> dict[str, Any]:
+        """For `Persistence.resume`: `time`, `seconds`, `moves` in the order of players, and what was sent."""
+        for name, least in self._least.items():  # actors that went back further than the totals of before
+            self._sums[name] = max(self._sums[name], least)
+        seconds = self._seconds + perf_counter() - self._began
+        return {"time": self.time, "seconds": seconds, "moves": list(self.moves.values()), **self._sums}
+
+    def copy(self) -> "Counts":
+        """An independent copy."""
+        other = copy(self)
+        for name in ("moves", "_sums", "_reported", "_recorded", "unreported"):
+            setattr(other, name, getattr(self, name).copy())
+        for name in ("received", "rejected"):
+            setattr(other, name, {player: counts.copy() for player, counts in getattr(self, name).items()})
+        return other

@@ -21,8 +21,7 @@ from typing import Any, TypeVar
 
 from ....topology.names import trusted, trusting
 from . import reaper
-from .deployment import Deployment, Node, start_limit
-from .errors import LoopbackError, StartError, named
+from .deployment import Deployment, LoopbackError, Node, StartError, named, start_limit
 
 
 @contextlib.contextmanager

@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import PlayerActor, Source, blueprints
-from nashgossip.agents.evaluation import held_out, mean_parameters, measure
+from nashgossip.agents.measures import held_out, mean_parameters, measure
 from nashgossip.games import Game, Gossip
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 

@@ -9,7 +9,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source, State, blueprints
-from nashgossip.agents.evaluation import privacy_spent
+from nashgossip.agents.measures import privacy_spent
 from nashgossip.agents.models import GradientAccountant
 from nashgossip.agents.models.neural import FlowModel
 from nashgossip.games import Game, PlayerSpec, Privacy, Space, Variable

@@ -23,22 +23,24 @@ from nashgossip.runners import (
     write_audit,
 )
 from nashgossip.runners.audits import audit_batches, audit_lines
-from nashgossip.runners.audits.attacks import (
+from nashgossip.runners.audits.audit import (
     Lens,
     copies,
     density_ratio,
     distances,
+    likelihood_ratio,
     mahalanobis,
     nearest,
     reconstruction,
+    shadow_games,
+    twin,
 )
-from nashgossip.runners.audits.audit import likelihood_ratio, shadow_games, twin
 from nashgossip.runners.audits.findings import Scores, exposure, strength
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.runs import RunDirectoryError
-from nashgossip.runners.storage.formats import FORMAT
+from nashgossip.runners.storage.directory import FORMAT
 from nashgossip.topology import attach_alpha, generate_graph
 
 from ..cli.pictures import no_pictures as no_pictures

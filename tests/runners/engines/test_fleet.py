@@ -17,7 +17,7 @@ from nashgossip.games.fleet import (
     predict_fleet,
     synthetic_fleet,
 )
-from nashgossip.games.fleet.arrays import BLOCK, Blocks, law_of
+from nashgossip.games.fleet.game import BLOCK, Blocks, law_of
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import play
 from nashgossip.runners.engines.fleet import fleet, prediction_schedule

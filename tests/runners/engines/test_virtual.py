@@ -10,7 +10,7 @@ import pytest
 from numpy.typing import NDArray
 
 from nashgossip.agents import ExponentialFamilyModel, Source, State
-from nashgossip.agents.evaluation import mean_parameters
+from nashgossip.agents.measures import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, StepSize, Variable, predict
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Measurements, Observation, play, rounds

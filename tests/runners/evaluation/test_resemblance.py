@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.games.data.columns import Column
-from nashgossip.runners.evaluation.resemblance import Resemblance, resemblance
+from nashgossip.runners.evaluation.examiner import Resemblance, resemblance
 
 COLUMNS = [
     Column(name, name, kind)

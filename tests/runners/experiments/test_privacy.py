@@ -24,8 +24,7 @@ from nashgossip.runners.audits.audit import shadow_games
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.evaluation.costs import privacy_sentence
 from nashgossip.runners.experiments import build_lean_game, summaries
-from nashgossip.runners.experiments.game import answer_here
-from nashgossip.runners.experiments.players import with_new_noise
+from nashgossip.runners.experiments.game import answer_here, with_new_noise
 from nashgossip.runners.reports.run_page import happened
 from nashgossip.runners.runs.records import PLAYER_SCHEMA
 from nashgossip.runners.studies.measures import Played, measured

@@ -16,7 +16,7 @@ from ray import cloudpickle
 from typer.testing import CliRunner
 
 from nashgossip.agents import Blueprint, blueprints
-from nashgossip.agents.evaluation import held_out
+from nashgossip.agents.measures import held_out
 from nashgossip.games import Game, PlayerSpec, predict
 from nashgossip.games.fleet import ARRAY_GRAPHS
 from nashgossip.games.theory import NoClosedFormError, closed_form_of

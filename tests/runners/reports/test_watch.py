@@ -44,8 +44,8 @@ def run(tmp_path: Path) -> Run:
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Looks for news twenty times a second, and stops soon after the end where no page waits for it."""
-    monkeypatch.setattr("nashgossip.runners.reports.live._EVERY", 0.05)
-    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._EVERY", 0.05)
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 0.1)
 
 
 @contextmanager
@@ -92,7 +92,7 @@ def newer(port: int, page: str) -> str:
 
 
 def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 120.0)  # however long the last page takes
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 120.0)  # however long the last page takes
     with watched(run) as port:
         status, headers, page = asked(port)
         assert status == 200
@@ -118,7 +118,7 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
         while not data_of(page)["ended"]:
             page = newer(port, page)
         assert "The outcome is “" in page
-        monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
+        monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 0.1)
 
 
 def test_nothing_else_is_served_and_foreign_names_are_refused(run: Run) -> None:
@@ -165,7 +165,7 @@ def test_a_run_that_is_not_there_yet_is_waited_for(run: Run, tmp_path: Path) -> 
 
 
 def test_a_run_that_does_not_come_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nashgossip.runners.reports.live._PATIENCE", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._PATIENCE", 0.1)
     (tmp_path / "empty").mkdir()
     for name in ("nothing", "empty"):
         result = CliRunner().invoke(app, ["watch", str(tmp_path / name)])

@@ -20,8 +20,8 @@ from upath import UPath
 from nashgossip.runners import RunPath, generate, read_records, read_run, run_path
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.runs import checkpointing
-from nashgossip.runners.storage import CheckpointStore, StorageError, lock
-from nashgossip.runners.storage.mirror import Mirror
+from nashgossip.runners.storage import CheckpointStore, StorageError, directory
+from nashgossip.runners.storage.directory import Mirror
 from nashgossip.runners.storage.paths import is_local, listing, write_whole
 
 
@@ -278,7 +278,7 @@ def test_a_killed_process_loses_what_it_played_since_the_last_copy_alone(
         process.wait(300)
     saved = CheckpointStore(run, "checkpoints").latest()
     assert saved is not None
-    monkeypatch.setattr(lock, "_SILENT_S", 0.1)
+    monkeypatch.setattr(directory, "_SILENT_S", 0.1)
     assert call("resume", url, "--moves", str(saved[0] + 2)).exit_code == 0
     assert call("run", *RING, "--set", f"play.moves={saved[0] + 2}", "--out", str(tmp_path / "whole")).exit_code == 0
     assert read_records(run / "records", "players").equals(read_records(tmp_path / "whole" / "records", "players"))

@@ -20,8 +20,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import PlayerLostError, StartError, StoreError
 from nashgossip.runners.engines.cluster import deployment as cluster_limits
 from nashgossip.runners.engines.cluster.actors import ActorPool, FailurePolicy, ready_of
-from nashgossip.runners.engines.cluster.deployment import PACKING, Layout
-from nashgossip.runners.engines.cluster.errors import Lost, Silent
+from nashgossip.runners.engines.cluster.deployment import PACKING, Layout, Lost, Silent
 from nashgossip.runners.experiments.experiment import dump_experiment
 from nashgossip.runners.experiments.prepare import reading
 from nashgossip.runners.storage import CheckpointStore

@@ -20,7 +20,7 @@ from nashgossip.runners import Deployment, Measurements, Outcome, play
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.cluster import PlayerLostError
 from nashgossip.runners.engines.cluster.deployment import PACKING
-from nashgossip.runners.engines.cluster.supervisor import Counts
+from nashgossip.runners.engines.cluster.play import Counts
 from nashgossip.runners.experiments import prepare as preparing
 from nashgossip.runners.storage import read_journal
 from nashgossip.topology import membership

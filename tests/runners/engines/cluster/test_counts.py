@@ -6,7 +6,7 @@ import pytest
 
 from nashgossip.agents.actors import Report
 from nashgossip.agents.measures import PlayerView
-from nashgossip.runners.engines.cluster.supervisor import Counts
+from nashgossip.runners.engines.cluster.play import Counts
 
 
 def report(moves: Mapping[str, int], sent: int = 0, undelivered: int = 0) -> Report:

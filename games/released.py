@@ -319,5 +319,6 @@ def total_variation_law(shift: Array, covariance: Array) -> tuple[float, float]:
     mean = np.where(sigma > 0, folded, np.abs(shift)).sum() / 2
     values, vectors = np.linalg.eigh(covariance)
     normal = np.random.default_rng(0).standard_normal((_DRAWS, len(sigma)))
-    drawn = shift + normal @ (vectors * np.sqrt(np.maximum(values, 0.0))).T
+    # The symmetric root: unlike the eigenvectors, whose signs differ between processors, it is unique.
+    drawn = shift + normal @ (vectors * np.sqrt(np.maximum(values, 0.0))) @ vectors.T
     return float(mean), float((np.abs(drawn).sum(axis=1) / 2).std())

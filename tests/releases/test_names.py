@@ -240,7 +240,9 @@ class TestResults:
         assert game.space(0).names == ("d", "e", "f")
         forecast = games.forecast_tables(game, 12)
         expected, error = forecast.total_variation(0, forecast.tables[0])
-        assert (round(expected, 6), round(error, 6)) == (0.029167, 0.008699)
+        assert round(expected, 6) == 0.029167
+        # Two deviations of 10,000 draws each differ by a standard error of 1 %.
+        assert error == pytest.approx(0.008699, rel=3 * 0.01)
         outcome = runners.play(game, moves=2, keep_states=True)
         assert outcome.states[0]["model"]["table"].sum() == pytest.approx(1.0)
 

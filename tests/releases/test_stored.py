@@ -108,7 +108,15 @@ def require_same(found, expected):
         one, other = (read_records(records, table) for records in (found, expected))
         for name in ("time", "player", "moves", "error", "regret", "error_rms", "nash_gap", "accepted", "held_out"):
             if name in one.column_names:
-                np.testing.assert_array_equal(one[name].to_numpy(), other[name].to_numpy(), err_msg=f"{table}.{name}")
+                require_same_column(one[name], other[name], f"{table}.{name}")
+
+
+def require_same_column(found, expected, name):
+    """Equal but for rounding: the archives come from another processor, whose linear algebra rounds otherwise."""
+    if pa.types.is_floating(found.type):
+        np.testing.assert_allclose(found.to_numpy(), expected.to_numpy(), rtol=1e-12, atol=1e-15, err_msg=name)
+    else:
+        assert found.to_pylist() == expected.to_pylist(), name
 
 
 @pytest.mark.parametrize("name", KILLED)
@@ -203,7 +211,7 @@ def test_a_study_goes_on(stored, tmp_path):
     code, said = invoke("study", study, "--jobs", 1)
     assert (code, "2 are finished already" in said) == (0, True), said
     for column in ("seed", "equilibrium_error_rms", "nash_gap_max", "messages"):
-        assert read_study(study).table[column].equals(whole.table[column])
+        require_same_column(read_study(study).table[column], whole.table[column], column)
     assert format_of(study) == FORMAT
     code, _ = invoke("report", stored / "study", "--out", tmp_path / "page.html")
     assert (code, "<svg" in (tmp_path / "page.html").read_text("utf-8")) == (0, True)

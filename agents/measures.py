@@ -1,4 +1,7 @@
-"""What is measured of a player: figures, counts, samples, scores and regret. None of it changes how it plays on."""
+"""What is measured of a player: figures, counts, samples, regret and scores. None of it changes how it plays on.
+
+A new figure is one entry in `MEASURES`.
+"""
 
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -29,6 +32,154 @@ from .models.protocol import (
 )
 from .player import Player
 
+# --- figures ----------------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Measure:
+    """A figure that each player is asked for at measurements.
+
+    Each entry of `MEASURES` has a column in the table `measurements` and in `players.json`, a panel and a column in
+    reports, and a name in trackers, and studies can ask for it.
+
+    Arguments:
+        name: of its column.
+        meaning: what it is, in a few words.
+        read: how a player answers; None where it does not apply. It changes nothing about how the player plays on.
+        unit: of its value; empty for a plain number.
+    """
+
+    name: str
+    meaning: str
+    read: Callable[[Player], float | None]
+    unit: str = ""
+
+    @property
+    def title(self) -> str:
+        """Its meaning with the unit."""
+        return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
+
+
+def held_out(player: Player) -> float | None:
+    """Mean log-density of the private holdout under the player's model, in nats a row.
+
+    None without holdout, for a model that has no log-density (on the boundary there is none either), and while the
+    model knows nothing.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    if not player.ready or not player.spec.holdout:
+        return None
+    with _failures(player, "log_density"):
+        return _mean_log_density(player.model, player.spec.holdout)
+
+
+MEASURES: Final = (Measure("held_out", "held-out log-density", held_out, "nats a row"),)
+"""The figures, in the order of their columns."""
+
+
+def figures(player: Player) -> dict[str, float | None]:
+    """The answers of one player to all of `MEASURES`, by name.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    return {measure.name: measure.read(player) for measure in MEASURES}
+
+
+# --- counts, at every observation -------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, eq=False)
+class PlayerView:
+    """The counts and mean parameters of one player at an observation.
+
+    Arguments:
+        moves: moves made.
+        mean: mean parameters, `[size]`, or None; of no account while the player is absent from the graph in force.
+        received: what became of messages that fitted: `accepted`, `duplicate`, `outdated`, `replaced`.
+        rejected: refused messages by reason.
+        staleness: mean age of the messages held, in the player's moves.
+        bytes: of the messages that it has sent and that have arrived, where the engine counts them by player.
+        shares: of a player with a defence, each neighbour's share of what its last move learned from.
+        privacy: what it has spent of its budget of privacy; None for a player without.
+        heard: a log of its moves since the last observation with what they learned from, see `take_moves`;
+            None where the engine does not tell.
+        name: the player, in the report of an actor; elsewhere the position of a view says whose it is.
+        sent: the number of the messages of `bytes`, in the report of an actor.
+    """
+
+    moves: int
+    mean: NDArray[np.float64] | None
+    received: Mapping[str, int]
+    rejected: Mapping[str, int]
+    staleness: float
+    bytes: int | None = None
+    shares: Mapping[Hashable, float] | None = None
+    privacy: PrivacySpent | None = None
+    heard: NDArray[np.int32] | None = None
+    name: Hashable = None
+    sent: int = 0
+    letters = old_member("received")
+
+
+def mean_parameters(player: Player) -> NDArray[np.float64] | None:
+    """Mean parameters of the player's model, `[size]`; None where no prediction is compared with them.
+
+    That is so for a model that has none, and for families whose rows may lack variables, except joint tables.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    partial_family = isinstance(getattr(player.model, "family", None), PartialFamily)
+    if partial_family and not isinstance(player.model, Tabulated):
+        return None
+    try:  # not `_failures`, which takes longer than the rest
+        mean: NDArray[np.float64] | None = getattr(player.model, "mean_parameters", None)
+    except Exception as error:
+        raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
+    return mean
+
+
+def view_player(player: Player, mean: Callable[[Player], NDArray[np.float64] | None] = mean_parameters) -> PlayerView:
+    """Observes a player in this process.
+
+    Arguments:
+        player: the player; its log of moves is taken.
+        mean: reads the mean parameters, where a model may be at work.
+    """
+    return PlayerView(
+        player.moves,
+        mean(player),
+        player.mailbox.counts.copy(),
+        dict(player.rejected),
+        player.mailbox.staleness(player.moves),
+        shares=shares(player),
+        privacy=privacy_spent(player),
+        heard=take_moves(player),
+    )
+
+
+def shares(player: Player) -> Mapping[Hashable, float] | None:
+    """Each neighbour's share of what the last move learned from; None for a player without a defence.
+
+    The rest was the share of the private rows.
+    """
+    return None if player.defence is None else dict(player.defence.shares)
+
+
+def privacy_spent(player: Player) -> PrivacySpent | None:
+    """What the player has spent of its budget of privacy; None for one without a budget."""
+    accountant = accountant_of(player.model)
+    return None if accountant is None else accountant.spent()
+
+
+def spending(player: Player) -> State:
+    """Plain values that change with every look at private rows; empty for a player without a budget of privacy."""
+    accountant = accountant_of(player.model)
+    return {} if accountant is None else accountant.state()
+
 
 def take_moves(player: Player) -> NDArray[np.int32]:
     """What the player learned from since it was last asked, `[moves, 3 + heard]`; see `games.theory.replay.MoveLog`."""
@@ -36,6 +187,24 @@ def take_moves(player: Player) -> NDArray[np.int32]:
     for _ in range(count):  # a move may add another one at this moment
         player.log.popleft()
     return rows[:count]
+
+
+# --- samples ----------------------------------------------------------------------------------------------------------
+
+
+def measure(player: Player, n: int) -> Batch | None:
+    """n rows that the player's model generates, from a stream of their own; None while it knows nothing.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    if not player.ready:
+        return None
+    rows: Batch = Request(player.name, player.moves, player.model, "generate", n, player.streams["measure"]).answer()
+    return rows
+
+
+# --- regret -----------------------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,99 +228,6 @@ class RegretEstimate:
     def interval(self) -> tuple[float, float]:
         """The central 95 % confidence interval of the gain."""
         return self.gain - 1.96 * self.error, self.gain + 1.96 * self.error
-
-
-@dataclass(frozen=True, slots=True)
-class Scores:
-    """Figures of one player on test rows; None where one does not apply.
-
-    Arguments:
-        accuracy: share of rows whose class it tells.
-        auc: area under the curve of its p(c = 1), the probability that it ranks a row of class 1 above one of class 0;
-            None unless there are two classes, both among the rows.
-        log_class: mean log-probability that it gives to the true class, in nats a row; −∞ where one is 0.
-        log_density: mean log-density of what it is shown and the class if it models it, in nats a row, over at most
-            1,000 rows spread evenly, or 300 texts.
-        bits_per_byte: what it would need to store these texts.
-        untouched: the same of its model before it learned anything, at the first measurement; None for one that then
-            knows nothing.
-        by_part: `accuracy` on each batch of the test rows, where they come in several.
-        by_byte: of models of texts, how they predict each byte of them, see `HasByteDensity`.
-    """
-
-    accuracy: float | None = None
-    auc: float | None = None
-    log_class: float | None = None
-    log_density: float | None = None
-    bits_per_byte: float | None = None
-    untouched: float | None = None
-    by_part: tuple[float, ...] = field(default=(), repr=False, compare=False)
-    by_byte: NDArray[np.float32] | None = field(default=None, repr=False, compare=False)
-
-
-def measure(player: Player, n: int) -> Batch | None:
-    """n rows that the player's model generates, from a stream of their own; None while it knows nothing.
-
-    Raises:
-        ModelError: the model failed.
-    """
-    if not player.ready:
-        return None
-    rows: Batch = Request(player.name, player.moves, player.model, "generate", n, player.streams["measure"]).answer()
-    return rows
-
-
-def mean_parameters(player: Player) -> NDArray[np.float64] | None:
-    """Mean parameters of the player's model, `[size]`; None where no prediction is compared with them.
-
-    That is so for a model that has none, and for families whose rows may lack variables, except joint tables.
-
-    Raises:
-        ModelError: the model failed.
-    """
-    partial_family = isinstance(getattr(player.model, "family", None), PartialFamily)
-    if partial_family and not isinstance(player.model, Tabulated):
-        return None
-    try:  # not `_failures`, which takes longer than the rest
-        mean: NDArray[np.float64] | None = getattr(player.model, "mean_parameters", None)
-    except Exception as error:
-        raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
-    return mean
-
-
-def held_out(player: Player) -> float | None:
-    """Mean log-density of the private holdout under the player's model, in nats a row.
-
-    None without holdout, for a model that has no log-density (on the boundary there is none either), and while the
-    model knows nothing.
-
-    Raises:
-        ModelError: the model failed.
-    """
-    if not player.ready or not player.spec.holdout:
-        return None
-    with _failures(player, "log_density"):
-        return _mean_log_density(player.model, player.spec.holdout)
-
-
-def shares(player: Player) -> Mapping[Hashable, float] | None:
-    """Each neighbour's share of what the last move learned from; None for a player without a defence.
-
-    The rest was the share of the private rows.
-    """
-    return None if player.defence is None else dict(player.defence.shares)
-
-
-def privacy_spent(player: Player) -> PrivacySpent | None:
-    """What the player has spent of its budget of privacy; None for one without a budget."""
-    accountant = accountant_of(player.model)
-    return None if accountant is None else accountant.spent()
-
-
-def spending(player: Player) -> State:
-    """Plain values that change with every look at private rows; empty for a player without a budget of privacy."""
-    accountant = accountant_of(player.model)
-    return {} if accountant is None else accountant.state()
 
 
 def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:
@@ -236,6 +312,10 @@ def gain_of_clone(
     return RegretEstimate(gain, float(np.sqrt(variance))) if np.isfinite(gain) else None
 
 
+_FEWEST = 4
+"""Rows of a source that can be cut into two halves."""
+
+
 def _joined(sources: Sequence[Source]) -> Sequence[Source]:
     """Joins sources whose rows have equal weight, if any is too small: a memory may hold few rows of a message."""
     if all(source.own or len(source.batch) >= _FEWEST for source in sources):
@@ -248,6 +328,37 @@ def _joined(sources: Sequence[Source]) -> Sequence[Source]:
         Source(Batch.concatenate([s.batch for s in group]), sum(s.weight for s in group), own)
         for (_, own, _), group in groups.items()
     ]
+
+
+# --- scores on test rows ----------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, slots=True)
+class Scores:
+    """Figures of one player on test rows; None where one does not apply.
+
+    Arguments:
+        accuracy: share of rows whose class it tells.
+        auc: area under the curve of its p(c = 1), the probability that it ranks a row of class 1 above one of class 0;
+            None unless there are two classes, both among the rows.
+        log_class: mean log-probability that it gives to the true class, in nats a row; −∞ where one is 0.
+        log_density: mean log-density of what it is shown and the class if it models it, in nats a row, over at most
+            1,000 rows spread evenly, or 300 texts.
+        bits_per_byte: what it would need to store these texts.
+        untouched: the same of its model before it learned anything, at the first measurement; None for one that then
+            knows nothing.
+        by_part: `accuracy` on each batch of the test rows, where they come in several.
+        by_byte: of models of texts, how they predict each byte of them, see `HasByteDensity`.
+    """
+
+    accuracy: float | None = None
+    auc: float | None = None
+    log_class: float | None = None
+    log_density: float | None = None
+    bits_per_byte: float | None = None
+    untouched: float | None = None
+    by_part: tuple[float, ...] = field(default=(), repr=False, compare=False)
+    by_byte: NDArray[np.float32] | None = field(default=None, repr=False, compare=False)
 
 
 def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:
@@ -270,9 +381,6 @@ def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores |
         except ValueError:  # it has learned nothing yet
             return scores
 
-
-_FEWEST = 4
-"""Rows of a source that can be cut into two halves."""
 
 _MOST_DENSITIES = 1000
 
@@ -345,25 +453,6 @@ def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
     )
 
 
-def _mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
-    """In nats a row; None for a model that has none, or has none there."""
-    if not isinstance(model, HasLogDensity):
-        return None
-    try:
-        return float(cast("HasLogDensity", model).log_density(rows).mean())
-    except BoundaryError:
-        return None
-
-
-@contextmanager
-def _failures(player: Player, method: str) -> Iterator[None]:
-    """Names player and move in what the model raises."""
-    try:
-        yield
-    except Exception as error:
-        raise ModelError.of(player.name, player.moves, method, error) from error
-
-
 def bits_per_byte(logs: NDArray[Any]) -> float:
     """−log₂ p of all texts ÷ their bytes: what the model would need to store them. Comparable whatever the tokenizer.
 
@@ -400,91 +489,20 @@ def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
     return float(-mean.sum() / np.log(2) / max(1, finite[:, :-1].sum()))
 
 
-@dataclass(frozen=True)
-class Measure:
-    """A figure that each player is asked for at measurements.
-
-    One entry in `MEASURES` is all that a new figure needs. It then has a column in the tables `measurements` and in
-    `players.json`, a panel and a column in reports, a name in trackers, and studies can ask for it.
-
-    Arguments:
-        name: of its column.
-        meaning: what it is, in a few words.
-        read: how a player answers; None where it does not apply. It changes nothing about how the player plays on.
-        unit: of its value; empty for a plain number.
-    """
-
-    name: str
-    meaning: str
-    read: Callable[[Player], float | None]
-    unit: str = ""
-
-    @property
-    def title(self) -> str:
-        """Its meaning with the unit."""
-        return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
+def _mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
+    """In nats a row; None for a model that has none, or has none there."""
+    if not isinstance(model, HasLogDensity):
+        return None
+    try:
+        return float(cast("HasLogDensity", model).log_density(rows).mean())
+    except BoundaryError:
+        return None
 
 
-MEASURES: Final = (Measure("held_out", "held-out log-density", held_out, "nats a row"),)
-"""The figures, in the order of their columns."""
-
-
-def figures(player: Player) -> dict[str, float | None]:
-    """The answers of one player to all of `MEASURES`, by name.
-
-    Raises:
-        ModelError: the model failed.
-    """
-    return {measure.name: measure.read(player) for measure in MEASURES}
-
-
-@dataclass(frozen=True, eq=False)
-class PlayerView:
-    """The counts and mean parameters of one player at an observation.
-
-    Arguments:
-        moves: moves made.
-        mean: mean parameters, `[size]`, or None; of no account while the player is absent from the graph in force.
-        received: what became of messages that fitted: `accepted`, `duplicate`, `outdated`, `replaced`.
-        rejected: refused messages by reason.
-        staleness: mean age of the messages held, in the player's moves.
-        bytes: of the messages that it has sent and that have arrived, where the engine counts them by player.
-        shares: of a player with a defence, each neighbour's share of what its last move learned from.
-        privacy: what it has spent of its budget of privacy; None for a player without.
-        heard: a log of its moves since the last observation with what they learned from, see `take_moves`;
-            None where the engine does not tell.
-        name: the player, in the report of an actor; elsewhere the position of a view says whose it is.
-        sent: the number of the messages of `bytes`, in the report of an actor.
-    """
-
-    moves: int
-    mean: NDArray[np.float64] | None
-    received: Mapping[str, int]
-    rejected: Mapping[str, int]
-    staleness: float
-    bytes: int | None = None
-    shares: Mapping[Hashable, float] | None = None
-    privacy: PrivacySpent | None = None
-    heard: NDArray[np.int32] | None = None
-    name: Hashable = None
-    sent: int = 0
-    letters = old_member("received")
-
-
-def view_player(player: Player, mean: Callable[[Player], NDArray[np.float64] | None] = mean_parameters) -> PlayerView:
-    """Observes a player in this process.
-
-    Arguments:
-        player: the player; its log of moves is taken.
-        mean: reads the mean parameters, where a model may be at work.
-    """
-    return PlayerView(
-        player.moves,
-        mean(player),
-        player.mailbox.counts.copy(),
-        dict(player.rejected),
-        player.mailbox.staleness(player.moves),
-        shares=shares(player),
-        privacy=privacy_spent(player),
-        heard=take_moves(player),
-    )
+@contextmanager
+def _failures(player: Player, method: str) -> Iterator[None]:
+    """Names player and move in what the model raises."""
+    try:
+        yield
+    except Exception as error:
+        raise ModelError.of(player.name, player.moves, method, error) from error

@@ -1,15 +1,4 @@
-"""Exponential families as arrays, in rounds or on Poisson clocks.
-
-Three facts make this as exact as one event after the other:
-
-- N clocks of rate 1 are one clock of rate N, each of whose ticks belongs to a player drawn at random. In a slice of
-  time of length h it ticks Poisson(N h) times, at moments that are uniform and independent. So all moves of a slice can
-  be drawn at once, before any is made.
-- A listener learns nothing from a message but the mean of φ over its rows. Given the sender's μ, the law of this mean
-  is known (`games.fleet.game.law_of`). So one draw of it stands for the message, whatever its number of rows.
-- Which message a move reads depends on moments alone, not on what messages say. So it is known from the start which
-  moves need each other, and all that do not can be made at once, as operations on whole arrays.
-"""
+"""Exponential families as arrays, in rounds or on Poisson clocks."""
 
 import time as wall
 from collections import deque
@@ -31,11 +20,16 @@ from ...games.theory.prediction import Schedule
 from ...topology.old_names import takes_old
 from .observation import Measurements, Observation, PlayerArrays
 
-_NOISE, _MEASURE = 0, 4
-"""Random streams: of what players publish, and of rows for measurement. `Clocks` has those between."""
+Ints: TypeAlias = NDArray[np.int64]
+
+_NOISE, _CLOCK_NOISE, _EVENTS, _MEASURE = 0, 1, 2, 4
+"""Random streams: of what players publish in rounds and on clocks, of clocks and losses, of rows for measurement."""
 
 _MEASURED = 1000
 """Most players who are asked for rows and held-out density."""
+
+_ROUNDING = 1e-6
+"""Tolerance of times, so that the rounding of a multiple of the slice length does not add a slice."""
 
 
 @takes_old(looks="measurements")
@@ -101,7 +95,7 @@ def fleet(
         began, due, last = wall.perf_counter(), 0.0, False
         while not last:
             state.play(min(due, moves))
-            first, last = due == 0, state.time >= moves - ROUNDING
+            first, last = due == 0, state.time >= moves - _ROUNDING
             mean = state.mean.copy()
             close = first or last
             measured = _measured(game, arrays.family, mean, rows, rng, last=last) if close else {}
@@ -115,7 +109,7 @@ def fleet(
                 mean_parameters=mean,
                 **measured,
             )
-            while due <= state.time + ROUNDING:
+            while due <= state.time + _ROUNDING:
                 due += every
 
 
@@ -176,6 +170,9 @@ def fleet_schedule(game: Game | FleetGame) -> FleetSchedule:
 def prediction_schedule(game: Game, schedule: FleetSchedule) -> Schedule:
     """What predictions must know of a schedule."""
     return schedule.played({sum(i != p for i in game.graph.succ[p]) for p in game.players})
+
+
+# --- in rounds --------------------------------------------------------------------------------------------------------
 
 
 @final
@@ -260,7 +257,7 @@ class Rounds:
             response += noise
         else:
             batches = np.empty((heard.nnz, self.mean.shape[1]), self._dtype)
-            self._law(self.mean[heard.indices], batch_sizes(self._game, heard.indices), rng, batches)
+            self._law(self.mean[heard.indices], _batch_sizes(self._game, heard.indices), rng, batches)
             columns = np.arange(heard.nnz, dtype=heard.indices.dtype)  # one for each edge instead of each speaker
             response = type(heard)((heard.data, columns, heard.indptr), shape=(heard.shape[0], heard.nnz)) @ batches
         self._next[rows] = self.mean[rows]
@@ -278,20 +275,19 @@ class Rounds:
         mean[rows] += response
 
     def _publish(self, number: int, rows: slice, out: NDArray[Any]) -> None:
-        self._law(self.mean[rows], batch_sizes(self._game, rows), self._rngs[number], out[rows])
+        self._law(self.mean[rows], _batch_sizes(self._game, rows), self._rngs[number], out[rows])
 
 
-Ints: TypeAlias = NDArray[np.int64]
+def _batch_sizes(game: FleetGame, players: Any) -> Any:
+    """Rows in a batch of each of these players; one number if it is the same for all."""
+    return game.samples if np.ndim(game.samples) == 0 else np.asarray(game.samples)[players]
 
-_CLOCK_NOISE, _EVENTS = 1, 2
-"""Random streams: of what players publish, and of clocks and losses."""
+
+# --- on Poisson clocks ------------------------------------------------------------------------------------------------
 
 _SLICE = 0.25
 """Longest slice, in moves per player. A longer one has larger arrays, but longer chains of moves that need each other.
 """
-
-ROUNDING = 1e-6
-"""Tolerance of times, so that the rounding of a multiple of the slice length does not add a slice."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -349,6 +345,16 @@ class Deliveries:
 @final
 class Clocks:
     """The state of a fleet on Poisson clocks of rate 1, one for each player.
+
+    All events come in their order, without a queue. Three facts make this as exact as one event after the other:
+
+    - N clocks of rate 1 are one clock of rate N, each of whose ticks belongs to a player drawn at random. In a slice of
+      time of length h it ticks Poisson(N h) times, at moments that are uniform and independent. So all moves of a slice
+      can be drawn at once, before any is made.
+    - A listener learns nothing from a message but the mean of φ over its rows. Given the sender's μ, the law of this
+      mean is known (`law_of`). So one draw of it stands for the message, whatever its number of rows.
+    - Which message a move reads depends on moments alone, not on what messages say. So it is known from the start which
+      moves need each other, and all that do not can be made at once, as operations on whole arrays.
 
     Time is cut into slices, which are no step size: slices of any length play the same game. A constant delay is a
     whole number of them, so that what is published at some moment of a slice arrives at the same moment of a later one.
@@ -411,7 +417,7 @@ class Clocks:
 
     def play(self, until: float) -> None:
         """Plays slices up to the first that ends at `until` or later."""
-        while self.time < until - ROUNDING:
+        while self.time < until - _ROUNDING:
             if self._opening is not None and self._slices >= self._lag:  # said at time 0, it arrives now
                 self._hold(self._opening)
                 self._opening = None
@@ -433,7 +439,7 @@ class Clocks:
         """What moves of these players will publish, and which of it gets through. The values come as players move."""
         move, channel, schedule = np.arange(len(player)), player, self._schedule
         if self._by_edge:
-            places, ends = ranges(self._out_starts[player], self._out_starts[player + 1])
+            places, ends = _ranges(self._out_starts[player], self._out_starts[player + 1])
             counts = np.diff(ends)
             move = np.repeat(move, counts)
             if schedule.fan_out is not None and (counts > schedule.fan_out).any():
@@ -459,7 +465,7 @@ class Clocks:
         Of each neighbour a move reads what has arrived last: in this slice before its moment, or else what was held
         when the slice began.
         """
-        edges, ends = ranges(self._in_starts[player], self._in_starts[player + 1])
+        edges, ends = _ranges(self._in_starts[player], self._in_starts[player + 1])
         channel = edges if self._by_edge else self._speakers[edges].astype(np.int64)
         delivery = np.full(len(edges), -1, np.int64)
         if arriving is not None:
@@ -477,7 +483,7 @@ class Clocks:
             total = own + sums[ends[1:]] - sums[ends[:-1]]
         for low, high in pairwise(bounds):  # a level reads only what lower ones have published
             moves = order[low:high]
-            picked, starts = ranges(ends[moves], ends[moves + 1])
+            picked, starts = _ranges(ends[moves], ends[moves + 1])
             mean = self._read(weights[picked], channel[picked], delivery[picked], starts, arriving)
             self._step(player[moves], mean, own[moves], None if total is None else total[moves])
             self._publish(published, moves, player[moves], mean)
@@ -532,14 +538,14 @@ class Clocks:
         """Draws what these moves publish, from the law of a sample mean; `mean` `[moves, d]` is their players' μ."""
         where, source = moves, np.arange(len(moves))
         if self._schedule.fresh:  # a row for each delivery instead of one for each move
-            where, ends = ranges(*(np.searchsorted(published.move, moves, side=side) for side in ("left", "right")))
+            where, ends = _ranges(*(np.searchsorted(published.move, moves, side=side) for side in ("left", "right")))
             source = np.repeat(source, np.diff(ends))
         rngs = self._streams.upto(len(where))  # one for each block, so that the number of threads changes no draw
 
         def draw(number: int, rows: slice) -> None:
             part = np.empty((rows.stop - rows.start, mean.shape[1]), self._dtype)
             chosen = source[rows]
-            self._law(mean[chosen], batch_sizes(self._game, players[chosen]), rngs[number], part)
+            self._law(mean[chosen], _batch_sizes(self._game, players[chosen]), rngs[number], part)
             published.values[where[rows]] = part
 
         self._blocks.run(len(where), draw)
@@ -553,15 +559,10 @@ class Clocks:
         self.messages += int(counts.sum() if self._by_edge else (counts * self._listeners[channel]).sum())
 
 
-def batch_sizes(game: FleetGame, players: Any) -> Any:
-    """Rows in a batch of each of these players; one number if it is the same for all."""
-    return game.samples if np.ndim(game.samples) == 0 else np.asarray(game.samples)[players]
-
-
-def ranges(low: Ints, high: Ints) -> tuple[Ints, Ints]:
+def _ranges(low: Ints, high: Ints) -> tuple[Ints, Ints]:
     """All numbers from `low[k]` to below `high[k]`, one range after the other, and where each begins and ends there.
 
-    >>> ranges(np.array([2, 0]), np.array([5, 2]))
+    >>> _ranges(np.array([2, 0]), np.array([5, 2]))
     (array([2, 3, 4, 0, 1]), array([0, 3, 5]))
     """
     ends = np.zeros(len(low) + 1, np.int64)

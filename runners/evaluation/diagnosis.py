@@ -1,4 +1,8 @@
-"""How a run ended, in one word with its reasons, and which ways of failing it shows."""
+"""How a run ended, in one word with its reasons, and which ways of failing it shows.
+
+`diagnose` reads the trace into series of arrays (`Evidence`). Tests on these series name the outcome, and others find
+the signatures: known ways of failing, each with a remedy.
+"""
 
 import math
 from collections import Counter
@@ -15,13 +19,178 @@ from scipy.sparse import csr_array
 from ...games import BoundaryError, FleetGame, Game, GameError, Prediction, predict
 from ...games.game import unreached_players
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ...games.theory.prediction import Schedule, floor_limits
+from ...games.theory.prediction import Schedule, floor_limits, mode_rates
 from ...topology import UnanchoredError, listening_matrix, self_weights, validate
 from ...topology.graph import names_of
 from ..engines.observation import LazySequence, PlayerArrays
 from .comparison import FALSE_ALARMS, Array, Comparison, SenderScores, compare, critical, fit, measured_slope
 from .costs import has_hostile
 from .monitor import Record, average
+
+OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "budget reached")
+"""The names of outcomes, in the order in which they are tested."""
+
+UNSTABLE = "oscillation or divergence"
+POOR_DATA = "poor synthetic data"
+LAGGING = "lagging player"
+BOTTLENECK = "communication bottleneck"
+MISLEADING = "misleading sender"
+
+SIGNATURES = (UNSTABLE, POOR_DATA, LAGGING, BOTTLENECK, MISLEADING)
+"""The names of signatures."""
+
+
+@dataclass(frozen=True)
+class Signature:
+    """A way of failing that a run shows.
+
+    Arguments:
+        name: one of `SIGNATURES`.
+        sentence: what was seen, with numbers.
+        remedy: what to do.
+        players: those concerned; empty for all.
+    """
+
+    name: str
+    sentence: str
+    remedy: str
+    players: tuple[Hashable, ...] = ()
+
+
+@dataclass(frozen=True)
+class Diagnosis:
+    """How a run ended.
+
+    Arguments:
+        outcome: one of `OUTCOMES`.
+        reasons: sentences that say what was tested, with the numbers.
+        signatures: the ways of failing that were recognised.
+        comparisons: rate and floor beside their predictions; their sentences are among the reasons too.
+        senders: how well each player's messages fit what its model should say; None where that is not known.
+        stationary: whether the players had stopped changing, be it at the equilibrium or not.
+    """
+
+    outcome: str
+    reasons: tuple[str, ...]
+    signatures: tuple[Signature, ...] = ()
+    comparisons: tuple[Comparison, ...] = ()
+    senders: SenderScores | None = None
+    stationary: bool = False
+
+
+def diagnose(
+    game: Game | FleetGame,
+    trace: Sequence[Record],
+    prediction: Prediction,
+    *,
+    significance: float = 1e-3,
+    tolerance: float = 0.2,
+    before: float = 0.0,
+    senders: SenderScores | None = None,
+    measured: bool = False,
+) -> Diagnosis:
+    """Names how a run ended, from its trace alone; of a game of arrays, from the error of all players together.
+
+    Arguments:
+        trace: records of the run, evenly spaced; at least one.
+        significance: probability with which one test may raise a false alarm.
+        tolerance: by how much the root mean square error may exceed the predicted floor besides its standard error:
+            the floor is an expansion in 1/n around the equilibrium, not exact.
+        before: for how long the players had played when the trace began, if it is not that of a whole run.
+        senders: whose messages are not what their models generate, where that is known.
+        measured: whether the records are those of measurements, which may be few however long the run was.
+
+    Raises:
+        ValueError: no records, or a parameter outside (0, 1).
+    """
+    if not trace:
+        raise ValueError("the trace has no records, expected at least one")
+    for name, value in (("significance", significance), ("tolerance", tolerance)):
+        if not 0 < value < 1:
+            raise ValueError(f"{name} is {value}, expected above 0 and below 1")
+    run = _gather(game, trace, prediction)
+    settled, still, why = _settled(run, significance, tolerance, measured=measured)
+    swinging = None if settled else _oscillating(run, significance, tolerance)
+    growing = _diverging(run, significance, tolerance)
+    tests = (
+        ("diverging", growing),
+        ("stalled", _stalled(run, significance)),
+        ("collapsing", _collapsing(run, tolerance)),
+        ("oscillating", swinging),
+        ("converged", why if settled else None),
+    )
+    outcome, reason = next(((name, text) for name, text in tests if text is not None), ("budget reached", why))
+    movement = growing or swinging
+    signatures = _signatures(run, movement=movement, settled=settled, significance=significance, tolerance=tolerance)
+    if senders is not None and senders.accused:
+        signatures += (_misleading(senders, game.players),)
+    comparisons = _comparisons(game, trace, prediction, significance, before)
+    return Diagnosis(outcome, (reason, *(c.sentence for c in comparisons)), signatures, comparisons, senders, still)
+
+
+_WIDER = 2.0
+"""Factor by which the variance of what black boxes generate must have changed to be named."""
+
+
+def judge_variety(diagnosis: Diagnosis, game: Game, varieties: Sequence[float]) -> Diagnosis:
+    """Names how black boxes ended whose parameters are unknown, by the variety of what they generate.
+
+    Arguments:
+        diagnosis: that of the records.
+        varieties: variance of generated rows ÷ that of real rows, mean of the players, at each measurement.
+    """
+    black_boxes = all(game.specs[player].family is None for player in game.players)
+    if diagnosis.outcome != "budget reached" or not black_boxes or len(varieties) < 2:
+        return diagnosis
+    first, last = varieties[0], varieties[-1]
+    lost = _unreached_by_real_data(game)
+    if last > _WIDER * max(first, 1.0):
+        outcome = "diverging"
+    elif last < min(first, 1.0) / _WIDER and lost:
+        outcome = "collapsing"
+    else:
+        return diagnosis
+    why = (
+        f"what the players generate had {first:.3g} times the variance of real rows at first, and has {last:.3g} times "
+        "it now"
+    )
+    return replace(diagnosis, outcome=outcome, reasons=(why, *diagnosis.reasons))
+
+
+_HONEST = "; the prediction is of the honest game, in which everybody keeps to the rules"
+
+
+def _comparisons(
+    game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction, significance: float, before: float
+) -> tuple[Comparison, ...]:
+    together = [record.without_players() for record in trace]
+    times, errors = np.array([r.time for r in together]), [r.error_rms for r in together]
+    squares = None if any(e is None for e in errors) else np.array(errors, np.float64) ** 2
+    amplitudes = [r.amplitude for r in together]
+    comparisons = compare(times, squares, amplitudes, prediction, significance=significance, before=before)
+    if isinstance(game, Game) and prediction.replay is None:
+        comparisons = tuple(_within_limits(c, game, prediction) for c in comparisons)
+    if not has_hostile(game):
+        return comparisons
+    return tuple(replace(c, sentence=c.sentence + _HONEST) if c.verdict == "disagrees" else c for c in comparisons)
+
+
+def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -> Comparison:
+    """Does not hold an asynchronous run to a floor for instant delivery where what its moves heard is not known."""
+    if comparison.figure != "floor" or comparison.verdict != "disagrees" or prediction.schedule.clock == "rounds":
+        return comparison
+    limits = floor_limits(game)
+    if limits is None or not limits[0] <= comparison.measured <= limits[1]:
+        return comparison
+    sentence = (
+        f"floor: measured {comparison.measured:.4g}, predicted {comparison.predicted:.4g} if messages arrive at once; "
+        "not compared: it is not known what each move learned from, and delays can make the floor anything from "
+        f"{limits[0]:.4g} to {limits[1]:.4g}"
+    )
+    return replace(comparison, verdict="not compared", sentence=sentence)
+
+
+# --- the evidence -----------------------------------------------------------------------------------------------------
 
 _MOST_VALUES = 20_000_000
 """Records × players × statistics to which a trace is thinned."""
@@ -102,7 +271,7 @@ class Evidence:
         return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
 
 
-def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
+def _gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
     """The evidence of a trace. Records are thinned evenly to a bounded size, players of huge games left out."""
     floors, slowest = prediction.floors, prediction.asymptotic_rate
     if isinstance(game, FleetGame):
@@ -142,7 +311,7 @@ def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Predicti
         means=means,
         closed_form=closed_form,
         ideal=ideal,
-        lost=unreached_by_real_data(game),
+        lost=_unreached_by_real_data(game),
     )
 
 
@@ -203,7 +372,7 @@ def _declared_theory(
     return closed_form, predict(declared, lossless, closed_form=closed_form)
 
 
-def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
+def _unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
     """Players that no real data reaches."""
     if game.anchored:
         return ()
@@ -214,49 +383,235 @@ def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
     return unreached_players(game)
 
 
-MISLEADING = "misleading sender"
+# --- outcomes ---------------------------------------------------------------------------------------------------------
 
-SIGNATURES = (
-    "oscillation or divergence",
-    "poor synthetic data",
-    "lagging player",
-    "communication bottleneck",
-    MISLEADING,
-)
-"""The names of signatures."""
+_FAR_BELOW = 10.0
+"""Without a known floor, the factor by which the squared error, and with it the Nash gap, must have fallen."""
 
 
-@dataclass(frozen=True)
-class Signature:
-    """A way of failing that a run shows.
+def _settled(run: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
+    """Whether the squared error agrees with the floor, whether it has no trend any more, and what was tested."""
+    if run.lost:
+        return False, False, f"no real data reaches {names_of(run.lost)}, so that there is no equilibrium"
+    if run.squares is not None:
+        series, what = run.squares, "distance to the equilibrium"
+    elif run.means is not None:
+        end = average(run.means[run.half])
+        series = np.array([((mu - end) ** 2).mean() for mu in run.means])
+        what = "distance to where the players ended"
+    else:
+        return False, False, "only samples of the models are known, so that convergence was not tested"
+    half = run.half
+    line = fit(run.times[half], series[half], slowest=run.slowest)
+    root = float(np.sqrt(line.level))
+    if not line.enough:
+        more = "measure more often (play.measurements)" if measured else "play longer (play.moves)"
+        why = (
+            f"the last half has too few independent records ({len(series[half])} in all) to see whether the "
+            f"{what}, {root:.3g}, still changes: {more}"
+        )
+        return False, False, why
+    limit = critical(significance / 2, line.freedom)
+    score = line.slope / line.slope_error if line.slope_error > 0 else 0.0
+    trend = f"slope of its square over the last half {score:+.1f} standard errors, limit ±{limit:.1f}"
+    floor = run.floor
+    if floor == 0.0:
+        return False, False, f"steps get smaller for ever, so that the {what}, {root:.3g}, keeps falling"
+    if abs(score) > limit:
+        return False, False, f"the {what} still changes, play longer (play.moves): {trend}"
+    if floor is None or not (run.exact or root <= (1 + tolerance) * floor):
+        start = float(np.sqrt(series[0]))
+        fell = start**2 >= _FAR_BELOW * line.level
+        why = f"It fell {'' if fell else 'only '}from {start:.3g} to {root:.3g}, and no floor is known for this game"
+        return fell, True, f"the {what} no longer changes ({trend}). {why}"
+    margin = min(limit * line.level_error, floor**2)  # bounded, or a run would pass by being noisy
+    allowed = float(np.sqrt(((1 + tolerance) * floor) ** 2 + margin))
+    agrees = root <= allowed
+    why = (
+        f"It is {root:.4g}, {'as' if agrees else 'not the'} predicted {floor:.4g} (up to {allowed:.4g} is allowed: "
+        f"{100 * tolerance:.0f} % and {limit:.1f} standard errors)"
+    )
+    return agrees, True, f"the {what} no longer changes ({trend}). {why}"
+
+
+_GROWTH = 4.0
+"""Growth of the squared error over the last half that counts as diverging: the error doubles."""
+
+
+def _diverging(run: Evidence, significance: float, tolerance: float) -> str | None:
+    """The error at least doubles over the last half, ends above start and floor, and its log has a positive slope.
+
+    Where there is no closed form, the length of the step between records takes the place of the error.
+    """
+    if not all(np.isfinite(values).all() for figures in (run.means, run.errors) for values in figures or ()):
+        return "mean parameters are no longer finite numbers"
+    if run.squares is not None:
+        size, times, what = np.sqrt(run.squares), run.times, "error"
+    elif run.means is not None and len(run.means) > 1:
+        size = np.sqrt([((after - before) ** 2).mean() for before, after in pairwise(run.means)])
+        times, what = run.times[1:], "change between records"
+    else:
+        return None
+    late = times >= run.times[-1] / 2
+    if not (size[late] > 0).all():
+        return None
+    line = fit(times[late], 2 * np.log(size[late]))
+    growth = line.slope * float(times[-1] - times[late][0])
+    floor = run.floor or 0.0
+    last = float(np.sqrt((size[late][-max(1, int(late.sum()) // 4) :] ** 2).mean()))
+    significant = line.enough and line.slope > critical(significance, line.freedom) * line.slope_error
+    if not (significant and growth > np.log(_GROWTH) and last > max((1 + tolerance) * floor, float(size[0]))):
+        return None
+    return (
+        f"the {what} grows by a factor {np.exp(growth / 2):.3g} over the last half, from {size[0]:.3g} at first to "
+        f"{last:.3g}"
+    )
+
+
+def _stalled(run: Evidence, significance: float) -> str | None:
+    """Players silent for the last quarter, and for so long that at their own pace it has probability `significance`.
+
+    At a Poisson pace of r a silence of t has probability e^(−rt). The pace of a player that never did anything is taken
+    for one move per unit of time, and as slow as the slowest of the others for what it hears.
+    """
+    texts = []
+    for counts, verb in ((run.moves, "moved"), (run.heard, "heard anyone")):
+        if counts is None or run.times[-1] <= 0:
+            continue
+        total, end = counts[-1], float(run.times[-1])
+        since = np.full(len(total), end)  # when each player reached its final count
+        for time, count in zip(run.times, counts, strict=True):
+            since = np.where(count >= total, np.minimum(since, time), since)
+        pace = np.where(since > 0, total / np.maximum(since, 1e-300), 0.0)
+        others = pace[pace > 0]
+        usual = min(1.0, float(others.min())) if len(others) and verb != "moved" else 1.0
+        pace = np.where(pace > 0, pace, usual)
+        silent = (end - since > np.log(len(total) / significance) / pace) & (end - since >= end / 4)
+        if verb != "moved" and run.sent is not None and run.moves is not None:
+            silent &= run.sent @ run.moves[-1] > 0  # only players to which something was sent
+        if silent.any():
+            names = [p for p, quiet in zip(run.game.players, silent, strict=True) if quiet]
+            texts.append(
+                f"{names_of(names)} {'has' if len(names) == 1 else 'have'} not {verb} since time "
+                f"{since[silent].min():.3g} of {end:.3g}"
+            )
+    return "; ".join(texts) or None
+
+
+_LEAST_BLOCKS, _BLOCKS = 6, 16
+"""Fewest and most blocks into which a series is cut."""
+
+
+def _collapsing(run: Evidence, tolerance: float) -> str | None:
+    """Real data does not reach some players, and tr V(μ) of these falls by `tolerance` from its highest level."""
+    if not run.lost or run.means is None:
+        return None
+    family = run.game.specs[run.game.players[0]].family
+    if family is None or run.means[0].shape[1] != family.size:
+        return None
+    lost = set(run.lost)
+    unreached = [k for k, p in enumerate(run.game.players) if p in lost]
+    variance = np.array([family.variance(mu[unreached]).sum(axis=-1).mean() for mu in run.means])
+    levels = np.array([block.mean() for block in np.array_split(variance, min(_BLOCKS, len(variance)))])
+    if len(levels) < 4 or not levels[-1] < (1 - tolerance) * levels.max() or levels[-1] > np.median(levels):
+        return None
+    return (
+        f"no real data reaches {names_of(run.lost)}, and the variance of their models, tr V(μ), fell from "
+        f"{levels.max():.3g} to {levels[-1]:.3g}"
+    )
+
+
+_SHORTEST, _LONGEST = 24, 512
+"""Fewest and most records in which an oscillation is looked for."""
+
+_LEAST_PERIODS, _COHERENT, _KEEPS, _SLOWLY = 4.0, 0.5, 0.7, 0.5
+"""The limits that `_oscillating` states: of periods, variance predicted, amplitude kept, and share of the slope."""
+
+_FINER = 8
+"""Factor by which the periodogram is padded."""
+
+
+def _oscillating(run: Evidence, significance: float, tolerance: float) -> str | None:
+    """Describes the strongest periodic component of the movement in its main direction; None if there is none.
+
+    Over the last half of the run: the first principal component of μ has a line in its periodogram, significant by
+    Fisher's test, of at least four periods. What tells it from noise that a negative eigenvalue of W makes alternate:
+    sine and cosine fitted to the first part predict more than half of the second part's variance, and their
+    amplitude neither falls by more than 30 % nor as much as by half the predicted slope: a slow mode with a negative
+    eigenvalue swings for long, but dies away. Where the noise floor is known, the swing must exceed it. A line of
+    period 2 is seen only if every move is recorded.
 
     Arguments:
-        name: one of `SIGNATURES`.
-        sentence: what was seen, with numbers.
-        remedy: what to do.
-        players: those concerned; empty for all.
+        significance: probability with which white noise may look like it.
+        tolerance: by how much the swing must exceed the floor.
+
+    Source: Fisher, *Tests of significance in harmonic analysis*, 1929.
     """
+    if run.means is None:
+        return None
+    means = np.array(run.means[run.half][-_LONGEST:])
+    times = run.times[run.half][-_LONGEST:]
+    if len(means) > 2 and not np.isclose(times[-1] - times[-2], times[1] - times[0]):
+        means, times = means[:-1], times[:-1]  # the last record is off the grid
+    if len(means) < _SHORTEST or not np.isfinite(means).all():
+        return None
+    flat = means.reshape(len(means), -1)
+    flat = flat - flat.mean(axis=0)
+    values, vectors = np.linalg.eigh(flat @ flat.T)  # `[T, T]`, however many players there are
+    if not values[-1] > 1e-24 * max(float((means**2).sum()), 1e-300):
+        return None
+    main: Array = vectors[:, -1] * np.sqrt(values[-1])
+    power = np.abs(np.fft.rfft(main)[1:]) ** 2
+    peak, total = float(power.max()), float(power.sum())
+    if len(power) * (1 - peak / total) ** (len(power) - 1) > significance:  # Fisher's test
+        return None
+    fine = np.abs(np.fft.rfft(main, _FINER * len(main))) ** 2  # padded, for frequencies between the lines
+    fine[: int(_LEAST_PERIODS * _FINER) - 1] = 0.0
+    frequency = float(np.argmax(fine)) / (_FINER * len(main))
+    if not _LEAST_PERIODS / len(main) <= frequency:
+        return None
+    steps = np.arange(len(main))
+    waves = np.column_stack([np.cos(2 * np.pi * frequency * steps), np.sin(2 * np.pi * frequency * steps)])
+    if frequency > 0.5 - 0.25 / len(main):
+        waves = waves[:, :1]  # at period 2 the sine vanishes at every record
+    middle = len(main) // 2
+    first, second = (np.linalg.lstsq(waves[s], main[s], rcond=None)[0] for s in (steps < middle, steps >= middle))
+    late = main[middle:]
+    share = 1 - float(((late - waves[middle:] @ first) ** 2).sum() / (late**2).sum())
+    sizes = np.linalg.norm(first), np.linalg.norm(second)
+    apart = float(times[-1] - times[0]) / 2
+    kept = max(_KEEPS, float(np.exp(_SLOWLY * (run.slowest or 0.0) * apart)))
+    if share < _COHERENT or sizes[1] < kept * sizes[0]:
+        return None
+    spacing = float(times[1] - times[0])
+    amplitude = float(sizes[1]) / np.sqrt(flat.shape[1])
+    swing = np.sqrt(((waves @ second) ** 2).mean() / flat.shape[1])
+    if run.floors is not None and swing <= (1 + tolerance) * np.sqrt((run.floors**2).mean()):
+        return None
+    explained = float(share * values[-1] / values.sum())
+    return (
+        f"the models swing to and fro with period {spacing / frequency:.3g} and amplitude {amplitude:.3g}. This does "
+        f"not fade, and is {100 * explained:.0f} % of their movement"
+    )
 
-    name: str
-    sentence: str
-    remedy: str
-    players: tuple[Hashable, ...] = ()
+
+# --- signatures -------------------------------------------------------------------------------------------------------
 
 
-def find_signatures(
-    run: Evidence, *, rhythm: str | None, settled: bool, significance: float, tolerance: float
+def _signatures(
+    run: Evidence, *, movement: str | None, settled: bool, significance: float, tolerance: float
 ) -> tuple[Signature, ...]:
     """The signatures that a run shows, in the order of `SIGNATURES`.
 
     Arguments:
-        rhythm: what is known of oscillation or divergence, in words.
+        movement: what is known of oscillation or divergence, in words.
         settled: whether the run converged.
         significance: probability with which one test may raise a false alarm.
         tolerance: by how much errors may exceed their floors.
     """
-    if rhythm is not None:
+    if movement is not None:
         remedy = "take a smaller step (model.step.size below 1), or a larger alpha.self_weight"
-        return (Signature(SIGNATURES[0], rhythm, remedy),)
+        return (Signature(UNSTABLE, movement, remedy),)
     if run.lost:
         return ()
     poor, blame = _poor_data(run, significance)
@@ -322,7 +677,7 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
         return None, None
     name = names[sender]
     signature = Signature(
-        SIGNATURES[1],
+        POOR_DATA,
         f"player {name} does not generate what it was taught. Its statistics are off by {off:.3g} ({score:.0f} "
         f"standard errors). That pushes player {names[worst]} {blame[worst]:.3g} away from the equilibrium, "
         f"{ratio[worst]:.1f} times its noise floor",
@@ -332,9 +687,6 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
     )
     return signature, blame
 
-
-_BLOCKS = 16
-_LEAST_BLOCKS = 6
 
 _MESSAGES = 3.0
 """Messages of each neighbour that a block must see, lest blocks share the noise of one that is held for long."""
@@ -407,7 +759,7 @@ def _lagging(run: Evidence, blame: Array | None, significance: float, tolerance:
     factor = excess[worst] / max(float(np.median(excess)), 1e-300)
     laggards = tuple(names[k] for k in np.flatnonzero(behind))
     return Signature(
-        SIGNATURES[2],
+        LAGGING,
         f"{names_of(laggards)} {'lags' if len(laggards) == 1 else 'lag'} behind: player {names[worst]} is "
         f"{ratio[worst]:.3g} times as far from the equilibrium as predicted, and {factor:.3g} times as far as most; "
         f"{cause}",
@@ -465,7 +817,8 @@ def _bottleneck(run: Evidence) -> Signature | None:
     lost, late = run.loss_and_delay
     clock = float(np.exp(ideal.rate)) - 1 if ideal.schedule.clock == "rounds" else ideal.rate
     rho = max(1 + clock, 0.0)
-    explained = (1 - lost) * _delayed_slope(rho, late) / (rho - 1)
+    delayed = mode_rates(rho, 1.0, Schedule("poisson", delay=late))  # none for delays of hundreds of moves
+    explained = (1 - lost) * (delayed[0] / (rho - 1) if delayed else 1 / late)
     if explained > _SLOWER:
         return None
     slope = None
@@ -477,206 +830,11 @@ def _bottleneck(run: Evidence) -> Signature | None:
     shown = "too slowly to be measured" if slope is None else f"at {max(-slope.value, 0.0):.3g} per unit of time"
     what = f"{100 * lost:.0f} % of messages never come" if lost > 0 else "no message is lost"
     return Signature(
-        SIGNATURES[3],
+        BOTTLENECK,
         f"{what}, the others come {late:.3g} moves late. The logarithm of the distance falls {shown}; with good links "
         f"it would at {-clock:.3g} (loss and delay explain a factor {explained:.2f})",
         "use better links, or send more rows less often; more moves between messages do not help",
     )
-
-
-def _delayed_slope(rho: float, delay: float) -> float:
-    """Slope of the log-error with the same delay on every edge, W₀(ρτe^τ)/τ − 1 (docs/theory.md, 5)."""
-    from scipy.special import lambertw
-
-    if delay < 1e-6:
-        return rho - 1
-    if delay > 500:
-        return -(1 - rho) / delay
-    return float(np.real(lambertw(rho * delay * np.exp(delay)))) / delay - 1
-
-
-_LONGEST = 512
-_SHORTEST = 24
-_LEAST_PERIODS = 4.0
-_COHERENT = 0.5
-_KEEPS = 0.7
-_SLOWLY = 0.5
-_FINER = 8
-
-
-def find_rhythm(run: Evidence, significance: float, tolerance: float) -> str | None:
-    """Describes the strongest periodic component of the movement in its main direction; None if there is none.
-
-    Over the last half of the run: the first principal component of μ has a line in its periodogram, significant by
-    Fisher's test, of at least four periods. What tells it from noise that a negative eigenvalue of W makes alternate:
-    sine and cosine fitted to the first part predict more than half of the second part's variance, and their
-    amplitude neither falls by more than 30 % nor as much as by half the predicted slope: a slow mode with a negative
-    eigenvalue swings for long, but dies away. Where the noise floor is known, the swing must exceed it. A line of
-    period 2 is seen only if every move is recorded.
-
-    Arguments:
-        significance: probability with which white noise may look like it.
-        tolerance: by how much the swing must exceed the floor.
-
-    Source: Fisher, *Tests of significance in harmonic analysis*, 1929.
-    """
-    if run.means is None:
-        return None
-    means = np.array(run.means[run.half][-_LONGEST:])
-    times = run.times[run.half][-_LONGEST:]
-    if len(means) > 2 and not np.isclose(times[-1] - times[-2], times[1] - times[0]):
-        means, times = means[:-1], times[:-1]  # the last record is off the grid
-    if len(means) < _SHORTEST or not np.isfinite(means).all():
-        return None
-    flat = means.reshape(len(means), -1)
-    flat = flat - flat.mean(axis=0)
-    values, vectors = np.linalg.eigh(flat @ flat.T)  # `[T, T]`, however many players there are
-    if not values[-1] > 1e-24 * max(float((means**2).sum()), 1e-300):
-        return None
-    main: Array = vectors[:, -1] * np.sqrt(values[-1])
-    power = np.abs(np.fft.rfft(main)[1:]) ** 2
-    peak, total = float(power.max()), float(power.sum())
-    if len(power) * (1 - peak / total) ** (len(power) - 1) > significance:  # Fisher's test
-        return None
-    fine = np.abs(np.fft.rfft(main, _FINER * len(main))) ** 2  # padded, for frequencies between the lines
-    fine[: int(_LEAST_PERIODS * _FINER) - 1] = 0.0
-    frequency = float(np.argmax(fine)) / (_FINER * len(main))
-    if not _LEAST_PERIODS / len(main) <= frequency:
-        return None
-    steps = np.arange(len(main))
-    waves = np.column_stack([np.cos(2 * np.pi * frequency * steps), np.sin(2 * np.pi * frequency * steps)])
-    if frequency > 0.5 - 0.25 / len(main):
-        waves = waves[:, :1]  # at period 2 the sine vanishes at every record
-    middle = len(main) // 2
-    first, second = (np.linalg.lstsq(waves[s], main[s], rcond=None)[0] for s in (steps < middle, steps >= middle))
-    late = main[middle:]
-    share = 1 - float(((late - waves[middle:] @ first) ** 2).sum() / (late**2).sum())
-    sizes = np.linalg.norm(first), np.linalg.norm(second)
-    apart = float(times[-1] - times[0]) / 2
-    kept = max(_KEEPS, float(np.exp(_SLOWLY * (run.slowest or 0.0) * apart)))
-    if share < _COHERENT or sizes[1] < kept * sizes[0]:
-        return None
-    spacing = float(times[1] - times[0])
-    amplitude = float(sizes[1]) / np.sqrt(flat.shape[1])
-    swing = np.sqrt(((waves @ second) ** 2).mean() / flat.shape[1])
-    if run.floors is not None and swing <= (1 + tolerance) * np.sqrt((run.floors**2).mean()):
-        return None
-    explained = float(share * values[-1] / values.sum())
-    return (
-        f"the models swing to and fro with period {spacing / frequency:.3g} and amplitude {amplitude:.3g}. This does "
-        f"not fade, and is {100 * explained:.0f} % of their movement"
-    )
-
-
-OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "budget reached")
-"""The names of outcomes, in the order in which they are tested."""
-
-_GROWTH = 4.0
-"""Growth of the squared error over the last half that counts as diverging: the error doubles."""
-
-_FAR_BELOW = 10.0
-"""Without a known floor, the factor by which the squared error, and with it the Nash gap, must have fallen."""
-
-_WIDER = 2.0
-"""Factor by which the variance of what black boxes generate must have changed to be named."""
-
-_HONEST = "; the prediction is of the honest game, in which everybody keeps to the rules"
-
-
-@dataclass(frozen=True)
-class Diagnosis:
-    """How a run ended.
-
-    Arguments:
-        outcome: one of `OUTCOMES`.
-        reasons: sentences that say what was tested, with the numbers.
-        signatures: the ways of failing that were recognised.
-        comparisons: rate and floor beside their predictions; their sentences are among the reasons too.
-        senders: how well each player's messages fit what its model should say; None where that is not known.
-        stationary: whether the players had stopped changing, be it at the equilibrium or not.
-    """
-
-    outcome: str
-    reasons: tuple[str, ...]
-    signatures: tuple[Signature, ...] = ()
-    comparisons: tuple[Comparison, ...] = ()
-    senders: SenderScores | None = None
-    stationary: bool = False
-
-
-def diagnose(
-    game: Game | FleetGame,
-    trace: Sequence[Record],
-    prediction: Prediction,
-    *,
-    significance: float = 1e-3,
-    tolerance: float = 0.2,
-    before: float = 0.0,
-    senders: SenderScores | None = None,
-    measured: bool = False,
-) -> Diagnosis:
-    """Names how a run ended, from its trace alone; of a game of arrays, from the error of all players together.
-
-    Arguments:
-        trace: records of the run, evenly spaced; at least one.
-        significance: probability with which one test may raise a false alarm.
-        tolerance: by how much the root mean square error may exceed the predicted floor besides its standard error:
-            the floor is an expansion in 1/n around the equilibrium, not exact.
-        before: for how long the players had played when the trace began, if it is not that of a whole run.
-        senders: whose messages are not what their models generate, where that is known.
-        measured: whether the records are those of measurements, which may be few however long the run was.
-
-    Raises:
-        ValueError: no records, or a parameter outside (0, 1).
-    """
-    if not trace:
-        raise ValueError("the trace has no records, expected at least one")
-    for name, value in (("significance", significance), ("tolerance", tolerance)):
-        if not 0 < value < 1:
-            raise ValueError(f"{name} is {value}, expected above 0 and below 1")
-    run = gather(game, trace, prediction)
-    settled, still, why = _settled(run, significance, tolerance, measured=measured)
-    swinging = None if settled else find_rhythm(run, significance, tolerance)
-    growing = _diverging(run, significance, tolerance)
-    tests = (
-        ("diverging", growing),
-        ("stalled", _stalled(run, significance)),
-        ("collapsing", _collapsing(run, tolerance)),
-        ("oscillating", swinging),
-        ("converged", why if settled else None),
-    )
-    outcome, reason = next(((name, text) for name, text in tests if text is not None), ("budget reached", why))
-    movement = growing or swinging
-    signatures = find_signatures(run, rhythm=movement, settled=settled, significance=significance, tolerance=tolerance)
-    if senders is not None and senders.accused:
-        signatures += (_misleading(senders, game.players),)
-    comparisons = _comparisons(game, trace, prediction, significance, before)
-    return Diagnosis(outcome, (reason, *(c.sentence for c in comparisons)), signatures, comparisons, senders, still)
-
-
-def judge_variety(diagnosis: Diagnosis, game: Game, varieties: Sequence[float]) -> Diagnosis:
-    """Names how black boxes ended whose parameters are unknown, by the variety of what they generate.
-
-    Arguments:
-        diagnosis: that of the records.
-        varieties: variance of generated rows ÷ that of real rows, mean of the players, at each measurement.
-    """
-    black_boxes = all(game.specs[player].family is None for player in game.players)
-    if diagnosis.outcome != "budget reached" or not black_boxes or len(varieties) < 2:
-        return diagnosis
-    first, last = varieties[0], varieties[-1]
-    lost = unreached_by_real_data(game)
-    if last > _WIDER * max(first, 1.0):
-        outcome = "diverging"
-    elif last < min(first, 1.0) / _WIDER and lost:
-        outcome = "collapsing"
-    else:
-        return diagnosis
-    why = (
-        f"what the players generate had {first:.3g} times the variance of real rows at first, and has {last:.3g} times "
-        "it now"
-    )
-    return replace(diagnosis, outcome=outcome, reasons=(why, *diagnosis.reasons))
 
 
 def _misleading(senders: SenderScores, names: Sequence[Hashable]) -> Signature:
@@ -692,157 +850,4 @@ def _misleading(senders: SenderScores, names: Sequence[Hashable]) -> Signature:
         f"honest players have about 1, and are accused in {100 * FALSE_ALARMS:.0f} of 100 runs)",
         "compare messages with what the model generates, give their sender less weight, or the others a defence",
         tuple(dict.fromkeys(name for group in groups for name in group)),
-    )
-
-
-def _comparisons(
-    game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction, significance: float, before: float
-) -> tuple[Comparison, ...]:
-    together = [record.without_players() for record in trace]
-    times, errors = np.array([r.time for r in together]), [r.error_rms for r in together]
-    squares = None if any(e is None for e in errors) else np.array(errors, np.float64) ** 2
-    amplitudes = [r.amplitude for r in together]
-    comparisons = compare(times, squares, amplitudes, prediction, significance=significance, before=before)
-    if isinstance(game, Game) and prediction.replay is None:
-        comparisons = tuple(_within_limits(c, game, prediction) for c in comparisons)
-    if not has_hostile(game):
-        return comparisons
-    return tuple(replace(c, sentence=c.sentence + _HONEST) if c.verdict == "disagrees" else c for c in comparisons)
-
-
-def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -> Comparison:
-    """Does not hold an asynchronous run to a floor for instant delivery where what its moves heard is not known."""
-    if comparison.figure != "floor" or comparison.verdict != "disagrees" or prediction.schedule.clock == "rounds":
-        return comparison
-    limits = floor_limits(game)
-    if limits is None or not limits[0] <= comparison.measured <= limits[1]:
-        return comparison
-    sentence = (
-        f"floor: measured {comparison.measured:.4g}, predicted {comparison.predicted:.4g} if messages arrive at once; "
-        "not compared: it is not known what each move learned from, and delays can make the floor anything from "
-        f"{limits[0]:.4g} to {limits[1]:.4g}"
-    )
-    return replace(comparison, verdict="not compared", sentence=sentence)
-
-
-def _settled(run: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
-    """Whether the squared error agrees with the floor, whether it has no trend any more, and what was tested."""
-    if run.lost:
-        return False, False, f"no real data reaches {names_of(run.lost)}, so that there is no equilibrium"
-    if run.squares is not None:
-        series, what = run.squares, "distance to the equilibrium"
-    elif run.means is not None:
-        end = average(run.means[run.half])
-        series = np.array([((mu - end) ** 2).mean() for mu in run.means])
-        what = "distance to where the players ended"
-    else:
-        return False, False, "only samples of the models are known, so that convergence was not tested"
-    half = run.half
-    line = fit(run.times[half], series[half], slowest=run.slowest)
-    root = float(np.sqrt(line.level))
-    if not line.enough:
-        more = "measure more often (play.measurements)" if measured else "play longer (play.moves)"
-        why = (
-            f"the last half has too few independent records ({len(series[half])} in all) to see whether the "
-            f"{what}, {root:.3g}, still changes: {more}"
-        )
-        return False, False, why
-    limit = critical(significance / 2, line.freedom)
-    score = line.slope / line.slope_error if line.slope_error > 0 else 0.0
-    trend = f"slope of its square over the last half {score:+.1f} standard errors, limit ±{limit:.1f}"
-    floor = run.floor
-    if floor == 0.0:
-        return False, False, f"steps get smaller for ever, so that the {what}, {root:.3g}, keeps falling"
-    if abs(score) > limit:
-        return False, False, f"the {what} still changes, play longer (play.moves): {trend}"
-    if floor is None or not (run.exact or root <= (1 + tolerance) * floor):
-        start = float(np.sqrt(series[0]))
-        fell = start**2 >= _FAR_BELOW * line.level
-        why = f"It fell {'' if fell else 'only '}from {start:.3g} to {root:.3g}, and no floor is known for this game"
-        return fell, True, f"the {what} no longer changes ({trend}). {why}"
-    margin = min(limit * line.level_error, floor**2)  # bounded, or a run would pass by being noisy
-    allowed = float(np.sqrt(((1 + tolerance) * floor) ** 2 + margin))
-    agrees = root <= allowed
-    why = (
-        f"It is {root:.4g}, {'as' if agrees else 'not the'} predicted {floor:.4g} (up to {allowed:.4g} is allowed: "
-        f"{100 * tolerance:.0f} % and {limit:.1f} standard errors)"
-    )
-    return agrees, True, f"the {what} no longer changes ({trend}). {why}"
-
-
-def _diverging(run: Evidence, significance: float, tolerance: float) -> str | None:
-    """The error at least doubles over the last half, ends above start and floor, and its log has a positive slope.
-
-    Where there is no closed form, the length of the step between records takes the place of the error.
-    """
-    if not all(np.isfinite(values).all() for figures in (run.means, run.errors) for values in figures or ()):
-        return "mean parameters are no longer finite numbers"
-    if run.squares is not None:
-        size, times, what = np.sqrt(run.squares), run.times, "error"
-    elif run.means is not None and len(run.means) > 1:
-        size = np.sqrt([((after - before) ** 2).mean() for before, after in pairwise(run.means)])
-        times, what = run.times[1:], "change between records"
-    else:
-        return None
-    late = times >= run.times[-1] / 2
-    if not (size[late] > 0).all():
-        return None
-    line = fit(times[late], 2 * np.log(size[late]))
-    growth = line.slope * float(times[-1] - times[late][0])
-    floor = run.floor or 0.0
-    last = float(np.sqrt((size[late][-max(1, int(late.sum()) // 4) :] ** 2).mean()))
-    significant = line.enough and line.slope > critical(significance, line.freedom) * line.slope_error
-    if not (significant and growth > np.log(_GROWTH) and last > max((1 + tolerance) * floor, float(size[0]))):
-        return None
-    return (
-        f"the {what} grows by a factor {np.exp(growth / 2):.3g} over the last half, from {size[0]:.3g} at first to "
-        f"{last:.3g}"
-    )
-
-
-def _stalled(run: Evidence, significance: float) -> str | None:
-    """Players silent for the last quarter, and for so long that at their own pace it has probability `significance`.
-
-    At a Poisson pace of r a silence of t has probability e^(−rt). The pace of a player that never did anything is taken
-    for one move per unit of time, and as slow as the slowest of the others for what it hears.
-    """
-    texts = []
-    for counts, verb in ((run.moves, "moved"), (run.heard, "heard anyone")):
-        if counts is None or run.times[-1] <= 0:
-            continue
-        total, end = counts[-1], float(run.times[-1])
-        since = np.full(len(total), end)  # when each player reached its final count
-        for time, count in zip(run.times, counts, strict=True):
-            since = np.where(count >= total, np.minimum(since, time), since)
-        pace = np.where(since > 0, total / np.maximum(since, 1e-300), 0.0)
-        others = pace[pace > 0]
-        usual = min(1.0, float(others.min())) if len(others) and verb != "moved" else 1.0
-        pace = np.where(pace > 0, pace, usual)
-        silent = (end - since > np.log(len(total) / significance) / pace) & (end - since >= end / 4)
-        if verb != "moved" and run.sent is not None and run.moves is not None:
-            silent &= run.sent @ run.moves[-1] > 0  # only players to which something was sent
-        if silent.any():
-            names = [p for p, quiet in zip(run.game.players, silent, strict=True) if quiet]
-            texts.append(
-                f"{names_of(names)} {'has' if len(names) == 1 else 'have'} not {verb} since time "
-                f"{since[silent].min():.3g} of {end:.3g}"
-            )
-    return "; ".join(texts) or None
-
-
-def _collapsing(run: Evidence, tolerance: float) -> str | None:
-    """Real data does not reach some players, and tr V(μ) of these falls by `tolerance` from its highest level."""
-    if not run.lost or run.means is None:
-        return None
-    family = run.game.specs[run.game.players[0]].family
-    if family is None or run.means[0].shape[1] != family.size:
-        return None
-    unreached = [k for k, p in enumerate(run.game.players) if p in set(run.lost)]
-    variance = np.array([family.variance(mu[unreached]).sum(axis=-1).mean() for mu in run.means])
-    levels = np.array([block.mean() for block in np.array_split(variance, min(_BLOCKS, len(variance)))])
-    if len(levels) < 4 or not levels[-1] < (1 - tolerance) * levels.max() or levels[-1] > np.median(levels):
-        return None
-    return (
-        f"no real data reaches {names_of(run.lost)}, and the variance of their models, tr V(μ), fell from "
-        f"{levels.max():.3g} to {levels[-1]:.3g}"
     )

@@ -23,15 +23,6 @@ from ...topology import UnanchoredError
 from ...topology.old_names import old_member, takes_old
 from ..engines.observation import Observation
 
-_ROWS = 300
-"""Real rows, and generated ones, that are compared."""
-
-_MOST_FEATURES = 5000
-"""Numbers of a row up to which rows are compared as they are."""
-
-_LOST = 0.1
-"""Share of its real frequency below which a class counts as lost."""
-
 
 @dataclass(frozen=True, slots=True)
 class Variety:
@@ -53,101 +44,6 @@ class Variety:
     distinct: float | None = None
     copied: float | None = None
     unknown: float | None = None
-
-
-_PASSAGE = 6
-"""Words of a passage."""
-
-
-@final
-class PrivateTexts:
-    """The passages in the private texts of all players, which only the laboratory sees together.
-
-    >>> from nashgossip.games.data.texts import encode_texts
-    >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
-    0.5
-    """
-
-    def __init__(self, texts: Sequence[NDArray[Any]]) -> None:
-        self._passages = {passage for rows in texts for passage in _passages(decode_texts(rows))}
-
-    @staticmethod
-    def of(game: Game) -> "PrivateTexts | None":
-        """Those of a game; None if no player has texts."""
-        parts = [part for player in game.players for part in game.specs[player].parts]
-        texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
-        return PrivateTexts(texts) if texts else None
-
-    def copied(self, texts: Sequence[str]) -> float | None:
-        """The share of passages that are among them; None of texts that are shorter than a passage."""
-        matches = [passage in self._passages for passage in _passages(texts)]
-        return sum(matches) / len(matches) if matches else None
-
-
-def _passages(texts: Sequence[str]) -> Iterator[tuple[str, ...]]:
-    for text in texts:
-        words = text.split()
-        yield from (tuple(words[k : k + _PASSAGE]) for k in range(len(words) - _PASSAGE + 1))
-
-
-@final
-class RealRows:
-    """Private rows of all players, which only the laboratory sees together.
-
-    Arguments:
-        rows: the rows, as vectors `[n, d]`.
-        view: makes such vectors of a generated batch, None where it lacks a variable.
-        classes: real share of each class, `[k]`; None where nothing tells it.
-    """
-
-    def __init__(
-        self, rows: NDArray[Any], view: Callable[[Batch], NDArray[Any] | None], classes: NDArray[np.float64] | None
-    ) -> None:
-        self._scale = rows.std(axis=0)
-        self._scale[self._scale == 0] = 1.0
-        self._rows, self._view, self._classes = rows / self._scale, view, classes
-
-    @staticmethod
-    def of(game: Game, classes: NDArray[np.float64] | None) -> "RealRows | None":
-        """Those of the variables that all private rows have; None without any, or if rows are too long to compare."""
-        parts = [part for player in game.players for part in game.specs[player].parts]
-        space = parts[0].space if parts else None
-        for part in parts[1:]:
-            space = None if space is None else space.intersection(part.space)
-        if space is None or sum(v.size * (v.categories or 1) for v in space) > _MOST_FEATURES:
-            return None
-        rng = np.random.default_rng(0)
-        sizes = np.array([len(part) for part in parts])
-        drawn = [  # every row counts alike
-            part.restrict(space).select(rng.integers(len(part), size=count))
-            for part, count in zip(parts, rng.multinomial(_ROWS, sizes / sizes.sum()), strict=True)
-        ]
-        return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes)
-
-    def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
-        """What is left of the variety; None without at least two rows over the variables that are compared.
-
-        Arguments:
-            batch: what a player generated.
-            shares: its class shares, `[k]`.
-        """
-        generated = None if batch is None or len(batch) < 2 else self._view(batch.select(slice(_ROWS)))
-        if generated is None:
-            return None
-        generated = generated / self._scale
-        real, varied = self._rows.var(axis=0).sum(), generated.var(axis=0).sum()
-        lost = None
-        if shares is not None and self._classes is not None and len(shares) == len(self._classes):
-            lost = int(((self._classes > 0) & (shares < _LOST * self._classes)).sum())
-        return Variety(float(varied / real) if real else 1.0, energy_test(self._rows, generated).coefficient, lost)
-
-
-def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
-    return features(batch, space) if all(name in batch.space for name in space.names) else None
-
-
-_MOST_COMPARED = 200
-"""Players whose variety is compared with that of real rows."""
 
 
 @takes_old(surprises="distance_to_expected")
@@ -284,6 +180,10 @@ class References:
         return np.asarray(self.judge.features(batch[self.variable])) if self.variable in batch.space else None
 
 
+_MOST_COMPARED = 200
+"""Players whose variety is compared with that of real rows."""
+
+
 @final
 @dataclass(frozen=True, eq=False)
 class Examiner:
@@ -339,7 +239,7 @@ class Examiner:
             return None
 
     @cached_property
-    def real(self) -> RealRows | None:
+    def real(self) -> "RealRows | None":
         """Private rows of all players, with which their variety is compared; None of more than 200 players.
 
         With a judge these are real rows of the whole data set, compared by its features.
@@ -410,7 +310,7 @@ class Examiner:
         )
 
     @cached_property
-    def private_texts(self) -> PrivateTexts | None:
+    def private_texts(self) -> "PrivateTexts | None":
         """Passages of private texts; None if no player has texts."""
         return PrivateTexts.of(self.game)
 
@@ -469,6 +369,111 @@ class Examiner:
         errors = None if shares is None else real.judge.share_errors(shares, len(batch)).tolist()
         return replace(quality, distinct=distinct_ngrams(texts), similarity=self_similarity(texts), share_errors=errors)
 
+
+# --- variety: generated rows beside all private ones ------------------------------------------------------------------
+
+_ROWS = 300
+"""Real rows, and generated ones, that are compared."""
+
+_MOST_FEATURES = 5000
+"""Numbers of a row up to which rows are compared as they are."""
+
+_LOST = 0.1
+"""Share of its real frequency below which a class counts as lost."""
+
+
+@final
+class RealRows:
+    """Private rows of all players, which only the laboratory sees together.
+
+    Arguments:
+        rows: the rows, as vectors `[n, d]`.
+        view: makes such vectors of a generated batch, None where it lacks a variable.
+        classes: real share of each class, `[k]`; None where nothing tells it.
+    """
+
+    def __init__(
+        self, rows: NDArray[Any], view: Callable[[Batch], NDArray[Any] | None], classes: NDArray[np.float64] | None
+    ) -> None:
+        self._scale = rows.std(axis=0)
+        self._scale[self._scale == 0] = 1.0
+        self._rows, self._view, self._classes = rows / self._scale, view, classes
+
+    @staticmethod
+    def of(game: Game, classes: NDArray[np.float64] | None) -> "RealRows | None":
+        """Those of the variables that all private rows have; None without any, or if rows are too long to compare."""
+        parts = [part for player in game.players for part in game.specs[player].parts]
+        space = parts[0].space if parts else None
+        for part in parts[1:]:
+            space = None if space is None else space.intersection(part.space)
+        if space is None or sum(v.size * (v.categories or 1) for v in space) > _MOST_FEATURES:
+            return None
+        rng = np.random.default_rng(0)
+        sizes = np.array([len(part) for part in parts])
+        drawn = [  # every row counts alike
+            part.restrict(space).select(rng.integers(len(part), size=count))
+            for part, count in zip(parts, rng.multinomial(_ROWS, sizes / sizes.sum()), strict=True)
+        ]
+        return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes)
+
+    def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
+        """What is left of the variety; None without at least two rows over the variables that are compared.
+
+        Arguments:
+            batch: what a player generated.
+            shares: its class shares, `[k]`.
+        """
+        generated = None if batch is None or len(batch) < 2 else self._view(batch.select(slice(_ROWS)))
+        if generated is None:
+            return None
+        generated = generated / self._scale
+        real, varied = self._rows.var(axis=0).sum(), generated.var(axis=0).sum()
+        lost = None
+        if shares is not None and self._classes is not None and len(shares) == len(self._classes):
+            lost = int(((self._classes > 0) & (shares < _LOST * self._classes)).sum())
+        return Variety(float(varied / real) if real else 1.0, energy_test(self._rows, generated).coefficient, lost)
+
+
+def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
+    return features(batch, space) if all(name in batch.space for name in space.names) else None
+
+
+_PASSAGE = 6
+"""Words of a passage."""
+
+
+@final
+class PrivateTexts:
+    """The passages in the private texts of all players, which only the laboratory sees together.
+
+    >>> from nashgossip.games.data.texts import encode_texts
+    >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
+    0.5
+    """
+
+    def __init__(self, texts: Sequence[NDArray[Any]]) -> None:
+        self._passages = {passage for rows in texts for passage in _passages(decode_texts(rows))}
+
+    @staticmethod
+    def of(game: Game) -> "PrivateTexts | None":
+        """Those of a game; None if no player has texts."""
+        parts = [part for player in game.players for part in game.specs[player].parts]
+        texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
+        return PrivateTexts(texts) if texts else None
+
+    def copied(self, texts: Sequence[str]) -> float | None:
+        """The share of passages that are among them; None of texts that are shorter than a passage."""
+        matches = [passage in self._passages for passage in _passages(texts)]
+        return sum(matches) / len(matches) if matches else None
+
+
+def _passages(texts: Sequence[str]) -> Iterator[tuple[str, ...]]:
+    for text in texts:
+        words = text.split()
+        yield from (tuple(words[k : k + _PASSAGE]) for k in range(len(words) - _PASSAGE + 1))
+
+
+# --- resemblance: the columns of tables -------------------------------------------------------------------------------
 
 _BINS = 10
 """Parts into which numbers are cut where they are compared with categories, as SDMetrics has it."""

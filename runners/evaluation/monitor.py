@@ -23,7 +23,7 @@ from ...games.phases import Phases
 from ...games.theory.costs import honest_players
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.mixtures import expected_mixtures, total_variation
-from ...games.theory.prediction import Schedule
+from ...games.theory.prediction import Mode, Schedule
 from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
 from ...games.theory.tables import TableClosedForm, closed_form_or_none
 from ...topology import GraphSequence
@@ -416,14 +416,15 @@ class Monitor:
         return float(np.mean(regrets)) if regrets else None
 
     def rate(self) -> float | None:
-        """Slope of the log-error along the predicted mode, by `comparison.measured_slope`; None where there is none."""
+        """Slope of the log-error so far, along the mode that was predicted before play; None where there is none."""
         mode = self.prediction.mode
-        if mode is None:
-            return None
-        begun = 0.0 if self.phases is None else self.phases.starts[-1]
-        kept = [r for r in self.trace.together if r.time >= begun]
-        times, amplitudes = [r.time - begun for r in kept], [r.amplitude for r in kept]
-        slope = measured_slope(times, amplitudes, mode, self.prediction.schedule)
+        return None if mode is None else self._slope([record.amplitude for record in self.trace.together], mode)
+
+    def _slope(self, amplitudes: Sequence[float | None], mode: Mode) -> float | None:
+        """The slope of one amplitude a record, since the last player came or went; see `measured_slope`."""
+        times = self._times - (0.0 if self.phases is None else self.phases.starts[-1])
+        first = int(np.searchsorted(times, 0.0))
+        slope = measured_slope(times[first:].tolist(), amplitudes[first:], mode, self.prediction.schedule)
         return None if slope is None else slope.value
 
     def replayed(self) -> Prediction:
@@ -444,8 +445,8 @@ class Monitor:
         late = times >= self._window_start
         if mode is not None and expected.amplitudes is not None and expected.noise is not None:
             mode = replace(mode, noise=float(expected.noise[late].mean()))
-            slope = measured_slope(times.tolist(), expected.amplitudes.tolist(), mode, prediction.schedule)
-            prediction = replace(prediction, mode=mode, rate=prediction.rate if slope is None else slope.value)
+            slope = self._slope(expected.amplitudes.tolist(), mode)
+            prediction = replace(prediction, mode=mode, rate=prediction.rate if slope is None else slope)
         # Where the equilibrium moves with the graph, the lag behind it never fades, and belongs to the floor.
         squares = (expected.squares if self.changing and self.phases is None else expected.variances)[late].mean(axis=0)
         return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=float(np.sqrt(np.nanmean(squares))))

@@ -19,7 +19,7 @@ from ...games.theory.mixtures import total_variation
 from ...topology.old_names import old_member, takes_old
 from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
 from ..storage.paths import finite
-from .comparison import Array
+from .comparison import Array, is_certain
 from .costs import attack_name, honest_error, honesty_sentence, privacy_figures
 from .diagnosis import Diagnosis, diagnose, judge_variety
 from .examiner import Examiner, Measurement, Quality, References, Variety
@@ -577,6 +577,10 @@ def conclude(
         raise ValueError("the monitor has seen no observation, expected at least one")
     errors, regrets, prediction = monitor.errors(), monitor.regrets(), monitor.replayed()
     diagnosis = _diagnosis(game, monitor, prediction)
+    # Summary and diagnosis tell the same two slopes, fitted to the same records. In prompt rounds the formula is exact.
+    speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
+    if speed is not None and not is_certain(prediction.schedule):
+        prediction = replace(prediction, rate=speed.predicted)
     players = _players(monitor, last, regrets, errors, prediction.floors if isinstance(game, Game) else None)
     if isinstance(game, Game):
         examiner = examiner or Examiner(game)
@@ -591,7 +595,7 @@ def conclude(
         nash_gap={"max": monitor.nash_gap(), "mean": None if regrets is None else float(regrets.mean())},
         equilibrium_error={"max": None if errors is None else float(errors.max()), "rms": rms},
         prediction=prediction,
-        rate=monitor.rate(),
+        rate=None if speed is None else speed.measured,
         players=players,
         trace=monitor.trace,
         last=monitor.last,

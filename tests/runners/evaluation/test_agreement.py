@@ -11,7 +11,7 @@ from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.fleet import array_graph, synthetic_fleet
 from nashgossip.runners import Outcome, play, rounds
 from nashgossip.runners.cli.tables import run_summary
-from nashgossip.runners.engines.network import Churn, Duration, Network
+from nashgossip.runners.engines.network import Churn, Duration, Link, Network
 from nashgossip.runners.evaluation.comparison import measured_slope
 from nashgossip.runners.evaluation.diagnosis import diagnose
 from nashgossip.runners.evaluation.monitor import Monitor
@@ -151,3 +151,12 @@ def test_a_fleet_says_it_too() -> None:
     wrong = diagnose(game, outcome.trace, fresh)
     assert {c.verdict for c in wrong.comparisons} == {"disagrees"}
     assert any("disagree by" in reason for reason in wrong.reasons)
+
+
+@pytest.mark.parametrize("delay", [0.0, 2.0])
+def test_summary_and_diagnosis_tell_the_same_slopes(delay: float) -> None:
+    network = Network(compute=Duration("exponential"), link=Link(Duration("constant", delay)))
+    outcome = play(game_of(shift=5.0), "virtual", seed=1, moves=80, network=network)
+    (rate,) = [c for c in outcome.diagnosis.comparisons if c.figure == "rate"]
+    summary = outcome.summary()
+    assert (summary["measured"]["rate"], summary["predicted"]["rate"]) == (rate.measured, rate.predicted)

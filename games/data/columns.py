@@ -4,7 +4,7 @@ import re
 import unicodedata
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime, timedelta
 from decimal import Decimal
 from functools import cached_property
@@ -45,6 +45,12 @@ class Table:
         names = [str(column) for column in self.frame.columns]
         matches = [column for column in names if key_of(column) == key_of(str(name))]
         return matches[0] if len(matches) == 1 else require_name(f"column of {self.name},", str(name), names)
+
+    def renamed(self, names: Mapping[str, str]) -> "Table":
+        """The table with a new name for each of its columns."""
+        units = {names[column]: unit for column, unit in self.units.items()}
+        codes = frozenset(names[column] for column in self.codes)
+        return replace(self, frame=self.frame.rename(columns=names), units=units, codes=codes)
 
     def place(self, row: int) -> str:
         """Where a row is found, for errors."""

@@ -85,7 +85,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
                 names[table.find(one[role])] = files[0].get(role) or one[role]
         if len(set(names.values())) < len(names):
             raise DatasetCorrupt(f"{table.name} has two columns for {mode(names.values())!r}")
-        tables.append(replace(table, frame=table.frame.rename(columns=names)))
+        tables.append(table.renamed(names))
     file_names = dict.fromkeys(table.name for table in tables)
     if not set.intersection(*(set(table.frame.columns) for table in tables)):
         raise DatasetCorrupt(f"{' and '.join(file_names)} have no column in common")

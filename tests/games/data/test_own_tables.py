@@ -200,6 +200,16 @@ def test_files_of_several_players_have_one_set_of_categories_and_one_scale(tmp_p
         load_tables([{"file": tmp_path / "a.csv"}, {"file": tmp_path / "b.csv", "kinds": {"depth": "count"}}])
 
 
+def test_units_and_codes_stay_with_a_column_that_the_first_file_spells_otherwise(tmp_path: Path) -> None:
+    (tmp_path / "a.csv").write_text("depth,code\n1.5,1.3\n2.5,1.3\n")
+    (tmp_path / "b.csv").write_text("Depth,code\nm,\n11.5,1.3\n12.5,1.3\n")
+    (tmp_path / "c.jsonl").write_text('{"Code": "1.10"}\n{"Code": "1.1"}\n' * 2)
+    first, *_ = load_tables([{"file": tmp_path / name} for name in ("a.csv", "b.csv", "c.jsonl")])
+    depth, code = first.columns
+    assert depth.unit == "m"
+    assert code.words == ("1.1", "1.10", "1.3")
+
+
 def owned(*names: str) -> Dataset:
     return Dataset.of(
         {"site": [name for name in names for _ in range(4)], "x": np.arange(4 * len(names)) / 2}, player="site"

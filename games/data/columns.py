@@ -1,4 +1,8 @@
-"""The columns of a user's table: from cells to numbers, dates or words, and from variables back to cells."""
+"""The columns of a user's table: from variables back to cells, and from cells to words, numbers or dates.
+
+A `Column` is what is kept of a column once the table is a data set. On the way there a `Table` holds the cells as they
+stand, and a `NumberReader` or `words_of` reads those of one column.
+"""
 
 import re
 import unicodedata
@@ -14,532 +18,13 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ...topology import require_name
-from ..space import Batch, Space, SpaceError
+from ..space import Batch, SpaceError
 from .errors import DatasetCorrupt
-
-
-@dataclass(frozen=True, eq=False)
-class Table:
-    """The cells of a table as they stand.
-
-    Arguments:
-        name: what errors call it.
-        frame: a pandas frame; empty cells are missing values.
-        lines: `[n]`, the line of each row in its file; None where rows have no lines.
-        notes: what was passed over on the way, in words.
-        units: column → unit, where a line below the names says it.
-        codes: columns that hold texts in a file that knows numbers, and look like numbers.
-    """
-
-    name: str
-    frame: Any
-    lines: NDArray[np.int64] | None = None
-    notes: tuple[str, ...] = ()
-    units: Mapping[str, str] = field(default_factory=dict)
-    codes: frozenset[str] = frozenset()
-
-    def find(self, name: str) -> str:
-        """The column that a user means, whatever the letter case, blanks at the ends and form of accents."""
-        if str(name) in self.frame.columns:
-            return str(name)
-        names = [str(column) for column in self.frame.columns]
-        matches = [column for column in names if key_of(column) == key_of(str(name))]
-        return matches[0] if len(matches) == 1 else require_name(f"column of {self.name},", str(name), names)
-
-    def renamed(self, names: Mapping[str, str]) -> "Table":
-        """The table with a new name for each of its columns."""
-        units = {names[column]: unit for column, unit in self.units.items()}
-        codes = frozenset(names[column] for column in self.codes)
-        return replace(self, frame=self.frame.rename(columns=names), units=units, codes=codes)
-
-    def place(self, row: int) -> str:
-        """Where a row is found, for errors."""
-        return f"row {row + 1} of {self.name}" if self.lines is None else f"line {self.lines[row]} of {self.name}"
-
-
-@dataclass(frozen=True)
-class Conventions:
-    """How a table writes what can be read in two ways; None where it does not say.
-
-    Arguments:
-        decimal: the sign before decimals, a point or a comma.
-        day_first: whether 01/02/2024 is in February.
-    """
-
-    decimal: str | None = None
-    day_first: bool | None = None
-
-
-@dataclass(frozen=True, eq=False)
-class Numbers:
-    """A column of numbers.
-
-    Arguments:
-        values: `[n]`; NaN where there is none.
-        decimals: digits after the point.
-        strange: cells that are no numbers → how many there are.
-        unit, pattern, date: see `columns.Column`.
-    """
-
-    values: NDArray[np.float64]
-    decimals: int
-    strange: Mapping[str, int] = field(default_factory=dict)
-    unit: str = ""
-    pattern: str = "{}"
-    date: str | None = None
-
-
-@dataclass(frozen=True, eq=False)
-class Words:
-    """A column of words.
-
-    Arguments:
-        rows: `[n]`, the number of each row's word; -1 for an empty cell.
-        words: in order: numbers by size, others by the alphabet.
-        decimals: digits after the point, if all words are numbers; else None.
-    """
-
-    rows: NDArray[np.int64]
-    words: tuple[str, ...]
-    decimals: int | None = None
-
-
-_NEARLY_ALL = 0.9
-"""Share of the cells that makes a column one of numbers, or of dates."""
-
-_NO_NUMBERS = {
-    *("?", "??", "-", "--", "---", "–", "—", ".", "..", "...", "*", "**", "/", "\\n", "error"),
-    *("n/a", "na", "n.a.", "n.a", "#n/a", "#na", "nan", "<na>", "none", "null", "nil", "nul", "(null)"),
-    *("missing", "unknown", "nd", "n.d.", "k.a.", "inf", "-inf", "infinity", "-infinity"),
-    *("#div/0!", "#value!", "#ref!", "#name?", "#num!", "#null!"),
-}
-"""What stands for a missing number."""
-
-_PLAIN = r"^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$"
-_CERTAIN_POINT = r"[eE]|^-?0\.|^-?\d{4,}\.|\.\d{1,2}$|\.\d{4,}$"
-_UNCERTAIN_POINT = r"^-?[1-9]\d{0,2}\.\d{3}$"
-
-_MONEY = r"[€$£¥₹₽₩₺₴₪]|US\$|EUR|USD|GBP|CHF|JPY|CNY|INR|AUD|CAD|SEK|NOK|DKK|PLN|CZK|BRL|Fr\.|kr\.?|R\$"
-_SPELLED = re.compile(
-    rf"(?P<open>\()?(?P<before>(?:{_MONEY})\ ?)?(?P<sign>[-+])?\ ?(?P<money>(?:{_MONEY})\ ?)?"
-    r"(?P<number>\d[\d., '_]*\d|\d|[.,]\d+)(?P<exponent>[eE][-+]?\d+)?"
-    r"(?P<after>\ ?(?:[^\W\d_]|[%‰°µ€$£¥₹₽₩₺₴₪\"])[^\r\n]{0,19}?)?(?P<minus>\ ?-)?(?P<close>\))?"
-)
-_GROUPED = re.compile(r"\d{1,3}(?:([.,' _])\d{2,3})*[.,' _]\d{3}")
-
-# Full-width signs, and what word processors make of blanks, minus signs and apostrophes.
-_TYPED: dict[int, int | str] = {code: code - 0xFEE0 for code in range(0xFF01, 0xFF5F)}
-_TYPED |= {0x2212: "-", 0x2019: "'", 0x02BC: "'", 0x3000: " "}
-_INVISIBLE = dict.fromkeys([0, 0xAD, 0x200B, 0x2060, 0xFEFF])
-
-
-def clean(text: str) -> str:
-    """A text without blanks at its ends and invisible signs, its accents and blanks in one form.
-
-    >>> clean(" Zu\\u0308rich\\u00a0West "), clean("flu\\x00")
-    ('Zürich West', 'flu')
-    """
-    if text.isascii() and text.isprintable():
-        return text.strip()
-    visible = unicodedata.normalize("NFC", text).translate(_INVISIBLE)
-    return re.sub(r"[^\S\r\n]", " ", visible).strip()
-
-
-def are_codes(texts: Iterable[str]) -> bool:
-    """Whether numbers are written as versions and units are, with zeros at the end that count.
-
-    >>> are_codes(["1.10", "1.2"]), are_codes(["1.10", "1.20"])
-    (True, False)
-    """
-    ends = {text.partition(".")[2] for text in texts}
-    return len({len(end) for end in ends}) > 1 and any(end.endswith("0") and end.strip("0") for end in ends)
-
-
-def key_of(name: str) -> str:
-    """What two spellings of a name share: letter case, blanks at the ends and the form of accents do not count.
-
-    >>> key_of("Zu\\u0308rich ") == key_of("ZÜRICH")
-    True
-    """
-    return unicodedata.normalize("NFKC", clean(name)).casefold()
-
-
-def alike(words: Sequence[str]) -> str:
-    """Says which words differ in letter case or signs alone; empty for none.
-
-    >>> alike(["flu", "cold", "Flu."])
-    "; 'flu' and 'Flu.' are two of them"
-    """
-    spellings: dict[str, str] = {}
-    for word in words:
-        key = re.sub(r"[\W_]", "", key_of(word)) or word
-        if spellings.setdefault(key, word) != word and not re.search(r"\d", word):
-            return f"; {spellings[key]!r} and {word!r} are two of them"
-    return ""
-
-
-class Spelled(NamedTuple):
-    """A number as a cell spells it."""
-
-    value: float
-    thousands: float | None
-    """The value if its only separator is one of thousands; None if that is impossible."""
-    decimal: str
-    """The decimal mark that the spelling proves or suggests; empty for none."""
-    unit: str
-    pattern: str
-
-
-def number_in(text: str) -> Spelled | None:
-    """The number that a text spells; None for none.
-
-    >>> number_in("1,234.5 kg")[:1], number_in("1.2.3")
-    ((1234.5,), None)
-    """
-    match = _SPELLED.fullmatch(re.sub(r"\s", " ", text.translate(_TYPED)))
-    if match is None or bool(match["open"]) != bool(match["close"]):
-        return None
-    digits = _digits(match["number"])
-    if digits is None:
-        return None
-    number, decimal, uncertain = digits
-    negative = match["sign"] == "-" or match["minus"] or match["open"]
-    value = float(f"{'-' if negative else ''}{number}{match['exponent'] or ''}")
-    before, after = match["before"] or match["money"] or "", match["after"] or ""
-    pattern = "{}".join(sign.replace("{", "{{").replace("}", "}}") for sign in (before, after))
-    return Spelled(value, value * 1000 if uncertain else None, decimal, (before + after).strip(), pattern)
-
-
-def _digits(number: str) -> tuple[str, str, bool] | None:
-    """Digits with a decimal point, the sign that stands for it, and whether that may be between thousands instead."""
-    signs = re.sub(r"\d", "", number)
-    if not signs:
-        return number, "", False
-    last = signs[-1]
-    if last in ".," and signs.count(last) == 1:
-        whole, _, rest = number.rpartition(last)
-        if len(signs) > 1:
-            return (re.sub(r"\D", "", whole) + "." + rest, last, False) if _GROUPED.fullmatch(whole) else None
-        return f"{whole or 0}.{rest}", last, len(rest) == 3 and 1 <= len(whole) <= 3 and whole[0] != "0"
-    if len(set(signs)) > 1 or not _GROUPED.fullmatch(number):
-        return None
-    return re.sub(r"\D", "", number), {".": ",", ",": "."}.get(last, ""), False
-
-
-class Cells:
-    """The cells of one column, each different text looked at once.
-
-    Arguments:
-        column: a pandas series; missing values are empty cells.
-        place: names a row in errors.
-        decimal: the sign before decimals, if the user says it.
-    """
-
-    def __init__(self, column: Any, place: Callable[[int], str] = str, decimal: str | None = None) -> None:
-        import pandas as pd
-
-        kinds = pd.api.types
-        if kinds.is_bool_dtype(column) or isinstance(column.dtype, pd.CategoricalDtype):
-            column = column.astype(object)
-        self.column, self._place = column, place
-
-        # First the plain numbers, as programs write them, all at once.
-        self._uncertain = np.zeros(len(column), bool)  # numbers such as 1.234
-        self._date: str | None = None
-        marks: set[str] = set()  # before decimals, where that is certain
-        if kinds.is_datetime64_any_dtype(column):
-            stamps = column.dt.tz_localize(None)  # as its clocks show it
-            self._plain = ((stamps - pd.Timestamp(0)) / pd.Timedelta(days=1)).to_numpy(np.float64)
-            self._date = "%Y-%m-%d %H:%M:%S" if (self._plain % 1 > 0).any() else "%Y-%m-%d"
-        elif kinds.is_timedelta64_dtype(column):
-            self._plain = (column / pd.Timedelta(days=1)).to_numpy(np.float64)
-        elif kinds.is_numeric_dtype(column):
-            self._plain = column.to_numpy(np.float64, na_value=np.nan)
-        else:
-            self._plain, self._uncertain, marks = _plain_numbers(column)
-        self._plain_count = int((~np.isnan(self._plain)).sum())
-
-        # Then the other cells, text by text, unless a sample shows that they are words.
-        self._others = np.flatnonzero(column.notna().to_numpy() & np.isnan(self._plain))
-        self._codes, self.texts = _different(column.iloc[self._others])
-        self._counts = np.bincount(self._codes, minlength=len(self.texts))
-        sample = self.texts[:: max(len(self.texts) // _SAMPLE, 1)]
-        wordy = sum(_number(text) is not None or is_gap(text) for text in sample) < len(sample) / 2
-        self._spelled = {} if wordy else {k: number for k, text in enumerate(self.texts) if (number := _number(text))}
-        units: Counter[str] = Counter()
-        for k, number in self._spelled.items():
-            if number.unit:
-                units[number.unit] += int(self._counts[k])
-            if number.decimal and number.thousands is None:
-                marks.add(number.decimal)
-        self._units = [unit for unit, _ in units.most_common()] or [""]
-        self._decimal = decimal or _only(marks)
-        self._is_number = np.zeros(len(self.texts), bool)  # of each text; in a rarer unit it is a word
-        self._is_number[[k for k, number in self._spelled.items() if number.unit in ("", self._units[0])]] = True
-
-    def conventions(self) -> Conventions:
-        """What the column shows of the table's conventions; nothing if it is one of words."""
-        if self._share >= _NEARLY_ALL:
-            return Conventions(self._decimal)
-        form = _only(self._dates) or ""
-        return Conventions(None, form.startswith("%d") if any(map(form.startswith, _DAYS)) else None)
-
-    @cached_property
-    def _share(self) -> float:
-        """The share of numbers among the cells that are numbers or words; 0 for codes such as 0303."""
-        numbers = self._plain_count + int(self._counts[self._is_number].sum())
-        if not numbers or any(isinstance(text, str) and _CODE.fullmatch(text) for text in self.texts):
-            return 0.0
-        words = sum(int(self._counts[k]) for k in np.flatnonzero(~self._is_number) if not is_gap(self.texts[k]))
-        return numbers / (numbers + words)
-
-    @cached_property
-    def _dates(self) -> dict[str, NDArray[np.float64]]:
-        if self._plain_count:
-            return {}
-        counts = np.where([is_gap(text) for text in self.texts], 0, self._counts)
-        return _parse_dates(self.texts, counts) if counts.any() else {}
-
-    def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
-        """The column as numbers, if nearly all of its cells are; None for one of words.
-
-        Arguments:
-            table: the conventions of the table, for what this column does not say.
-            asked: whether few numbers are enough.
-
-        Raises:
-            DatasetCorrupt: its numbers or dates can be read in two ways, or have several units.
-        """
-        if self._share < _NEARLY_ALL:
-            if self._dates:
-                return self._as_dates(table.day_first)
-            self._require_one_unit()
-            if not asked or self._share == 0:
-                return None
-        if self._date is not None:
-            return Numbers(self._plain, 0, date=self._date)
-        decimal, values = self._decimal or table.decimal, self._plain.copy()
-        if self._uncertain.any() and decimal != ".":
-            if decimal is None:
-                raise self._unclear_decimals(int(self._uncertain.argmax()))
-            values[self._uncertain] = np.round(values[self._uncertain] * 1000)
-        parsed, patterns = np.full(len(self.texts), np.nan), Counter({"{}": self._plain_count})
-        for k in np.flatnonzero(self._is_number).tolist():
-            number = self._spelled[k]
-            patterns[number.pattern] += int(self._counts[k])
-            if number.thousands is None or number.decimal == decimal:
-                parsed[k] = number.value
-            elif decimal is None:
-                raise self._unclear_decimals(self._row_with(k))
-            else:
-                parsed[k] = round(number.thousands)
-        values[self._others] = parsed[self._codes]
-        return Numbers(values, _decimals(values), self._strange(parsed), self._units[0], patterns.most_common(1)[0][0])
-
-    def _strange(self, parsed: NDArray[np.float64]) -> dict[str, int]:
-        """The texts that were parsed as NaN → how many cells have them."""
-        failed = np.flatnonzero(np.isnan(parsed))
-        return {str(self.texts[k]): int(self._counts[k]) for k in failed if self.texts[k] != ""}
-
-    def _row_with(self, text: int) -> int:
-        """The first row that has a text, by its number."""
-        return int(self._others[self._codes == text][0])
-
-    def _unclear(self, row: int, why: str) -> DatasetCorrupt:
-        return DatasetCorrupt(f"{self._place(row)}: {self.column.name} is {self.column.iloc[row]!r}, and {why}")
-
-    def _unclear_decimals(self, row: int) -> DatasetCorrupt:
-        sign = "comma" if "," in self.column.iloc[row] else "point"
-        return self._unclear(
-            row,
-            f"nothing says whether the {sign} stands before decimals or between thousands; set the option decimal to "
-            "'.' or ','",
-        )
-
-    def _as_dates(self, day_first: bool | None) -> Numbers:
-        (form, days), *month_first = self._dates.items()
-        if month_first and not np.array_equal(days, month_first[0][1], equal_nan=True):
-            if day_first not in (True, False):
-                raise self._unclear(
-                    self._row_with(int((np.isfinite(days) & (days != month_first[0][1])).argmax())),
-                    "nothing says whether the day or the month comes first; set the option day_first to true or false",
-                )
-            if not day_first:
-                form, days = month_first[0]
-        values = np.full(len(self.column), np.nan)
-        values[self._others] = days[self._codes]
-        return Numbers(values, 0, self._strange(days), date=form)
-
-    def _require_one_unit(self) -> None:
-        """Refuses many numbers with different units, as 180 cm and 1.8 m, which would be taken for words."""
-        units, with_unit = self._units, sum(" " in number.pattern for number in self._spelled.values())
-        if with_unit > _FEW and with_unit >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < with_unit / 4:
-            raise self._unclear(
-                self._row_with(next(k for k, number in self._spelled.items() if number.unit == units[1])),
-                f"other cells are in {units[0]}; write all in one unit, or leave the column out with the option drop",
-            )
-
-    def words(self) -> Words:
-        """The column as words, in which only empty cells are gaps."""
-        codes, texts = _different(self.column[self.column.notna()])
-        words = [word_of(text) for text in texts]
-        decimals = None
-        if all(re.fullmatch(_PLAIN, word) for word in words):
-            numbers = {float(word) for word in words}
-            if not are_codes(words) and len(numbers) == len(set(words)):  # codes are 250.1 and 250.10, or 12 and 12.0
-                words = [word if word.lstrip("-").isdecimal() else word_of(float(word)) for word in words]
-                decimals = _decimals(np.array(sorted(numbers)))
-        ordered = sorted({word for word in words if word}, key=float if decimals is not None else str)
-        numbered = {word: k for k, word in enumerate(ordered)}
-        rows = np.full(len(self.column), -1, np.int64)
-        rows[self.column.notna().to_numpy()] = np.array([numbered.get(word, -1) for word in words], np.int64)[codes]
-        return Words(rows, tuple(ordered), decimals)
-
-
-_FEW = 10
-_CODE = re.compile(r"0\d+")
-
-
-def _plain_numbers(column: Any) -> tuple[NDArray[np.float64], NDArray[np.bool_], set[str]]:
-    """The plain numbers among texts, NaN elsewhere; which of them are uncertain; the decimal marks that they prove."""
-    import pyarrow as pa
-    import pyarrow.compute as pc
-
-    try:
-        cells = pa.array(column, pa.string(), from_pandas=True)
-    except (pa.ArrowInvalid, pa.ArrowTypeError, TypeError):  # other things among the texts
-        return np.full(len(column), np.nan), np.zeros(len(column), bool), set()
-    cells = cells.combine_chunks() if isinstance(cells, pa.ChunkedArray) else cells
-    numbers = pc.if_else(pc.match_substring_regex(cells, _PLAIN), cells, None)
-    values = pc.cast(numbers, pa.float64()).to_numpy(zero_copy_only=False).astype(np.float64)
-    uncertain = pc.fill_null(pc.match_substring_regex(numbers, _UNCERTAIN_POINT), False)
-    proven = pc.any(pc.match_substring_regex(numbers, _CERTAIN_POINT)).as_py()
-    return values, uncertain.to_numpy(zero_copy_only=False), {"."} if proven else set()
-
-
-def _different(column: Any) -> tuple[NDArray[np.int64], list[Any]]:
-    """The number of each cell's text, and the different texts, cleaned."""
-    import pandas as pd
-
-    try:
-        codes, texts = pd.factorize(column.astype(object))
-    except TypeError:  # lists and dictionaries
-        codes, texts = pd.factorize(column.map(str))
-    return codes, [clean(text) if isinstance(text, str) else text for text in texts]
-
-
-def word_of(value: Any) -> str:
-    """A cell as a word; whole numbers have no point."""
-    whole = isinstance(value, float | np.floating) and float(value).is_integer()
-    return str(int(value)) if whole else str(value)
-
-
-def is_gap(text: Any) -> bool:
-    """Whether a cell of a column of numbers says that there is none, or only a bound."""
-    return isinstance(text, str) and (
-        not text
-        or text.lower() in _NO_NUMBERS
-        or (text[0] in "<>≤≥~" and number_in(text.lstrip("<>≤≥=~ ")) is not None)
-    )
-
-
-def _decimals(numbers: NDArray[np.float64]) -> int:
-    """Digits after the point that the numbers have, at most 16."""
-    finite = numbers[np.isfinite(numbers)]
-    return next((k for k in range(16) if np.allclose(finite, finite.round(k), 1e-15, 0)), 16)
-
-
-def _number(cell: Any) -> Spelled | None:
-    if isinstance(cell, str):
-        return number_in(cell)
-    is_number = isinstance(cell, int | float | np.number | Decimal) and not isinstance(cell, bool | np.bool_)
-    return Spelled(float(cell), None, "", "", "{}") if is_number else None
-
-
-_DAYS = (("%d/%m/%Y", "%m/%d/%Y"), ("%d-%m-%Y", "%m-%d-%Y"), ("%d/%m/%y", "%m/%d/%y"), ("%d-%m-%y", "%m-%d-%y"))
-_DATES = (
-    *("%d.%m.%Y", "%d.%m.%y", "%Y/%m/%d", "%Y.%m.%d", "%d %b %Y", "%d %B %Y", "%b %d, %Y", "%B %d, %Y", "%b %d %Y"),
-    *("%d-%b-%Y", "%d-%b-%y", "%d. %B %Y", "%a, %d %b %Y"),
-)
-_CLOCKS = ("%H:%M", "%H:%M:%S", "%I:%M %p")
-_FORMS = (
-    *(
-        tuple(form + time for form in forms)
-        for forms in (*_DAYS, *((form,) for form in _DATES))
-        for time in ("", " %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p")
-    ),
-    *((form,) for form in _CLOCKS),
-)
-"""Formats of dates; those of one group are the same but for the order of day and month."""
-
-_ISO = re.compile(r"\d{4}-\d\d?-\d\d?(?:([T ])\d\d:\d\d(:\d\d(?:[.,]\d+)?)?\s?(Z|[+-]\d\d:?\d\d)?)?")
-_SAMPLE = 200
-
-
-def _parse_dates(texts: Sequence[Any], counts: NDArray[np.int64]) -> dict[str, NDArray[np.float64]]:
-    """The format that nearly all texts have → their days since 1970; NaN where a text has another.
-
-    Where days and months can be taken for each other there are two formats: day first, then month first.
-    """
-    import pandas as pd
-
-    words = pd.Series(
-        [text.isoformat() if hasattr(text, "isoformat") else text if isinstance(text, str) else None for text in texts],
-        dtype=object,
-    )
-    filled = words[(counts > 0) & words.notna().to_numpy()]
-    sample = filled.iloc[:: max(len(filled) // _SAMPLE, 1)]
-    if sample.map(lambda word: re.search(r"\d\D", word) is not None).sum() <= len(sample) / 2:
-        return {}
-
-    def share(days: NDArray[np.float64]) -> float:
-        return float(counts[np.isfinite(days)].sum() / counts.sum())
-
-    iso = next((match for word in sample if (match := _ISO.fullmatch(word))), None)
-    if iso is not None:
-        clock = "" if iso[1] is None else f"{iso[1]}%H:%M{':%S' if iso[2] else ''}{'Z' if iso[3] else ''}"
-        days = _days(words, "ISO8601")
-        return {f"%Y-%m-%d{clock}": days} if share(days) >= _NEARLY_ALL else {}
-    for forms in _FORMS:
-        if any(np.isfinite(_days(sample, form)).mean() > 1 / 4 for form in forms):
-            readings = [(form, _days(words, form)) for form in forms]
-            best = max(share(days) for _, days in readings)
-            if best >= _NEARLY_ALL:
-                return {form: days for form, days in readings if share(days) == best}
-    return {}
-
-
-def _days(words: Any, form: str) -> NDArray[np.float64]:
-    """Days since 1970, or since midnight; NaN for texts of another format."""
-    import pandas as pd
-
-    iso = form == "ISO8601"
-    stamps = pd.to_datetime(words, format=form, errors="coerce", utc=iso)
-    stamps = stamps.dt.tz_localize(None) if iso else stamps
-    origin = pd.Timestamp("1900-01-01" if form in _CLOCKS else "1970-01-01")
-    days: NDArray[np.float64] = ((stamps - origin) / pd.Timedelta(days=1)).to_numpy(np.float64)
-    return days
-
-
-def conventions_of(columns: Iterable[Cells], day_first: bool | None) -> Conventions:
-    """The conventions on which the columns of a table agree; the user's `day_first` overrides them."""
-    shown = [column.conventions() for column in columns]
-    if day_first is None:
-        day_first = _only(one.day_first for one in shown)
-    return Conventions(_only(one.decimal for one in shown), day_first)
-
-
-def _only(values: Iterable[Any]) -> Any:
-    """The one value besides None; None if there are several, or none."""
-    different = set(values) - {None}
-    return different.pop() if len(different) == 1 else None
-
 
 _EPOCH = datetime(1970, 1, 1)
 _MOST_DAYS = (datetime.max - _EPOCH).days
 _LEAST_DAYS = (datetime.min - _EPOCH).days + 1
 _LARGEST_LOGARITHM = 700.0  # of numbers that float64 holds
-_MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
 
 
 @dataclass(frozen=True)
@@ -670,39 +155,529 @@ def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | 
     return pd.DataFrame(cells)
 
 
-@dataclass(frozen=True)
-class ColumnView:
-    """A column in words.
+@dataclass(frozen=True, eq=False)
+class Table:
+    """The cells of a table as they stand.
 
     Arguments:
-        column: its name.
-        kind: that of its variable, or `date`; why it is none where it was left out.
-        unit: of its numbers.
-        gaps: how many cells lack a value.
-        meaning: what was made of it.
+        name: what errors call it.
+        frame: a pandas frame; empty cells are missing values.
+        lines: `[n]`, the line of each row in its file; None where rows have no lines.
+        notes: what was passed over on the way, in words.
+        units: column → unit, where a line below the names says it.
+        codes: columns that hold texts in a file that knows numbers, and look like numbers.
     """
 
-    column: str
-    kind: str
+    name: str
+    frame: Any
+    lines: NDArray[np.int64] | None = None
+    notes: tuple[str, ...] = ()
+    units: Mapping[str, str] = field(default_factory=dict)
+    codes: frozenset[str] = frozenset()
+
+    def find(self, name: str) -> str:
+        """The column that a user means, whatever the letter case, blanks at the ends and form of accents."""
+        if str(name) in self.frame.columns:
+            return str(name)
+        names = [str(column) for column in self.frame.columns]
+        matches = [column for column in names if key_of(column) == key_of(str(name))]
+        return matches[0] if len(matches) == 1 else require_name(f"column of {self.name},", str(name), names)
+
+    def renamed(self, names: Mapping[str, str]) -> "Table":
+        """The table with a new name for each of its columns."""
+        units = {names[column]: unit for column, unit in self.units.items()}
+        codes = frozenset(names[column] for column in self.codes)
+        return replace(self, frame=self.frame.rename(columns=names), units=units, codes=codes)
+
+    def place(self, row: int) -> str:
+        """Where a row is found, for errors."""
+        return f"row {row + 1} of {self.name}" if self.lines is None else f"line {self.lines[row]} of {self.name}"
+
+
+# --- columns of words -------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, eq=False)
+class Words:
+    """A column of words.
+
+    Arguments:
+        rows: `[n]`, the number of each row's word; -1 for an empty cell.
+        words: in order: numbers by size, others by the alphabet.
+        decimals: digits after the point, if all words are numbers; else None.
+    """
+
+    rows: NDArray[np.int64]
+    words: tuple[str, ...]
+    decimals: int | None = None
+
+
+def words_of(column: Any) -> Words:
+    """A pandas series as words, in which only empty cells are gaps."""
+    filled = column.notna().to_numpy()
+    codes, texts = _different(column[filled])
+    words = [word_of(text) for text in texts]
+    decimals = None
+    if all(re.fullmatch(_PLAIN, word) for word in words):
+        numbers = {float(word) for word in words}
+        if not are_codes(words) and len(numbers) == len(set(words)):  # codes are 250.1 and 250.10, or 12 and 12.0
+            words = [word if word.lstrip("-").isdecimal() else word_of(float(word)) for word in words]
+            decimals = _decimals(np.array(sorted(numbers)))
+    ordered = sorted({word for word in words if word}, key=float if decimals is not None else str)
+    numbered = {word: k for k, word in enumerate(ordered)}
+    rows = np.full(len(column), -1, np.int64)
+    rows[filled] = np.array([numbered.get(word, -1) for word in words], np.int64)[codes]
+    return Words(rows, tuple(ordered), decimals)
+
+
+def word_of(value: Any) -> str:
+    """A cell as a word; whole numbers have no point."""
+    whole = isinstance(value, float | np.floating) and float(value).is_integer()
+    return str(int(value)) if whole else str(value)
+
+
+def _different(column: Any) -> tuple[NDArray[np.int64], list[Any]]:
+    """The number of each cell's text, and the different texts, cleaned."""
+    import pandas as pd
+
+    try:
+        codes, texts = pd.factorize(column.astype(object))
+    except TypeError:  # lists and dictionaries
+        codes, texts = pd.factorize(column.map(str))
+    return codes, [clean(text) if isinstance(text, str) else text for text in texts]
+
+
+_INVISIBLE = dict.fromkeys([0, 0xAD, 0x200B, 0x2060, 0xFEFF])
+
+
+def clean(text: str) -> str:
+    """A text without blanks at its ends and invisible signs, its accents and blanks in one form.
+
+    >>> clean(" Zu\\u0308rich\\u00a0West "), clean("flu\\x00")
+    ('Zürich West', 'flu')
+    """
+    if text.isascii() and text.isprintable():
+        return text.strip()
+    visible = unicodedata.normalize("NFC", text).translate(_INVISIBLE)
+    return re.sub(r"[^\S\r\n]", " ", visible).strip()
+
+
+def key_of(name: str) -> str:
+    """What two spellings of a name share: letter case, blanks at the ends and the form of accents do not count.
+
+    >>> key_of("Zu\\u0308rich ") == key_of("ZÜRICH")
+    True
+    """
+    return unicodedata.normalize("NFKC", clean(name)).casefold()
+
+
+def alike(words: Sequence[str]) -> str:
+    """Says which words differ in letter case or signs alone; empty for none.
+
+    >>> alike(["flu", "cold", "Flu."])
+    "; 'flu' and 'Flu.' are two of them"
+    """
+    spellings: dict[str, str] = {}
+    for word in words:
+        key = re.sub(r"[\W_]", "", key_of(word)) or word
+        if spellings.setdefault(key, word) != word and not re.search(r"\d", word):
+            return f"; {spellings[key]!r} and {word!r} are two of them"
+    return ""
+
+
+def are_codes(texts: Iterable[str]) -> bool:
+    """Whether numbers are written as versions and units are, with zeros at the end that count.
+
+    >>> are_codes(["1.10", "1.2"]), are_codes(["1.10", "1.20"])
+    (True, False)
+    """
+    ends = {text.partition(".")[2] for text in texts}
+    return len({len(end) for end in ends}) > 1 and any(end.endswith("0") and end.strip("0") for end in ends)
+
+
+# --- columns of numbers -----------------------------------------------------------------------------------------------
+
+_NEARLY_ALL = 0.9
+"""Share of the cells that makes a column one of numbers, or of dates."""
+
+_SAMPLE = 200  # texts that are looked at before all are parsed
+_FEW = 10  # different texts up to which numbers in several units may be words
+
+_CODE = re.compile(r"0\d+")
+_PLAIN = r"^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$"
+_CERTAIN_POINT = r"[eE]|^-?0\.|^-?\d{4,}\.|\.\d{1,2}$|\.\d{4,}$"
+_UNCERTAIN_POINT = r"^-?[1-9]\d{0,2}\.\d{3}$"
+
+
+@dataclass(frozen=True)
+class Conventions:
+    """How a table writes what can be read in two ways; None where it does not say.
+
+    Arguments:
+        decimal: the sign before decimals, a point or a comma.
+        day_first: whether 01/02/2024 is in February.
+    """
+
+    decimal: str | None = None
+    day_first: bool | None = None
+
+
+@dataclass(frozen=True, eq=False)
+class Numbers:
+    """A column of numbers.
+
+    Arguments:
+        values: `[n]`; NaN where there is none.
+        decimals: digits after the point.
+        strange: cells that are no numbers → how many there are.
+        unit, pattern, date: see `Column`.
+    """
+
+    values: NDArray[np.float64]
+    decimals: int
+    strange: Mapping[str, int] = field(default_factory=dict)
+    unit: str = ""
+    pattern: str = "{}"
+    date: str | None = None
+
+
+class NumberReader:
+    """Reads one column as numbers or dates, and parses each different text once.
+
+    Arguments:
+        column: a pandas series; missing values are empty cells.
+        place: names a row in errors.
+        decimal: the sign before decimals, if the user says it.
+    """
+
+    def __init__(self, column: Any, place: Callable[[int], str], decimal: str | None) -> None:
+        import pandas as pd
+
+        kinds = pd.api.types
+        if kinds.is_bool_dtype(column) or isinstance(column.dtype, pd.CategoricalDtype):
+            column = column.astype(object)
+        self.column, self._place = column, place
+
+        # First the plain numbers, as programs write them, all at once.
+        self._uncertain = np.zeros(len(column), bool)  # numbers such as 1.234
+        self._date: str | None = None
+        marks: set[str] = set()  # before decimals, where that is certain
+        if kinds.is_datetime64_any_dtype(column):
+            stamps = column.dt.tz_localize(None)  # as its clocks show it
+            self._plain = ((stamps - pd.Timestamp(0)) / pd.Timedelta(days=1)).to_numpy(np.float64)
+            self._date = "%Y-%m-%d %H:%M:%S" if (self._plain % 1 > 0).any() else "%Y-%m-%d"
+        elif kinds.is_timedelta64_dtype(column):
+            self._plain = (column / pd.Timedelta(days=1)).to_numpy(np.float64)
+        elif kinds.is_numeric_dtype(column):
+            self._plain = column.to_numpy(np.float64, na_value=np.nan)
+        else:
+            self._plain, self._uncertain, marks = _plain_numbers(column)
+        self._plain_count = int((~np.isnan(self._plain)).sum())
+
+        # Then the other cells, text by text, unless a sample shows that they are words.
+        self._others = np.flatnonzero(column.notna().to_numpy() & np.isnan(self._plain))
+        self._codes, self.texts = _different(column.iloc[self._others])
+        self._counts = np.bincount(self._codes, minlength=len(self.texts))
+        sample = self.texts[:: max(len(self.texts) // _SAMPLE, 1)]
+        self._spelled: dict[int, Spelled] = {}
+        if sum(_number_in_cell(text) is not None or is_gap(text) for text in sample) >= len(sample) / 2:
+            self._spelled = {k: number for k, text in enumerate(self.texts) if (number := _number_in_cell(text))}
+        units: Counter[str] = Counter()
+        for k, number in self._spelled.items():
+            if number.unit:
+                units[number.unit] += int(self._counts[k])
+            if number.decimal and number.thousands is None:
+                marks.add(number.decimal)
+        self._units = [unit for unit, _ in units.most_common()] or [""]
+        self._decimal = decimal or _unanimous(marks)
+        self._is_number = np.zeros(len(self.texts), bool)  # of each text; in a rarer unit it is a word
+        self._is_number[[k for k, number in self._spelled.items() if number.unit in ("", self._units[0])]] = True
+
+    def conventions(self) -> Conventions:
+        """What the column shows of the table's conventions; nothing if it is one of words."""
+        if self._share >= _NEARLY_ALL:
+            return Conventions(self._decimal)
+        form = _unanimous(self._dates) or ""
+        return Conventions(None, form.startswith("%d") if any(map(form.startswith, _DAYS)) else None)
+
+    @cached_property
+    def _share(self) -> float:
+        """The share of numbers among the cells that are numbers or words; 0 for codes such as 0303."""
+        numbers = self._plain_count + int(self._counts[self._is_number].sum())
+        if not numbers or any(isinstance(text, str) and _CODE.fullmatch(text) for text in self.texts):
+            return 0.0
+        words = sum(int(self._counts[k]) for k in np.flatnonzero(~self._is_number) if not is_gap(self.texts[k]))
+        return numbers / (numbers + words)
+
+    @cached_property
+    def _dates(self) -> dict[str, NDArray[np.float64]]:
+        """`_parse_dates` of the texts; empty if there are plain numbers among the cells."""
+        if self._plain_count:
+            return {}
+        counts = np.where([is_gap(text) for text in self.texts], 0, self._counts)
+        return _parse_dates(self.texts, counts) if counts.any() else {}
+
+    def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
+        """The column as numbers, if nearly all of its cells are; None for one of words.
+
+        Arguments:
+            table: the conventions of the table, for what this column does not say.
+            asked: whether few numbers are enough.
+
+        Raises:
+            DatasetCorrupt: its numbers or dates can be read in two ways, or have several units.
+        """
+        if self._share < _NEARLY_ALL:
+            if self._dates:
+                return self._as_dates(table.day_first)
+            self._require_one_unit()
+            if not asked or self._share == 0:
+                return None
+        if self._date is not None:
+            return Numbers(self._plain, 0, date=self._date)
+        decimal, values = self._decimal or table.decimal, self._plain.copy()
+        if self._uncertain.any() and decimal != ".":
+            if decimal is None:
+                raise self._unclear_decimals(int(self._uncertain.argmax()))
+            values[self._uncertain] = np.round(values[self._uncertain] * 1000)
+        parsed, patterns = np.full(len(self.texts), np.nan), Counter({"{}": self._plain_count})
+        for k in np.flatnonzero(self._is_number).tolist():
+            number = self._spelled[k]
+            patterns[number.pattern] += int(self._counts[k])
+            if number.thousands is None or number.decimal == decimal:
+                parsed[k] = number.value
+            elif decimal is None:
+                raise self._unclear_decimals(self._row_with(k))
+            else:
+                parsed[k] = round(number.thousands)
+        values[self._others] = parsed[self._codes]
+        return Numbers(values, _decimals(values), self._strange(parsed), self._units[0], patterns.most_common(1)[0][0])
+
+    def _strange(self, parsed: NDArray[np.float64]) -> dict[str, int]:
+        """The texts that were parsed as NaN → how many cells have them."""
+        failed = np.flatnonzero(np.isnan(parsed))
+        return {str(self.texts[k]): int(self._counts[k]) for k in failed if self.texts[k] != ""}
+
+    def _row_with(self, text: int) -> int:
+        """The first row that has a text, by its number."""
+        return int(self._others[self._codes == text][0])
+
+    def _unclear(self, row: int, why: str) -> DatasetCorrupt:
+        return DatasetCorrupt(f"{self._place(row)}: {self.column.name} is {self.column.iloc[row]!r}, and {why}")
+
+    def _unclear_decimals(self, row: int) -> DatasetCorrupt:
+        sign = "comma" if "," in self.column.iloc[row] else "point"
+        return self._unclear(
+            row,
+            f"nothing says whether the {sign} stands before decimals or between thousands; set the option decimal to "
+            "'.' or ','",
+        )
+
+    def _as_dates(self, day_first: bool | None) -> Numbers:
+        (form, days), *month_first = self._dates.items()
+        if month_first and not np.array_equal(days, month_first[0][1], equal_nan=True):
+            if day_first not in (True, False):
+                raise self._unclear(
+                    self._row_with(int((np.isfinite(days) & (days != month_first[0][1])).argmax())),
+                    "nothing says whether the day or the month comes first; set the option day_first to true or false",
+                )
+            if not day_first:
+                form, days = month_first[0]
+        values = np.full(len(self.column), np.nan)
+        values[self._others] = days[self._codes]
+        return Numbers(values, 0, self._strange(days), date=form)
+
+    def _require_one_unit(self) -> None:
+        """Refuses many numbers with different units, as 180 cm and 1.8 m, which would be taken for words."""
+        units, with_unit = self._units, sum(" " in number.pattern for number in self._spelled.values())
+        if with_unit > _FEW and with_unit >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < with_unit / 4:
+            raise self._unclear(
+                self._row_with(next(k for k, number in self._spelled.items() if number.unit == units[1])),
+                f"other cells are in {units[0]}; write all in one unit, or leave the column out with the option drop",
+            )
+
+
+def conventions_of(columns: Iterable[NumberReader], day_first: bool | None) -> Conventions:
+    """The conventions on which the columns of a table agree; the user's `day_first` overrides them."""
+    shown = [column.conventions() for column in columns]
+    if day_first is None:
+        day_first = _unanimous(one.day_first for one in shown)
+    return Conventions(_unanimous(one.decimal for one in shown), day_first)
+
+
+def _unanimous(values: Iterable[Any]) -> Any:
+    """The one value besides None; None if there are several, or none."""
+    different = set(values) - {None}
+    return different.pop() if len(different) == 1 else None
+
+
+def _plain_numbers(column: Any) -> tuple[NDArray[np.float64], NDArray[np.bool_], set[str]]:
+    """The plain numbers among texts, NaN elsewhere; which of them are uncertain; the decimal marks that they prove."""
+    import pyarrow as pa
+    import pyarrow.compute as pc
+
+    try:
+        cells = pa.array(column, pa.string(), from_pandas=True)
+    except (pa.ArrowInvalid, pa.ArrowTypeError, TypeError):  # other things among the texts
+        return np.full(len(column), np.nan), np.zeros(len(column), bool), set()
+    cells = cells.combine_chunks() if isinstance(cells, pa.ChunkedArray) else cells
+    numbers = pc.if_else(pc.match_substring_regex(cells, _PLAIN), cells, None)
+    values = pc.cast(numbers, pa.float64()).to_numpy(zero_copy_only=False).astype(np.float64)
+    uncertain = pc.fill_null(pc.match_substring_regex(numbers, _UNCERTAIN_POINT), False)
+    proven = pc.any(pc.match_substring_regex(numbers, _CERTAIN_POINT)).as_py()
+    return values, uncertain.to_numpy(zero_copy_only=False), {"."} if proven else set()
+
+
+def _decimals(numbers: NDArray[np.float64]) -> int:
+    """Digits after the point that the numbers have, at most 16."""
+    finite = numbers[np.isfinite(numbers)]
+    return next((k for k in range(16) if np.allclose(finite, finite.round(k), 1e-15, 0)), 16)
+
+
+# --- the number in one cell -------------------------------------------------------------------------------------------
+
+_NO_NUMBERS = {
+    *("?", "??", "-", "--", "---", "–", "—", ".", "..", "...", "*", "**", "/", "\\n", "error"),
+    *("n/a", "na", "n.a.", "n.a", "#n/a", "#na", "nan", "<na>", "none", "null", "nil", "nul", "(null)"),
+    *("missing", "unknown", "nd", "n.d.", "k.a.", "inf", "-inf", "infinity", "-infinity"),
+    *("#div/0!", "#value!", "#ref!", "#name?", "#num!", "#null!"),
+}
+"""What stands for a missing number."""
+
+_MONEY = r"[€$£¥₹₽₩₺₴₪]|US\$|EUR|USD|GBP|CHF|JPY|CNY|INR|AUD|CAD|SEK|NOK|DKK|PLN|CZK|BRL|Fr\.|kr\.?|R\$"
+_SPELLED = re.compile(
+    rf"(?P<open>\()?(?P<before>(?:{_MONEY})\ ?)?(?P<sign>[-+])?\ ?(?P<money>(?:{_MONEY})\ ?)?"
+    r"(?P<number>\d[\d., '_]*\d|\d|[.,]\d+)(?P<exponent>[eE][-+]?\d+)?"
+    r"(?P<after>\ ?(?:[^\W\d_]|[%‰°µ€$£¥₹₽₩₺₴₪\"])[^\r\n]{0,19}?)?(?P<minus>\ ?-)?(?P<close>\))?"
+)
+_GROUPED = re.compile(r"\d{1,3}(?:([.,' _])\d{2,3})*[.,' _]\d{3}")
+
+# Full-width signs, and what word processors make of blanks, minus signs and apostrophes.
+_TYPED: dict[int, int | str] = {code: code - 0xFEE0 for code in range(0xFF01, 0xFF5F)}
+_TYPED |= {0x2212: "-", 0x2019: "'", 0x02BC: "'", 0x3000: " "}
+
+
+class Spelled(NamedTuple):
+    """A number as a cell spells it."""
+
+    value: float
+    thousands: float | None
+    """The value if its only separator is one of thousands; None if that is impossible."""
+    decimal: str
+    """The decimal mark that the spelling proves or suggests; empty for none."""
     unit: str
-    gaps: int
-    meaning: str
+    pattern: str
 
 
-def column_views(columns: Sequence[Column], space: Space, notes: Sequence[str] = ()) -> list[ColumnView]:
-    """What was made of each column of a table, in its order, and of each variable that is no column.
+def number_in(text: str) -> Spelled | None:
+    """The number that a text spells; None for none.
 
-    One of `notes` that begins with the name of a variable is about it.
+    >>> number_in("1,234.5 kg")[:1], number_in("1.2.3")
+    ((1234.5,), None)
     """
-    views = [
-        ColumnView(c.name, "date" if c.date else c.kind, c.unit, c.gaps, meaning=c.note.removeprefix(f"{c.name}: "))
-        for c in columns
-    ]
-    in_table = {column.variable for column in columns}
-    meanings = {name: text for name, colon, text in (note.partition(": ") for note in notes) if colon}
-    for v in space:
-        if v.name not in in_table:
-            values = f"{v.categories} categories" if v.kind == "categorical" else _MEANINGS[v.kind]
-            each = f", {'×'.join(map(str, v.shape))} a row" if v.shape else ""
-            views.append(ColumnView(v.name, v.kind, unit="", gaps=0, meaning=meanings.get(v.name) or values + each))
-    return views
+    match = _SPELLED.fullmatch(re.sub(r"\s", " ", text.translate(_TYPED)))
+    if match is None or bool(match["open"]) != bool(match["close"]):
+        return None
+    digits = _digits(match["number"])
+    if digits is None:
+        return None
+    number, decimal, uncertain = digits
+    negative = match["sign"] == "-" or match["minus"] or match["open"]
+    value = float(f"{'-' if negative else ''}{number}{match['exponent'] or ''}")
+    before, after = match["before"] or match["money"] or "", match["after"] or ""
+    pattern = "{}".join(sign.replace("{", "{{").replace("}", "}}") for sign in (before, after))
+    return Spelled(value, value * 1000 if uncertain else None, decimal, (before + after).strip(), pattern)
+
+
+def _digits(number: str) -> tuple[str, str, bool] | None:
+    """Digits with a decimal point, the sign that stands for it, and whether that may be between thousands instead."""
+    signs = re.sub(r"\d", "", number)
+    if not signs:
+        return number, "", False
+    last = signs[-1]
+    if last in ".," and signs.count(last) == 1:
+        whole, _, rest = number.rpartition(last)
+        if len(signs) > 1:
+            return (re.sub(r"\D", "", whole) + "." + rest, last, False) if _GROUPED.fullmatch(whole) else None
+        return f"{whole or 0}.{rest}", last, len(rest) == 3 and 1 <= len(whole) <= 3 and whole[0] != "0"
+    if len(set(signs)) > 1 or not _GROUPED.fullmatch(number):
+        return None
+    return re.sub(r"\D", "", number), {".": ",", ",": "."}.get(last, ""), False
+
+
+def _number_in_cell(cell: Any) -> Spelled | None:
+    if isinstance(cell, str):
+        return number_in(cell)
+    is_number = isinstance(cell, int | float | np.number | Decimal) and not isinstance(cell, bool | np.bool_)
+    return Spelled(float(cell), None, "", "", "{}") if is_number else None
+
+
+def is_gap(text: Any) -> bool:
+    """Whether a cell of a column of numbers says that there is none, or only a bound."""
+    return isinstance(text, str) and (
+        not text
+        or text.lower() in _NO_NUMBERS
+        or (text[0] in "<>≤≥~" and number_in(text.lstrip("<>≤≥=~ ")) is not None)
+    )
+
+
+# --- dates and times --------------------------------------------------------------------------------------------------
+
+_DAYS = (("%d/%m/%Y", "%m/%d/%Y"), ("%d-%m-%Y", "%m-%d-%Y"), ("%d/%m/%y", "%m/%d/%y"), ("%d-%m-%y", "%m-%d-%y"))
+_DATES = (
+    *("%d.%m.%Y", "%d.%m.%y", "%Y/%m/%d", "%Y.%m.%d", "%d %b %Y", "%d %B %Y", "%b %d, %Y", "%B %d, %Y", "%b %d %Y"),
+    *("%d-%b-%Y", "%d-%b-%y", "%d. %B %Y", "%a, %d %b %Y"),
+)
+_CLOCKS = ("%H:%M", "%H:%M:%S", "%I:%M %p")
+_FORMS = (
+    *(
+        tuple(form + time for form in forms)
+        for forms in (*_DAYS, *((form,) for form in _DATES))
+        for time in ("", " %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p")
+    ),
+    *((form,) for form in _CLOCKS),
+)
+"""Formats of dates; those of one group are the same but for the order of day and month."""
+
+_ISO = re.compile(r"\d{4}-\d\d?-\d\d?(?:([T ])\d\d:\d\d(:\d\d(?:[.,]\d+)?)?\s?(Z|[+-]\d\d:?\d\d)?)?")
+
+
+def _parse_dates(texts: Sequence[Any], counts: NDArray[np.int64]) -> dict[str, NDArray[np.float64]]:
+    """The format that nearly all texts have → their days since 1970; NaN where a text has another.
+
+    Where days and months can be taken for each other there are two formats: day first, then month first.
+    """
+    import pandas as pd
+
+    written = [text.isoformat() if hasattr(text, "isoformat") else text for text in texts]
+    words = pd.Series([text if isinstance(text, str) else None for text in written], dtype=object)
+    filled = words[(counts > 0) & words.notna().to_numpy()]
+    sample = filled.iloc[:: max(len(filled) // _SAMPLE, 1)]
+    if sample.map(lambda word: re.search(r"\d\D", word) is not None).sum() <= len(sample) / 2:
+        return {}
+
+    def share(days: NDArray[np.float64]) -> float:
+        return float(counts[np.isfinite(days)].sum() / counts.sum())
+
+    iso = next((match for word in sample if (match := _ISO.fullmatch(word))), None)
+    if iso is not None:
+        clock = "" if iso[1] is None else f"{iso[1]}%H:%M{':%S' if iso[2] else ''}{'Z' if iso[3] else ''}"
+        days = _days(words, "ISO8601")
+        return {f"%Y-%m-%d{clock}": days} if share(days) >= _NEARLY_ALL else {}
+    for forms in _FORMS:
+        if any(np.isfinite(_days(sample, form)).mean() > 1 / 4 for form in forms):
+            readings = [(form, _days(words, form)) for form in forms]
+            best = max(share(days) for _, days in readings)
+            if best >= _NEARLY_ALL:
+                return {form: days for form, days in readings if share(days) == best}
+    return {}
+
+
+def _days(words: Any, form: str) -> NDArray[np.float64]:
+    """Days since 1970, or since midnight; NaN for texts of another format."""
+    import pandas as pd
+
+    stamps = pd.to_datetime(words, format=form, errors="coerce", utc=form == "ISO8601").dt.tz_localize(None)
+    origin = pd.Timestamp("1900-01-01" if form in _CLOCKS else "1970-01-01")
+    days: NDArray[np.float64] = ((stamps - origin) / pd.Timedelta(days=1)).to_numpy(np.float64)
+    return days

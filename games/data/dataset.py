@@ -1,4 +1,4 @@
-"""A data set of checked rows with a label, and the rules by which the columns of a table become its variables."""
+"""A data set of checked rows, the rules that make one of a table, and what all loaders share."""
 
 import os
 import re
@@ -17,22 +17,23 @@ from numpy.typing import NDArray
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
 from .columns import (
-    Cells,
     Column,
-    ColumnView,
     Conventions,
+    NumberReader,
     Numbers,
     Table,
     Words,
     alike,
-    column_views,
     conventions_of,
     is_gap,
     key_of,
     table_of,
     word_of,
+    words_of,
 )
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+
+_MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
 
 
 @dataclass(frozen=True)
@@ -60,50 +61,6 @@ class Dataset:
     notes: tuple[str, ...] = ()
     columns: tuple[Column, ...] = ()
 
-    @staticmethod
-    def of(frame: Any, label: str | None = None, **options: Any) -> "Dataset":
-        """A pandas frame, a `datasets.Dataset` of Hugging Face or a dictionary of columns: `dataset_of`."""
-        return dataset_of(frame, label, **options)
-
-    def __repr__(self) -> str:
-        label = "" if self.label is None else f", label {self.label}"
-        return f"<Dataset {self.name}: {len(self):,} rows over {describe_variables(self.batch.space)}{label}>"
-
-    def overview(self) -> Any:
-        """How the data set was understood, as a pandas frame: a row a column.
-
-        >>> Dataset.of({"illness": ["flu", "cold", "flu"], "fever": [39.5, None, 38.5]}).overview()["gaps"].tolist()
-        [0, 1]
-        """
-        import pandas as pd
-
-        return pd.DataFrame(self.views)
-
-    @property
-    def views(self) -> list[ColumnView]:
-        """What was made of each column, in words."""
-        return column_views(self.columns, self.batch.space, self.notes)
-
-    def _repr_html_(self) -> str:
-        return f"<p><b>{escape(repr(self)[1:-1])}</b></p>{self.overview().to_html(index=False)}"
-
-    def select(self, rows: NDArray[Any]) -> "Dataset":
-        """Some of the rows, by their numbers."""
-        gaps, owners = (None if array is None else array[rows] for array in (self.gaps, self.owners))
-        return replace(self, batch=self.batch.select(rows), gaps=gaps, owners=owners)
-
-    def table(self, batch: Batch | None = None) -> Any:
-        """Rows as a pandas frame, in the user's own columns, words and units.
-
-        Arguments:
-            batch: rows over variables of this data set, such as a model generates; None for its own, with their gaps.
-
-        >>> data = Dataset.of({"illness": ["flu", "cold", "flu"], "fever": [39.5, 37.1, 38.5]})
-        >>> data.table(data.batch.select([1])).to_dict("records")
-        [{'illness': 'cold', 'fever': 37.1}]
-        """
-        return table_of(self.columns, self.batch, self.gaps) if batch is None else table_of(self.columns, batch)
-
     def __post_init__(self) -> None:
         if self.label is None:
             return
@@ -113,6 +70,11 @@ class Dataset:
                 f"{self.label!r} cannot label data set {self.name!r}, expected a scalar categorical variable"
                 f" among {', '.join(space.names)}"
             )
+
+    @staticmethod
+    def of(frame: Any, label: str | None = None, **options: Any) -> "Dataset":
+        """A pandas frame, a `datasets.Dataset` of Hugging Face or a dictionary of columns: `dataset_of`."""
+        return dataset_of(frame, label, **options)
 
     def __len__(self) -> int:
         return len(self.batch)
@@ -138,6 +100,76 @@ class Dataset:
     def classes(self) -> int | None:
         """Number of classes; None when the data set has no label."""
         return None if self.label is None else self.batch.space[self.label].categories
+
+    def select(self, rows: NDArray[Any]) -> "Dataset":
+        """Some of the rows, by their numbers."""
+        gaps, owners = (None if array is None else array[rows] for array in (self.gaps, self.owners))
+        return replace(self, batch=self.batch.select(rows), gaps=gaps, owners=owners)
+
+    def table(self, batch: Batch | None = None) -> Any:
+        """Rows as a pandas frame, in the user's own columns, words and units.
+
+        Arguments:
+            batch: rows over variables of this data set, such as a model generates; None for its own, with their gaps.
+
+        >>> data = Dataset.of({"illness": ["flu", "cold", "flu"], "fever": [39.5, 37.1, 38.5]})
+        >>> data.table(data.batch.select([1])).to_dict("records")
+        [{'illness': 'cold', 'fever': 37.1}]
+        """
+        return table_of(self.columns, self.batch, self.gaps) if batch is None else table_of(self.columns, batch)
+
+    @property
+    def views(self) -> list["ColumnView"]:
+        """What was made of each column of a table, in its order, and of each variable that is no column."""
+        views = [
+            ColumnView(c.name, "date" if c.date else c.kind, c.unit, c.gaps, c.note.removeprefix(f"{c.name}: "))
+            for c in self.columns
+        ]
+        in_table = {column.variable for column in self.columns}
+        # a note that begins with the name of a variable is about it
+        meanings = {name: text for name, colon, text in (note.partition(": ") for note in self.notes) if colon}
+        for v in self.batch.space:
+            if v.name not in in_table:
+                values = f"{v.categories} categories" if v.kind == "categorical" else _MEANINGS[v.kind]
+                each = f", {'×'.join(map(str, v.shape))} a row" if v.shape else ""
+                views.append(ColumnView(v.name, v.kind, unit="", gaps=0, meaning=meanings.get(v.name) or values + each))
+        return views
+
+    def overview(self) -> Any:
+        """How the data set was understood, as a pandas frame: a row a column.
+
+        >>> Dataset.of({"illness": ["flu", "cold", "flu"], "fever": [39.5, None, 38.5]}).overview()["gaps"].tolist()
+        [0, 1]
+        """
+        import pandas as pd
+
+        return pd.DataFrame(self.views)
+
+    def __repr__(self) -> str:
+        label = "" if self.label is None else f", label {self.label}"
+        return f"<Dataset {self.name}: {len(self):,} rows over {describe_variables(self.batch.space)}{label}>"
+
+    def _repr_html_(self) -> str:
+        return f"<p><b>{escape(repr(self)[1:-1])}</b></p>{self.overview().to_html(index=False)}"
+
+
+@dataclass(frozen=True)
+class ColumnView:
+    """A column in words.
+
+    Arguments:
+        column: its name.
+        kind: that of its variable, or `date`; why it is none where it was left out.
+        unit: of its numbers.
+        gaps: how many cells lack a value.
+        meaning: what was made of it.
+    """
+
+    column: str
+    kind: str
+    unit: str
+    gaps: int
+    meaning: str
 
 
 def with_same_words(datasets: Sequence[Dataset]) -> list[Dataset]:
@@ -174,9 +206,22 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
     return replace(dataset, batch=batch, notes=tuple(notes), columns=tuple(columns))
 
 
-def numbered(words: Sequence[str]) -> str:
-    """The first categories with their numbers: `0 cold, 1 flu`."""
-    return abridged([f"{k} {word}" for k, word in enumerate(words)], 6)
+# --- what all loaders share -------------------------------------------------------------------------------------------
+
+
+class Values(NamedTuple):
+    """A variable, its values `[n, *shape]` with 0 in the gaps, and which rows lack it, `[n]`."""
+
+    variable: Variable
+    values: NDArray[Any]
+    missing: NDArray[np.bool_]
+
+
+def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] | None]:
+    """`Dataset.batch` and `Dataset.gaps` of these variables."""
+    batch = Space(tuple(part.variable for part in parts)).batch({part.variable.name: part.values for part in parts})
+    gaps = np.stack([part.missing for part in parts], axis=1)
+    return batch, gaps if gaps.any() else None
 
 
 def label_column(words: Sequence[str], called: str) -> Column:
@@ -186,23 +231,34 @@ def label_column(words: Sequence[str], called: str) -> Column:
     return Column("label", "label", "categorical", tuple(words), note=note)
 
 
+def numbered(words: Sequence[str]) -> str:
+    """The first categories with their numbers: `0 cold, 1 flu`."""
+    return abridged([f"{k} {word}" for k, word in enumerate(words)], 6)
+
+
 def own_folders(name: str) -> list[Path]:
     """Where a user keeps a data set: the folder of its name in `$NASHGOSSIP_DATA`; empty if that is not set."""
     own = os.environ.get("NASHGOSSIP_DATA")
     return [Path(own).expanduser() / name] if own else []
 
 
+def cache_folder(name: str) -> Path:
+    """The folder of a name below `nashgossip` in the user's cache."""
+    import pooch
+
+    return Path(pooch.os_cache("nashgossip")) / name
+
+
 def user_cache(folder: str = "", *, compress: bool = False) -> Any:
     """A `joblib.Memory` in the user's cache; one that keeps nothing, with a warning, where that cannot be written.
 
     Arguments:
-        folder: below `nashgossip` in the user's cache.
+        folder: see `cache_folder`.
         compress: whether files are compressed, which also gives them checksums.
     """
     import joblib
-    import pooch
 
-    place = Path(pooch.os_cache("nashgossip")) / folder
+    place = cache_folder(folder)
     try:
         place.mkdir(parents=True, exist_ok=True)
         with TemporaryFile(dir=place):  # joblib itself fails only once a result is there
@@ -211,6 +267,8 @@ def user_cache(folder: str = "", *, compress: bool = False) -> Any:
         warnings.warn(f"nothing can be kept in {place}: {error}; make it writable", stacklevel=3)
         return joblib.Memory(None)
 
+
+# --- from a table to a data set ---------------------------------------------------------------------------------------
 
 _KINDS = ("binary", "categorical", "count", "log", "real")
 
@@ -224,7 +282,6 @@ _STEADY = 2.0
 """By which factor the variance of counts may differ from their mean, which the Poisson law makes equal."""
 
 _MOST_CATEGORIES = 1000
-
 _MOST_COLUMNS = 5000
 
 
@@ -297,17 +354,18 @@ def dataset_of(
     kept = {c: k for k, c in enumerate(names) if c not in dropped and (columns is None or c in asked)}
     require_few_columns(table.name, len(kept))
 
-    cells = {c: Cells(table.frame.iloc[:, k].rename(c), table.place, decimal) for c, k in kept.items()}
+    cells = {c: table.frame.iloc[:, k].rename(c) for c, k in kept.items()}
     described = {c: Column(c, None, "dropped", note=f"{c}: left out, as you say") for c in names}
     owners, merged = None, list[str]()
     if player is not None:
-        owners, merged = _owners(table, cells.pop(player))
+        owners, merged = _row_owners(table, cells.pop(player))
         described[player] = Column(player, None, "player", note="; ".join([f"{player}: whose row it is", *merged]))
-    conventions = conventions_of(cells.values(), day_first)
+    readers = {c: NumberReader(column, table.place, decimal) for c, column in cells.items()}
+    conventions = conventions_of(readers.values(), day_first)
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
     variables = []
-    for c in cells:
-        described[c], data = _convert(table, cells[c], conventions, kinds.get(c), asked=c in asked)
+    for c, reader in readers.items():
+        described[c], data = _convert(table, reader, conventions, kinds.get(c), asked=c in asked)
         if data is not None:
             variables.append(data)
     notes = [described[c].note for c in cells]
@@ -316,21 +374,6 @@ def dataset_of(
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {why}")
     batch, gaps = batch_with_gaps(variables)
     return Dataset(table.name, batch, label, gaps, owners, (*notes, *merged, *table.notes), tuple(described.values()))
-
-
-class Values(NamedTuple):
-    """A variable, its values `[n, *shape]` with 0 in the gaps, and which rows lack it, `[n]`."""
-
-    variable: Variable
-    values: NDArray[Any]
-    missing: NDArray[np.bool_]
-
-
-def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] | None]:
-    """`Dataset.batch` and `Dataset.gaps` of these variables."""
-    batch = Space(tuple(part.variable for part in parts)).batch({part.variable.name: part.values for part in parts})
-    gaps = np.stack([part.missing for part in parts], axis=1)
-    return batch, gaps if gaps.any() else None
 
 
 def distinct(names: Sequence[str]) -> list[str]:
@@ -358,12 +401,12 @@ def require_few_columns(table: str, count: int) -> None:
         )
 
 
-def _owners(table: Table, cells: Cells) -> tuple[NDArray[np.str_], list[str]]:
+def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]:
     """The owner of each row, and notes on merged names: those with the same `key_of`, except single letters."""
-    words = cells.words()
+    words = words_of(column)
     if (words.rows < 0).any():
         place = table.place(int(np.flatnonzero(words.rows < 0)[0]))
-        raise DatasetCorrupt(f"{place} does not say whose it is: its column {cells.column.name!r} is empty")
+        raise DatasetCorrupt(f"{place} does not say whose it is: its column {column.name!r} is empty")
     counts = np.bincount(words.rows)
     common: dict[str, str] = {}
     for k in np.argsort(-counts, kind="stable").tolist():
@@ -374,7 +417,7 @@ def _owners(table: Table, cells: Cells) -> tuple[NDArray[np.str_], list[str]]:
 
 
 def _convert(
-    table: Table, cells: Cells, conventions: Conventions, kind: str | None, *, asked: bool
+    table: Table, reader: NumberReader, conventions: Conventions, kind: str | None, *, asked: bool
 ) -> tuple[Column, Values | None]:
     """The variable that a column becomes, by the rules of `dataset_of`; None if it is left out.
 
@@ -382,10 +425,10 @@ def _convert(
         kind: as the user gave it; None to infer it.
         asked: whether the user names the column, so that it stays.
     """
-    name = str(cells.column.name)
-    numbers = None if kind == "categorical" else cells.numbers(conventions, asked=kind is not None)
+    name = str(reader.column.name)
+    numbers = None if kind == "categorical" else reader.numbers(conventions, asked=kind is not None)
     if numbers is None and kind not in (None, "categorical"):
-        example = next((text for text in cells.texts if text != ""), None)
+        example = next((text for text in reader.texts if text != ""), None)
         raise DatasetCorrupt(f"column {name!r} of {table.name} holds {example!r}, expected numbers for kind {kind}")
     if numbers is not None:
         numbers = replace(numbers, unit=numbers.unit or table.units.get(name, ""))
@@ -396,7 +439,8 @@ def _convert(
             return _as_numbers(table, name, kind or "real", numbers)
         # Whole numbers may be identifiers, counts, real values or categories.
         different = np.unique(present)
-        if not asked and (why := _numbering(name, present, len(different), name == str(table.frame.columns[0]))):
+        first = name == str(table.frame.columns[0])
+        if not asked and (why := _why_numbers_identify(name, present, len(different), first)):
             return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
         if len(different) > _FEW:
             poisson = present.min() >= 0 and 1 / _STEADY <= present.var() / present.mean() <= _STEADY
@@ -405,10 +449,10 @@ def _convert(
         if all(map(is_gap, numbers.strange)):  # else the words among them are categories too
             rows = np.where(np.isnan(numbers.values), -1, np.searchsorted(different, numbers.values))
             return _as_words(table, name, Words(rows, tuple(map(word_of, different.tolist())), 0), numbers.strange)
-    words = cells.words()
+    words = words_of(reader.column)
     if not words.words:
         return Column(name, None, "empty", note=f"{name}: left out, as it is empty"), None
-    if not asked and (why := _naming(name, words)):
+    if not asked and (why := _why_texts_identify(name, words)):
         return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
     return _as_words(table, name, words, {})
 
@@ -464,6 +508,8 @@ def _gap_note(gaps: int, strange: Mapping[str, int]) -> str:
     return f", {gaps} gap{'s' * (gaps > 1)}{cells and f' ({cells})'}" if gaps else ""
 
 
+# --- columns that only identify the rows ------------------------------------------------------------------------------
+
 _NAMELESS = re.compile(
     r"|column \d+|unnamed: \d+|index|level_0|__index_level_\d+__|row\.?names?|no\.?|nr\.?|#", re.IGNORECASE
 )
@@ -472,7 +518,7 @@ _ROWS_OF_ONE = 20
 """Rows on average below which a column called `…_id` names people rather than groups of them."""
 
 
-def _numbering(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:
+def _why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:
     """Why whole numbers only number the rows; empty if they are data. `first` is whether their column comes first."""
     low, high = numbers.min(), numbers.max()
     years = low >= 1800 and high <= 2100
@@ -485,20 +531,21 @@ def _numbering(name: str, numbers: NDArray[np.float64], different: int, first: b
     # Rows are numbered from 1 on by people, and from 0 on by programs, which put the number first.
     if running and different > _FEW and not years and (first or low >= 1):
         return "it numbers the rows; name it in the option columns to keep it"
-    return _naming_people(name, len(numbers), different)
+    return _why_name_identifies(name, len(numbers), different)
 
 
-def _naming(name: str, words: Words) -> str:
+def _why_texts_identify(name: str, words: Words) -> str:
     """Why texts only name the rows; empty if they are data."""
     filled, different = int((words.rows >= 0).sum()), len(words.words)
     if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
         return f"its {different:,} texts nearly all differ; name it in the option columns to keep it"
     if different > _MOST_CATEGORIES:
         return f"it has {different:,} different texts, and models take up to {_MOST_CATEGORIES:,} categories"
-    return _naming_people(name, filled, different)
+    return _why_name_identifies(name, filled, different)
 
 
-def _naming_people(name: str, filled: int, different: int) -> str:
+def _why_name_identifies(name: str, filled: int, different: int) -> str:
+    """Why a column that is called like `patient_id` only names the rows; empty if it is data."""
     if _OF_IDENTIFIERS.fullmatch(name) and different > _FEW and filled < _ROWS_OF_ONE * different:
         return f"it holds {different:,} identifiers; name it in the option columns to keep it"
     return ""

@@ -13,37 +13,6 @@ from ..space import Space, Variable
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, require_option
 
-
-def check_binarize(binarize: float | None) -> None:
-    """Refuses what is no threshold in [0, 1]."""
-    valid = binarize is None or is_whole(binarize, 0, 1) or (isinstance(binarize, float) and 0 <= binarize <= 1)
-    require_option("binarize", binarize, valid, "a threshold between 0 and 1, or None")
-
-
-def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[Any]:
-    """Whole numbers from 0 (black) to `white` as intensities in [0, 1], or as bits: 1 above the threshold."""
-    values = np.arange(white + 1) / white
-    pixels: NDArray[Any] = (values if binarize is None else (values > binarize).astype(np.uint8))[levels]
-    return pixels
-
-
-def image_dataset(
-    name: str, pixels: NDArray[Any], labels: Any, classes: int = 10, *, image: str = "x", label: str = "label"
-) -> Dataset:
-    """A data set of images with a class each, in variables called `image` and `label`.
-
-    Arguments:
-        pixels: `[n, rows, columns]`, or with colours behind; bytes for bits, floats for intensities in [0, 1].
-        labels: `[n]`, below `classes`.
-    """
-    shape = pixels.shape[1:]
-    bits = pixels.dtype == np.uint8
-    variable = Variable(image, "binary", shape) if bits else Variable(image, "real", shape, low=0.0, high=1.0)
-    pixels.flags.writeable = False  # spares the batch a copy
-    space = Space((Variable(label, "categorical", categories=classes), variable))
-    return Dataset(name, space.batch({label: labels, image: pixels}), label)
-
-
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")
 """Those of Pillow that know their files by the first bytes, and start no other program."""
 
@@ -90,7 +59,7 @@ def load_images(file: str | Path, *, size: int | None = None, binarize: float | 
             names = f", but {name_files(rest, folder)}" if rest else ""
             raise DatasetCorrupt(f"{folder} holds no picture{names}; each folder in {where} is a class")
         others += rest
-    pixels, films = _read(list(labels), size, binarize)
+    pixels, films = _read_pictures(list(labels), size, binarize)
     label = label_column([folder.name for folder in classes], "classes")
     notes = [label.note]
     if pixels.min() == pixels.max():
@@ -132,7 +101,7 @@ def _formats() -> list[str]:
     return [name for name in _FORMATS if name in Image.OPEN]
 
 
-def _read(files: Sequence[Path], size: int | None, binarize: float | None) -> tuple[NDArray[Any], list[Path]]:
+def _read_pictures(files: Sequence[Path], size: int | None, binarize: float | None) -> tuple[NDArray[Any], list[Path]]:
     """The pixels of pictures, `[n, rows, columns]`, and those files which have more than one frame."""
     from PIL import Image
 
@@ -196,6 +165,41 @@ def _grey(path: Path, picture: Any, size: int | None) -> NDArray[np.float64]:
     grey = np.clip(grey, 0.0, 1.0)  # smooth scaling goes a little beyond
     return 1.0 - grey if tags.get(_PHOTOMETRIC) == 0 else grey
 
+
+# --- what all loaders of images share ---------------------------------------------------------------------------------
+
+
+def image_dataset(
+    name: str, pixels: NDArray[Any], labels: Any, classes: int = 10, *, image: str = "x", label: str = "label"
+) -> Dataset:
+    """A data set of images with a class each, in variables called `image` and `label`.
+
+    Arguments:
+        pixels: `[n, rows, columns]`, or with colours behind; bytes for bits, floats for intensities in [0, 1].
+        labels: `[n]`, below `classes`.
+    """
+    shape = pixels.shape[1:]
+    bits = pixels.dtype == np.uint8
+    variable = Variable(image, "binary", shape) if bits else Variable(image, "real", shape, low=0.0, high=1.0)
+    pixels.flags.writeable = False  # spares the batch a copy
+    space = Space((Variable(label, "categorical", categories=classes), variable))
+    return Dataset(name, space.batch({label: labels, image: pixels}), label)
+
+
+def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[Any]:
+    """Whole numbers from 0 (black) to `white` as intensities in [0, 1], or as bits: 1 above the threshold."""
+    values = np.arange(white + 1) / white
+    pixels: NDArray[Any] = (values if binarize is None else (values > binarize).astype(np.uint8))[levels]
+    return pixels
+
+
+def check_binarize(binarize: float | None) -> None:
+    """Refuses what is no threshold in [0, 1]."""
+    valid = binarize is None or is_whole(binarize, 0, 1) or (isinstance(binarize, float) and 0 <= binarize <= 1)
+    require_option("binarize", binarize, valid, "a threshold between 0 and 1, or None")
+
+
+# --- files in a folder of pictures or texts ---------------------------------------------------------------------------
 
 _TYPES = mimetypes.MimeTypes(()).types_map[True]  # without what this machine adds: every machine reads a folder alike
 

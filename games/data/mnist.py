@@ -16,12 +16,15 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import Space, Variable
-from .dataset import Dataset, own_folders, user_cache
+from .dataset import Dataset, cache_folder, own_folders, user_cache
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_binarize, image_dataset, shades
 from .npz import read_archive
 
 Part = Literal["all", "train", "test"]
+
+
+# --- MNIST and Fashion-MNIST ------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
@@ -122,28 +125,6 @@ def read_mnist_format(
     return images, labels
 
 
-def _reduced(images: NDArray[np.uint8], crop: int, size: int | None) -> NDArray[np.uint8]:
-    """Images without their margins, each pixel the mean of an area."""
-    widest = (min(images.shape[1:]) - 1) // 2
-    require_option("crop", crop, is_whole(crop, 0, widest), f"pixels from 0 to {widest}")
-    images = images[:, crop : images.shape[1] - crop, crop : images.shape[2] - crop]
-    if size is None:
-        return images
-    side = min(images.shape[1:])
-    require_option("size", size, is_whole(size, 1, side), f"rows and columns from 1 to {side}")
-    down, across = (_areas(length, size) for length in images.shape[1:])
-    parts = [np.rint(down @ part @ across.T) for part in np.array_split(images, len(images) // 10_000 + 1)]
-    return np.concatenate(parts).astype(np.uint8)
-
-
-def _areas(length: int, size: int) -> NDArray[np.float64]:
-    """The share of each of `length` pixels in each of `size` larger ones: `[size, length]`."""
-    edges, pixels = np.linspace(0, length, size + 1)[:, None], np.arange(length)
-    covered = np.minimum(edges[1:], pixels + 1) - np.maximum(edges[:-1], pixels)
-    shares: NDArray[np.float64] = np.clip(covered, 0, None) * size / length
-    return shares
-
-
 def _locate(name: str, stems: tuple[str, ...], root: str | Path | None, base_url: str | None) -> list[Path]:
     """The files called `stems`, from the first folder that has them all, or downloaded."""
     folders = [*own_folders(name), _SYSTEM / name]
@@ -168,7 +149,7 @@ def _download(name: str, stems: tuple[str, ...], base_url: str, tried: list[str]
 
     published = PUBLISHED[name]
     registry = {f"{stem}.gz": f"md5:{published.md5[stem]}" for stem in stems}
-    cache = Path(pooch.os_cache("nashgossip")) / name
+    cache = cache_folder(name)
     fetcher = pooch.create(path=cache, base_url=f"{base_url.rstrip('/')}/", registry=registry)
     paths = []
     for file, checksum in registry.items():
@@ -244,7 +225,31 @@ def read_idx(path: str | Path) -> NDArray[np.uint8]:
     return np.frombuffer(data, np.uint8, offset=begin).reshape(shape)
 
 
-_Part = Literal["all", "train", "val", "test", "train+val"]
+def _reduced(images: NDArray[np.uint8], crop: int, size: int | None) -> NDArray[np.uint8]:
+    """Images without their margins, each pixel the mean of an area."""
+    widest = (min(images.shape[1:]) - 1) // 2
+    require_option("crop", crop, is_whole(crop, 0, widest), f"pixels from 0 to {widest}")
+    images = images[:, crop : images.shape[1] - crop, crop : images.shape[2] - crop]
+    if size is None:
+        return images
+    side = min(images.shape[1:])
+    require_option("size", size, is_whole(size, 1, side), f"rows and columns from 1 to {side}")
+    down, across = (_areas(length, size) for length in images.shape[1:])
+    parts = [np.rint(down @ part @ across.T) for part in np.array_split(images, len(images) // 10_000 + 1)]
+    return np.concatenate(parts).astype(np.uint8)
+
+
+def _areas(length: int, size: int) -> NDArray[np.float64]:
+    """The share of each of `length` pixels in each of `size` larger ones: `[size, length]`."""
+    edges, pixels = np.linspace(0, length, size + 1)[:, None], np.arange(length)
+    covered = np.minimum(edges[1:], pixels + 1) - np.maximum(edges[:-1], pixels)
+    shares: NDArray[np.float64] = np.clip(covered, 0, None) * size / length
+    return shares
+
+
+# --- MedMNIST ---------------------------------------------------------------------------------------------------------
+
+_MedicalPart = Literal["all", "train", "val", "test", "train+val"]
 _LUMA = np.array([0.299, 0.587, 0.114])
 _WHERE = "https://medmnist.com lists the files and where to download them"
 
@@ -252,7 +257,7 @@ _WHERE = "https://medmnist.com lists the files and where to download them"
 def load_medmnist(
     file: str | Path,
     *,
-    part: _Part = "all",
+    part: _MedicalPart = "all",
     image: str = "x",
     label: str = "label",
     classes: int | None = None,
@@ -288,7 +293,7 @@ def load_medmnist(
     Source: J. Yang et al., MedMNIST v2 - A large-scale lightweight benchmark for 2D and 3D biomedical image
     classification, 2023.
     """
-    require_name("part", part, get_args(_Part))
+    require_name("part", part, get_args(_MedicalPart))
     check_binarize(binarize)
     if image == label:
         raise DatasetOptionError(f"image and label are both called {image!r}, expected two names")
@@ -301,7 +306,7 @@ def load_medmnist(
             f"$NASHGOSSIP_DATA, its subfolder medmnist, or ~/.medmnist; {_WHERE}"
         )
     arrays = read_archive(path)
-    parts = {name: _pair(path, arrays, name) for name in ("train", "val", "test")}
+    parts = {name: _read_part(path, arrays, name) for name in ("train", "val", "test")}
     largest = max(int(labels.max()) for _, labels in parts.values())
     if classes is not None and classes <= largest:
         raise DatasetOptionError(f"classes are {classes}, but {path} has labels up to {largest}")
@@ -317,7 +322,7 @@ def load_medmnist(
     return image_dataset(path.stem, pixels, labels, classes or largest + 1, image=image, label=label)
 
 
-def _pair(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[NDArray[np.uint8], NDArray[np.int64]]:
+def _read_part(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[NDArray[np.uint8], NDArray[np.int64]]:
     """Images and labels `[n]` of one part."""
     names = f"{part}_images", f"{part}_labels"
     missing = [name for name in names if name not in arrays]
@@ -344,6 +349,8 @@ def _pair(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[NDArr
         )
     return images, flat.astype(np.int64)
 
+
+# --- PolyMNIST --------------------------------------------------------------------------------------------------------
 
 PHOTOGRAPHS = ("astronaut", "chelsea", "coffee", "immunohistochemistry", "rocket")
 """Functions of `skimage.data` whose files come with scikit-image; the position is the style."""
@@ -390,15 +397,15 @@ def load_built_polymnist(
         DatasetNotFound: scikit-image, a photograph of it, or MNIST is not there.
         UnknownNameError: another part or variable.
     """
-    chosen = _options(part, rows, variables, [v.name for v in _VARIABLES])
+    chosen = _check_options(part, rows, variables, [v.name for v in _VARIABLES])
     images, labels = read_mnist_format("mnist", root=root, part=part)
     if images.shape[1:] != (_SIDE, _SIDE):
         raise DatasetCorrupt(f"images of MNIST have sides {images.shape[1:]}, expected {(_SIDE, _SIDE)}")
-    kept = _drawn(len(labels), rows, seed)
+    kept = _draw_rows(len(labels), rows, seed)
     stream = np.frombuffer(hashlib.sha256(f"{seed} {part} {rows}".encode()).digest(), np.uint32)
     build = user_cache().cache(invert_into)
     arrays = build(images[kept] > _STROKE, labels[kept], load_photographs(), stream)
-    return _dataset("built polymnist", arrays, chosen)
+    return _polymnist_dataset("built polymnist", arrays, chosen)
 
 
 def load_published_polymnist(
@@ -432,9 +439,9 @@ def load_published_polymnist(
 
     Source: Sutter, Daunhawer & Vogt, *Generalized Multimodal ELBO*, 2021.
     """
-    chosen = _options(part, rows, variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
+    chosen = _check_options(part, rows, variables, [v.name for v in _VARIABLES if segmentations or v.name != "s"])
     files = _published_files(part, root)
-    kept = [files[k] for k in _drawn(len(files), rows, seed)]
+    kept = [files[k] for k in _draw_rows(len(files), rows, seed)]
     arrays: dict[str, NDArray[Any]] = {
         "c": np.array([digit for _, _, digit in kept]),
         "d": np.array([style for _, style, _ in kept]),
@@ -448,7 +455,7 @@ def load_published_polymnist(
         for digit in np.unique(arrays["c"]):
             same = np.flatnonzero(arrays["c"] == digit)
             arrays["s"][same] = images[rng.choice(np.flatnonzero(labels == digit), len(same))] > _STROKE
-    return _dataset("polymnist", arrays, chosen)
+    return _polymnist_dataset("polymnist", arrays, chosen)
 
 
 def invert_into(
@@ -500,16 +507,11 @@ def load_photographs() -> list[NDArray[np.uint8]]:
                 f"scikit-image {version('scikit-image')} has no photograph {name!r} ({type(error).__name__}: {error}); "
                 "install scikit-image 0.24 or newer: pip install -U '.[photographs]' in the checkout"
             ) from error
-        if pixels.dtype != np.uint8 or pixels.ndim != 3 or min(pixels.shape[:2]) < _SIDE or pixels.shape[2] < 3:
-            raise DatasetNotFound(
-                f"photograph {name!r} of scikit-image is {pixels.dtype} of shape {pixels.shape}, expected bytes "
-                f"[rows, columns, 3] of at least {_SIDE}×{_SIDE} pixels"
-            )
         photographs.append(pixels[:, :, :3])
     return photographs
 
 
-def _options(part: str, rows: int | None, variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
+def _check_options(part: str, rows: int | None, variables: Sequence[str] | None, names: Sequence[str]) -> Sequence[str]:
     """Checks the options, and returns those of the variables `names` that are wanted."""
     require_name("part", part, get_args(Part))
     require_option("rows", rows, rows is None or is_whole(rows, 1), "a whole number of at least 1, or None for all")
@@ -520,7 +522,7 @@ def _options(part: str, rows: int | None, variables: Sequence[str] | None, names
     return [require_name("variable of PolyMNIST,", name, names) for name in variables]
 
 
-def _drawn(count: int, rows: int | None, seed: int) -> NDArray[np.int64]:
+def _draw_rows(count: int, rows: int | None, seed: int) -> NDArray[np.int64]:
     """Positions of the rows that are wanted."""
     if rows is None:
         return np.arange(count)
@@ -529,7 +531,7 @@ def _drawn(count: int, rows: int | None, seed: int) -> NDArray[np.int64]:
     return np.sort(np.random.default_rng([seed, 0]).permutation(count)[:rows])
 
 
-def _dataset(name: str, arrays: Mapping[str, NDArray[Any]], chosen: Sequence[str]) -> Dataset:
+def _polymnist_dataset(name: str, arrays: Mapping[str, NDArray[Any]], chosen: Sequence[str]) -> Dataset:
     space = Space(tuple(v for v in _VARIABLES if v.name in chosen))
     values = {v.name: arrays[v.name] / 255.0 if v.name == "x" else arrays[v.name] for v in space}
     return Dataset(name, space.batch(values), "c" if "c" in space else None)
@@ -537,11 +539,9 @@ def _dataset(name: str, arrays: Mapping[str, NDArray[Any]], chosen: Sequence[str
 
 def _published_files(part: Part, root: str | Path | None) -> list[tuple[Path, int, int]]:
     """Path, style and digit of each image, in an order that does not depend on the disk."""
-    import pooch
-
     halves = ("train", "test") if part == "all" else (part,)
     styles = {f"{half}/m{style}": style for half in halves for style in range(_STYLES)}
-    usual = [*own_folders("polymnist"), Path(pooch.os_cache("nashgossip")) / "polymnist"]
+    usual = [*own_folders("polymnist"), cache_folder("polymnist")]
     folders = usual if root is None else [Path(root).expanduser()]
     folder = next((folder for folder in folders if all((folder / name).is_dir() for name in styles)), None)
     if folder is None:

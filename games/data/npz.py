@@ -16,6 +16,9 @@ from .dataset import Dataset, Values, batch_with_gaps, numbered
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, unreadable
 from .images import check_binarize
 
+_IMAGE = 3
+"""Dimensions from which on bytes are images, `[n, rows, columns]`."""
+
 
 @takes_old(path="file")
 def load_npz(
@@ -51,10 +54,12 @@ def load_npz(
     arrays = read_archive(path)
     if label is not None:
         require_name(f"array in {path},", label, arrays)
-    white = {} if binarize is None else _white_of(arrays, label)
-    if binarize is not None and not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
-        raise DatasetOptionError(f"binarize is {binarize}, but {path} holds no images of bytes or of values in [0, 1]")
     if binarize is not None:
+        white = _white_of(arrays, label)
+        if not white and not any(_is_binary(arrays[name]) for name in arrays if name != label):
+            raise DatasetOptionError(
+                f"binarize is {binarize}, but {path} holds no images of bytes or of values in [0, 1]"
+            )
         arrays |= {name: (arrays[name] / white[name] > binarize).astype(np.uint8) for name in white}
     parts, words = [], {}
     for name, array in arrays.items():
@@ -82,8 +87,29 @@ def load_npz(
     return Dataset(path.stem, batch, label, gaps, notes=tuple(notes), columns=tuple(columns))
 
 
-_IMAGE = 3
-"""Dimensions from which on bytes are images, `[n, rows, columns]`."""
+def read_archive(path: Path) -> dict[str, NDArray[Any]]:
+    """The arrays of a `.npz` file by name, at least one. Nothing in it is unpickled."""
+    try:
+        stream = path.open("rb")
+    except (OSError, ValueError) as error:  # a name with NUL is a ValueError
+        raise unreadable(path, error) from error
+    try:
+        with stream:
+            archive = np.load(stream, allow_pickle=False)
+            if not isinstance(archive, np.lib.npyio.NpzFile):
+                raise TypeError("it holds one bare array")
+            with archive:
+                arrays = dict(archive)
+        if strange := [name for name, array in arrays.items() if not isinstance(array, np.ndarray)]:
+            raise TypeError(f"{', '.join(strange)} is no array")  # a member in another format comes as bytes
+    except Exception as error:  # numpy and zipfile have dozens of errors for damaged files
+        raise DatasetCorrupt(
+            f"{path} is no archive of plain arrays as numpy.savez writes it (texts of pandas need astype(str)), or"
+            f" is damaged ({type(error).__name__}: {error})"
+        ) from error
+    if not arrays:
+        raise DatasetCorrupt(f"{path} holds no array, expected at least one")
+    return arrays
 
 
 def _white_of(arrays: Mapping[str, NDArray[Any]], label: str | None) -> dict[str, float]:
@@ -123,47 +149,6 @@ def _values(array: NDArray[Any]) -> tuple[NDArray[Any], NDArray[np.bool_], tuple
     return array, missing, None
 
 
-def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | None, missing: NDArray[np.bool_]) -> str:
-    """What was made of an array, in words."""
-    if words is not None:
-        what = f"{len(words)} categories ({numbered(words)}){alike(words)}"
-    elif variable.kind == "real":
-        what = f"real values, {values[~missing].mean():.4g} ± {values[~missing].std():.3g}"
-    elif variable.kind == "count":
-        what = f"counts up to {values.max():,}"
-        if variable.shape:
-            what += "; if these are pixels, options.binarize makes bits of them, and floats are intensities"
-    else:
-        what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
-    lack = f", {int(missing.sum())} gaps" if missing.any() else ""
-    return f"{variable.name}: {what}{lack}"
-
-
-def read_archive(path: Path) -> dict[str, NDArray[Any]]:
-    """The arrays of a `.npz` file by name, at least one. Nothing in it is unpickled."""
-    try:
-        stream = path.open("rb")
-    except (OSError, ValueError) as error:  # a name with NUL is a ValueError
-        raise unreadable(path, error) from error
-    try:
-        with stream:
-            archive = np.load(stream, allow_pickle=False)
-            if not isinstance(archive, np.lib.npyio.NpzFile):
-                raise TypeError("it holds one bare array")
-            with archive:
-                arrays = dict(archive)
-        if strange := [name for name, array in arrays.items() if not isinstance(array, np.ndarray)]:
-            raise TypeError(f"{', '.join(strange)} is no array")  # a member in another format comes as bytes
-    except Exception as error:  # numpy and zipfile have dozens of errors for damaged files
-        raise DatasetCorrupt(
-            f"{path} is no archive of plain arrays as numpy.savez writes it (texts of pandas need astype(str)), or"
-            f" is damaged ({type(error).__name__}: {error})"
-        ) from error
-    if not arrays:
-        raise DatasetCorrupt(f"{path} holds no array, expected at least one")
-    return arrays
-
-
 def _variable_of(path: Path, name: str, array: NDArray[Any], categorical: bool) -> Variable:
     kind, shape = array.dtype.kind, array.shape[1:]
     if array.ndim == 0 or 0 in array.shape or kind not in "biuf":
@@ -183,3 +168,19 @@ def _variable_of(path: Path, name: str, array: NDArray[Any], categorical: bool) 
             " to have it real"
         )
     return Variable(name, "count", shape)
+
+
+def _note(variable: Variable, values: NDArray[Any], words: tuple[str, ...] | None, missing: NDArray[np.bool_]) -> str:
+    """What was made of an array, in words."""
+    if words is not None:
+        what = f"{len(words)} categories ({numbered(words)}){alike(words)}"
+    elif variable.kind == "real":
+        what = f"real values, {values[~missing].mean():.4g} ± {values[~missing].std():.3g}"
+    elif variable.kind == "count":
+        what = f"counts up to {values.max():,}"
+        if variable.shape:
+            what += "; if these are pixels, options.binarize makes bits of them, and floats are intensities"
+    else:
+        what = "0 or 1" if variable.kind == "binary" else f"classes 0 to {values.max()}"
+    lack = f", {int(missing.sum())} gaps" if missing.any() else ""
+    return f"{variable.name}: {what}{lack}"

@@ -19,7 +19,7 @@ from .dataset import Dataset
 
 Rows = NDArray[np.int64]  # indices of rows, sorted
 _ATTEMPTS = 1000
-_MOST = 1e9  # concentration; far beyond it, sums overflow
+_MOST_CONCENTRATION = 1e9  # far beyond it, sums overflow
 
 
 class SplitError(ValueError):
@@ -111,6 +111,63 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
     return [numbers[key_of(one)] if isinstance(one, str) else one for one in owned]
 
 
+def _shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generator, player: object) -> Shard:
+    gaps = dataset.gaps
+    try:
+        train, held = holdout(rows, fraction, rng, dataset.strata)
+    except SplitError as error:
+        raise SplitError(f"player {player}: {error}") from error
+    if gaps is not None:  # only whole rows can be judged by
+        lacking = gaps[held].any(axis=1)
+        train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
+        gaps = gaps[train]
+    owner = None if dataset.owners is None else str(player)
+    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns)
+
+
+def holdout(
+    indices: ArrayLike, fraction: float, rng: np.random.Generator, labels: ArrayLike | None = None
+) -> tuple[Rows, Rows]:
+    """One player's rows in two: those to learn from, and those held out.
+
+    Of m rows, `fraction` · m are held out, rounded, and at least one when `fraction` > 0 and m > 1. With labels each
+    class is held out in proportion, and keeps a row to learn from.
+
+    Arguments:
+        indices: `[m]`, the player's rows.
+        fraction: part to hold out, in [0, 1).
+        rng: draws which.
+        labels: `[n]`, the class of every row of the data set, looked up at `indices`.
+
+    Returns:
+        The rows to learn from, and those held out.
+
+    Raises:
+        SplitError: a fraction outside [0, 1), or no row is left to learn from.
+
+    >>> holdout([3, 5, 8, 9], 0.5, np.random.default_rng(0), labels=[0, 0, 0, 0, 0, 0, 1, 1, 1, 1])
+    (array([5, 9]), array([3, 8]))
+    """
+    if not 0 <= fraction < 1:
+        raise SplitError(f"the fraction to hold out is {fraction!r}, expected at least 0 and less than 1")
+    rows = np.asarray(indices, dtype=np.int64)
+    size = max(round(fraction * len(rows)), int(fraction > 0 and len(rows) > 1))
+    if size >= len(rows):
+        raise SplitError(f"holding out {fraction} of {len(rows)} rows leaves none to learn from; hold out less")
+    rows = rng.permutation(rows)
+    strata = np.zeros(len(rows), dtype=np.int64) if labels is None else np.asarray(labels)[rows]
+    _, stratum, counts = np.unique(strata, return_inverse=True, return_counts=True)
+    ties = rng.permutation(len(counts))
+    quota = np.minimum(_largest_remainders(size * counts / len(rows), size, ties), counts - 1)
+    held = np.zeros(len(rows), dtype=bool)
+    for k, few in enumerate(quota):
+        held[np.flatnonzero(stratum == k)[:few]] = True
+    return np.sort(rows[~held]), np.sort(rows[held])
+
+
+# --- tables that say whose each row is --------------------------------------------------------------------------------
+
+
 def split_by_owner(
     dataset: Dataset, players: Sequence[str], rng: np.random.Generator, *, holdout_fraction: float = 0.2
 ) -> list[Shard]:
@@ -184,20 +241,7 @@ def _by_number(name: str) -> list[tuple[int, int, str]]:
     return [(0, int(part), "") if part.isdecimal() else (1, 0, part) for part in re.split(r"(\d+)", name) if part]
 
 
-def _shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generator, player: object) -> Shard:
-    gaps = dataset.gaps
-    try:
-        train, held = holdout(rows, fraction, rng, dataset.strata)
-    except SplitError as error:
-        raise SplitError(f"player {player}: {error}") from error
-    if gaps is not None:  # only whole rows can be judged by
-        lacking = gaps[held].any(axis=1)
-        train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
-        gaps = gaps[train]
-    owner = None if dataset.owners is None else str(player)
-    return Shard(
-        dataset.batch.select(train), dataset.batch.select(held), gaps=gaps, owner=owner, columns=dataset.columns
-    )
+# --- the kinds of splits ----------------------------------------------------------------------------------------------
 
 
 def split_by_label(
@@ -244,7 +288,7 @@ def split_by_label(
         assignment = [[(i + k) % classes for k in range(classes_per_player)] for i in range(players)]
     elif assignment is None or classes_per_player is not None:
         raise SplitError("give exactly one of classes_per_player and assignment")
-    owners = _owners(assignment, players, classes)
+    owners = _class_owners(assignment, players, classes)
     parts: list[list[Rows]] = [[] for _ in range(players)]
     for label, owning in enumerate(owners):
         rows = np.flatnonzero(labels == label)
@@ -384,7 +428,7 @@ def split_few(labels: ArrayLike, players: int, rng: np.random.Generator, *, rows
     labels = np.asarray(labels)
     if rows_per_class < 1 or players < 1:
         raise SplitError(f"rows_per_class is {rows_per_class} for {players} players, expected at least 1 of both")
-    parts: list[list[Rows]] = [[] for _ in range(players)]
+    dealt = []  # of each class `[players, rows_per_class]`
     for label in np.unique(labels):
         rows = rng.permutation(np.flatnonzero(labels == label))
         if len(rows) < rows_per_class * players:
@@ -392,9 +436,8 @@ def split_few(labels: ArrayLike, players: int, rng: np.random.Generator, *, rows
                 f"class {label} has {len(rows)} rows, fewer than {rows_per_class} for each of {players} players; "
                 "make rows_per_class smaller"
             )
-        for player in range(players):
-            parts[player].append(rows[player * rows_per_class : (player + 1) * rows_per_class])
-    return [np.sort(np.concatenate(part)) for part in parts]
+        dealt.append(rows[: players * rows_per_class].reshape(players, rows_per_class))
+    return list(np.sort(np.concatenate(dealt, axis=1), axis=1))
 
 
 def split_sizes(labels: ArrayLike, players: int, rng: np.random.Generator, *, sizes: Sequence[int]) -> list[Rows]:
@@ -440,44 +483,15 @@ def split_whole(n: int, players: int, rng: np.random.Generator) -> list[Rows]:
     return [np.arange(n) for _ in range(players)]
 
 
-def holdout(
-    indices: ArrayLike, fraction: float, rng: np.random.Generator, labels: ArrayLike | None = None
-) -> tuple[Rows, Rows]:
-    """One player's rows in two: those to learn from, and those held out.
-
-    Of m rows, `fraction` · m are held out, rounded, and at least one when `fraction` > 0 and m > 1. With labels each
-    class is held out in proportion, and keeps a row to learn from.
-
-    Arguments:
-        indices: `[m]`, the player's rows.
-        fraction: part to hold out, in [0, 1).
-        rng: draws which.
-        labels: `[n]`, the class of every row of the data set, looked up at `indices`.
-
-    Returns:
-        The rows to learn from, and those held out.
-
-    Raises:
-        SplitError: a fraction outside [0, 1), or no row is left to learn from.
-
-    >>> holdout([3, 5, 8, 9], 0.5, np.random.default_rng(0), labels=[0, 0, 0, 0, 0, 0, 1, 1, 1, 1])
-    (array([5, 9]), array([3, 8]))
-    """
-    if not 0 <= fraction < 1:
-        raise SplitError(f"the fraction to hold out is {fraction!r}, expected at least 0 and less than 1")
-    rows = np.asarray(indices, dtype=np.int64)
-    size = max(round(fraction * len(rows)), int(fraction > 0 and len(rows) > 1))
-    if size >= len(rows):
-        raise SplitError(f"holding out {fraction} of {len(rows)} rows leaves none to learn from; hold out less")
-    rows = rng.permutation(rows)
-    strata = np.zeros(len(rows), dtype=np.int64) if labels is None else np.asarray(labels)[rows]
-    _, stratum, counts = np.unique(strata, return_inverse=True, return_counts=True)
-    ties = rng.permutation(len(counts))
-    quota = np.minimum(_largest_remainders(size * counts / len(rows), size, ties), counts - 1)
-    held = np.zeros(len(rows), dtype=bool)
-    for k, few in enumerate(quota):
-        held[np.flatnonzero(stratum == k)[:few]] = True
-    return np.sort(rows[~held]), np.sort(rows[held])
+_SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
+    "label": split_by_label,
+    "dirichlet": split_dirichlet,
+    "quantity": split_quantity,
+    "iid": split_iid,
+    "few": split_few,
+    "sizes": split_sizes,
+    "whole": split_whole,
+}
 
 
 def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None = None) -> NDArray[np.int64]:
@@ -497,18 +511,7 @@ def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None =
     return np.stack([np.bincount(labels[rows], minlength=number) for rows in parts])
 
 
-_SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
-    "label": split_by_label,
-    "dirichlet": split_dirichlet,
-    "quantity": split_quantity,
-    "iid": split_iid,
-    "few": split_few,
-    "sizes": split_sizes,
-    "whole": split_whole,
-}
-
-
-def _owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> list[list[int]]:
+def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> list[list[int]]:
     """For each class its owners."""
     if len(assignment) != players:
         raise SplitError(f"assignment lists the classes of {len(assignment)} players, expected {players}")
@@ -530,8 +533,8 @@ def _draw_counts(
     totals: NDArray[np.int64], players: int, rng: np.random.Generator, concentration: float, minimum: int
 ) -> NDArray[np.int64]:
     """`[len(totals), players]`, each total shared out by a Dirichlet law, drawn until all players have `minimum`."""
-    if not isinstance(concentration, int | float) or not 0 < concentration <= _MOST:
-        raise SplitError(f"concentration is {concentration!r}, expected above 0, at most {_MOST:g}")
+    if not isinstance(concentration, int | float) or not 0 < concentration <= _MOST_CONCENTRATION:
+        raise SplitError(f"concentration is {concentration!r}, expected above 0, at most {_MOST_CONCENTRATION:g}")
     for _ in range(_ATTEMPTS):
         counts = rng.multinomial(totals, rng.dirichlet(np.full(players, concentration), size=len(totals)))
         sizes = counts.sum(axis=0)

@@ -138,7 +138,7 @@ def read_cells(file: str | Path, **how: Any) -> Table:
         raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
     if not how.get("wide", True):
         require_few_columns(table.name, table.frame.shape[1])
-    return table if _READERS[suffix] is _delimited else replace(table, codes=_codes(table.frame))
+    return table if _READERS[suffix] is _read_delimited else replace(table, codes=_codes(table.frame))
 
 
 def _codes(frame: Any) -> frozenset[str]:
@@ -180,7 +180,17 @@ _SAMPLE_CELLS = 1 << 14
 _CHUNK = 1 << 16
 
 
-def _delimited(file: _File) -> Table:
+# --- delimited text ---------------------------------------------------------------------------------------------------
+
+_BLANK_SEPARATED = re.compile(r'"(?:[^"]|"")*"|\S+')
+_MARKED = r"^'([=+\-@\t\r])"
+"""An apostrophe that keeps a spreadsheet from taking a text for a formula."""
+_DECIMAL_COMMA = re.compile(r"-?\d+(,\d+)?")
+_SEPARATORS = "\t;|,"
+_NONE = "\x1f"  # the separator of a file with one column
+
+
+def _read_delimited(file: _File) -> Table:
     encoding = file.encoding or encoding_of(file.data)
     if encoding is None:
         raise DatasetCorrupt(f"{file.name} is no text; save it as CSV UTF-8")
@@ -190,7 +200,7 @@ def _delimited(file: _File) -> Table:
         start = [line for line in head if line.strip()]
         start = start[: max(_FEW_ROWS, _SAMPLE_LETTERS // max(map(len, start), default=1))]
         separator = _separator(file, start)
-        rows = _rows(chain(head, stream), separator)
+        rows = _split_lines(chain(head, stream), separator)
         layout = _find_layout(file, list(islice(rows, len(start) + 1)), separator, start)
         frame, lines = _frame(file, layout, chain(layout.rows, rows))
     except UnicodeDecodeError as error:
@@ -200,6 +210,39 @@ def _delimited(file: _File) -> Table:
     note = f"{file.name} is no UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
     guessed = file.encoding is None and not encoding.startswith("utf")
     return _finished(file, frame, lines, layout, [note] if guessed else [])
+
+
+def _separator(file: _File, start: Sequence[str]) -> str:
+    """What stands between the cells: what cuts most lines into the same number of them."""
+    if start and (declared := re.fullmatch(r"\ufeff?\"?sep=(.)\"?\s*", start[0])):  # as Excel reads it
+        return declared[1]
+    best, best_share = _NONE, 0.0
+    for separator in _SEPARATORS:
+        widths = [len(row) for _, row in _split_lines(iter(start), separator) if any(row) and row[0][:1] != "#"]
+        width = max(multimode(widths), default=0)
+        bonus = 0.5 if separator == "\t" and file.suffix in (".tsv", ".tab") else 0
+        if width > 1 and (share := widths.count(width) / len(widths) + bonus) > best_share:
+            best, best_share = separator, share
+    if best == "," and all(_DECIMAL_COMMA.fullmatch(line.strip()) for line in start[1:]):
+        return _NONE
+    if best == _NONE and file.suffix in (".txt", ".dat", ".data"):
+        widths = [len(row) for _, row in _split_lines(iter(start), " ")]
+        if len(set(widths)) <= 2 and max(widths, default=0) > 1:
+            return " "
+    return best
+
+
+def _split_lines(stream: Iterator[str], separator: str) -> Iterator[_Row]:
+    if separator == " ":
+        for number, line in enumerate(stream, 1):
+            yield number, [cell.strip('"') for cell in _BLANK_SEPARATED.findall(line)]
+        return
+    csv.field_size_limit(1 << 30)  # texts may be long
+    reader = csv.reader(stream, delimiter=separator, skipinitialspace=separator != "\t")
+    begin = 1
+    for cells in reader:
+        yield begin, cells
+        begin = reader.line_num + 1
 
 
 def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, NDArray[np.int64]]:
@@ -249,45 +292,7 @@ def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, N
     return frame.set_axis(range(width), axis=1), np.array(lines, np.int64)
 
 
-def _rows(stream: Iterator[str], separator: str) -> Iterator[_Row]:
-    if separator == " ":
-        for number, line in enumerate(stream, 1):
-            yield number, [cell.strip('"') for cell in _BLANK_SEPARATED.findall(line)]
-        return
-    csv.field_size_limit(1 << 30)  # texts may be long
-    reader = csv.reader(stream, delimiter=separator, skipinitialspace=separator != "\t")
-    begin = 1
-    for cells in reader:
-        yield begin, cells
-        begin = reader.line_num + 1
-
-
-_BLANK_SEPARATED = re.compile(r'"(?:[^"]|"")*"|\S+')
-_MARKED = r"^'([=+\-@\t\r])"
-"""An apostrophe that keeps a spreadsheet from taking a text for a formula."""
-_DECIMAL_COMMA = re.compile(r"-?\d+(,\d+)?")
-_SEPARATORS = "\t;|,"
-_NONE = "\x1f"  # the separator of a file with one column
-
-
-def _separator(file: _File, start: Sequence[str]) -> str:
-    """What stands between the cells: what cuts most lines into the same number of them."""
-    if start and (declared := re.fullmatch(r"\ufeff?\"?sep=(.)\"?\s*", start[0])):  # as Excel reads it
-        return declared[1]
-    best, best_share = _NONE, 0.0
-    for separator in _SEPARATORS:
-        widths = [len(row) for _, row in _rows(iter(start), separator) if any(row) and row[0][:1] != "#"]
-        width = max(multimode(widths), default=0)
-        bonus = 0.5 if separator == "\t" and file.suffix in (".tsv", ".tab") else 0
-        if width > 1 and (share := widths.count(width) / len(widths) + bonus) > best_share:
-            best, best_share = separator, share
-    if best == "," and all(_DECIMAL_COMMA.fullmatch(line.strip()) for line in start[1:]):
-        return _NONE
-    if best == _NONE and file.suffix in (".txt", ".dat", ".data"):
-        widths = [len(row) for _, row in _rows(iter(start), " ")]
-        if len(set(widths)) <= 2 and max(widths, default=0) > 1:
-            return " "
-    return best
+# --- titles, names, units and totals, in text and in workbooks --------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False)
@@ -332,23 +337,10 @@ def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Se
         names[0] = names[0].lstrip("# ")
     if _has_row_names(names, rows, separator, start):
         names.insert(0, "row.names")
-    units = _units(below[0], below[1:]) if len(below) > 1 else {}
+    units = _units_in(below[0], below[1:]) if len(below) > 1 else {}
     if units:
         notes.append(f"line {rows.pop(0)[0]} holds units")
     return _Layout(names, rows, header, notes, units)
-
-
-def _shown(cell: Any) -> str:
-    return "" if cell is None else str(cell)
-
-
-def _blank(cell: Any) -> bool:
-    return cell is None or (isinstance(cell, str) and not cell.strip())
-
-
-def _extent(row: Sequence[Any]) -> int:
-    """Cells up to the last one that is filled."""
-    return max((k for k, cell in enumerate(row, 1) if not _blank(cell)), default=0)
 
 
 def _is_title(rows: Sequence[Sequence[Any]], width: int) -> bool:
@@ -367,26 +359,6 @@ def _is_title(rows: Sequence[Sequence[Any]], width: int) -> bool:
     return filled < sum(not _blank(cell) for cell in after) and any(
         _kind(cell) == "word" and kind in ("number", "date") for cell, kind in named
     )
-
-
-def _kind(cell: Any) -> str:
-    """What a cell looks like: a gap, a number, a date or a word."""
-    if _blank(cell):
-        return "gap"
-    if not isinstance(cell, str):
-        return "date" if hasattr(cell, "isoformat") else "word" if isinstance(cell, bool) else "number"
-    text = clean(cell)
-    if is_gap(text):
-        return "gap"
-    if (number := number_in(text)) is not None and not number.unit:
-        return "number"
-    return "date" if re.fullmatch(r"\d+[-/.:]\d+([-/.: T]\d+)*Z?", text) else "word"
-
-
-def _kinds(rows: Sequence[Sequence[Any]], width: int) -> list[str]:
-    """What most cells of each column look like."""
-    columns = ([_kind(row[k]) for row in rows if k < len(row)] for k in range(width))
-    return [mode([kind for kind in column if kind != "gap"] or ["gap"]) for column in columns]
 
 
 def _names_columns(first: Sequence[Any], below: Sequence[Sequence[Any]]) -> bool:
@@ -413,7 +385,7 @@ def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, s
     return different and (separator != "," or all(line.startswith('"') for line in start))  # else a decimal comma
 
 
-def _units(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
+def _units_in(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
     """The units in a row that holds nothing else; empty if it is no such row."""
     kinds = _kinds(below, len(row))
     units = {k: clean(_shown(cell)) for k, cell in enumerate(row) if not _blank(cell)}
@@ -445,7 +417,45 @@ def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout
     return Table(file.name, frame, lines, tuple(notes), units)
 
 
-def _workbook(file: _File) -> Table:
+def _kinds(rows: Sequence[Sequence[Any]], width: int) -> list[str]:
+    """What most cells of each column look like."""
+    columns = ([_kind(row[k]) for row in rows if k < len(row)] for k in range(width))
+    return [mode([kind for kind in column if kind != "gap"] or ["gap"]) for column in columns]
+
+
+def _kind(cell: Any) -> str:
+    """What a cell looks like: a gap, a number, a date or a word."""
+    if _blank(cell):
+        return "gap"
+    if hasattr(cell, "isoformat"):
+        return "date"
+    if not isinstance(cell, str):
+        return "word" if isinstance(cell, bool) else "number"
+    text = clean(cell)
+    if is_gap(text):
+        return "gap"
+    if (number := number_in(text)) is not None and not number.unit:
+        return "number"
+    return "date" if re.fullmatch(r"\d+[-/.:]\d+([-/.: T]\d+)*Z?", text) else "word"
+
+
+def _extent(row: Sequence[Any]) -> int:
+    """Cells up to the last one that is filled."""
+    return max((k for k, cell in enumerate(row, 1) if not _blank(cell)), default=0)
+
+
+def _blank(cell: Any) -> bool:
+    return cell is None or (isinstance(cell, str) and not cell.strip())
+
+
+def _shown(cell: Any) -> str:
+    return "" if cell is None else str(cell)
+
+
+# --- workbooks, Parquet and JSON --------------------------------------------------------------------------------------
+
+
+def _read_workbook(file: _File) -> Table:
     import pandas as pd
 
     sheets = pd.read_excel(
@@ -468,7 +478,7 @@ def _workbook(file: _File) -> Table:
     return _finished(file, frame, lines, layout, [note] if len(filled) > 1 and file.sheet is None else [])
 
 
-def _parquet(file: _File) -> Table:
+def _read_parquet(file: _File) -> Table:
     import pyarrow as pa
     import pyarrow.parquet as pq
 
@@ -479,7 +489,7 @@ def _parquet(file: _File) -> Table:
     return Table(file.name, frame.set_axis(names, axis=1))
 
 
-def _json(file: _File) -> Table:
+def _read_json(file: _File) -> Table:
     """JSON lines, or one list of objects."""
     import pandas as pd
 
@@ -505,10 +515,10 @@ def _json(file: _File) -> Table:
 
 
 _READERS: Mapping[str, Callable[[_File], Table]] = {
-    **dict.fromkeys((".csv", ".tsv", ".tab", ".txt", ".dat", ".data"), _delimited),
-    **dict.fromkeys((".xlsx", ".xls", ".ods"), _workbook),
-    ".parquet": _parquet,
-    **dict.fromkeys((".jsonl", ".ndjson", ".json"), _json),
+    **dict.fromkeys((".csv", ".tsv", ".tab", ".txt", ".dat", ".data"), _read_delimited),
+    **dict.fromkeys((".xlsx", ".xls", ".ods"), _read_workbook),
+    ".parquet": _read_parquet,
+    **dict.fromkeys((".jsonl", ".ndjson", ".json"), _read_json),
 }
 
 TABLE_SUFFIXES = tuple(_READERS)

@@ -20,11 +20,14 @@ from ...topology import require_name
 from ...topology.encodings import encoding_of
 from ..space import TEXT_BYTES, Space, Variable
 from ..space import is_text as is_text  # a released version had it here
-from .columns import Cells, Table
+from .columns import Table, words_of
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_media, media_type, name_files
 from .table import TABLE_SUFFIXES, read_cells
+
+_MOST_BYTES = 1_000_000_000
+"""Of all rows together, which take four times as much memory."""
 
 
 def text_variable(length: int, name: str = "text") -> Variable:
@@ -57,7 +60,7 @@ def decode_texts(rows: ArrayLike) -> list[str]:
     return [row.tobytes().partition(b"\0")[0].decode("utf-8", "replace") for row in np.asarray(rows).astype(np.uint8)]
 
 
-_USUAL = ("documentation", "code", "licences")
+# --- texts of one's own -----------------------------------------------------------------------------------------------
 
 
 def load_texts(
@@ -96,210 +99,41 @@ def load_texts(
     """
     if (file is None) == (hub is None):
         raise DatasetOptionError("texts need `file`, the path of a folder or file, or `hub`, the name of a data set")
-    table = _from_hugging_face(hub, stored=False) if hub is not None else _table_of(Path(str(file)), encoding)
+    require_name("way to cut texts: by", by, ("line", "paragraph", "text", "length"))
+    require_name("what happens to long texts: long", long, ("split", "cut"))
+    _require_length(length)
+    if by == "length" and long == "cut":
+        raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
+    table = _from_hugging_face(hub, stored=False) if hub is not None else _read_path(Path(str(file)), encoding)
     frame, column = table.frame, table.find(column)
     if label is None and "folder" in frame and frame["folder"].nunique() > 1:
         label = "folder"
-    words = [None if c is None else Cells(frame[table.find(c)]).words() for c in (label, player)]
+    words = [None if c is None else words_of(frame[table.find(c)]) for c in (label, player)]
     whole = np.logical_and.reduce([frame[column].notna(), *(w.rows >= 0 for w in words if w is not None)])
     kinds, owners = (None if w is None else np.array([*w.words, ""])[w.rows[whole]].tolist() for w in words)
     notes = table.notes
     if lacking := len(frame) - int(whole.sum()):
         needed = ", ".join(name for name in (column, label, player) if name is not None)
         notes = (*notes, f"{lacking:,} of {len(frame):,} texts were left out, as a cell is empty ({needed})")
-    texts = [_plain(text) for text in frame[column][whole].astype(str)]
-    dataset = _dataset(table.name, texts, kinds, owners, by=by, length=length, long=long)
+    texts = [_normalised(text) for text in frame[column][whole].astype(str)]
+    dataset = _text_dataset(table.name, texts, kinds, owners, by=by, length=length, long=long)
     return replace(dataset, notes=(*dataset.notes, *notes))
 
 
-def _plain(text: str) -> str:
+def _normalised(text: str) -> str:
     """A text with the line ends of Linux, and one form of accents and blanks, whatever it was typed on."""
     text = text if text.isascii() else unicodedata.normalize("NFC", text).replace("\u00a0", " ")
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def load_python_texts(
-    *, part: str = "players", length: int = 160, rows: int = 1500, kinds: Sequence[str] = _USUAL
-) -> Dataset:
-    """Texts of several kinds that every machine with this package has: no download.
-
-    The kinds are the `documentation` of the language Python, the `code` of its standard library, and the `licences` of
-    packages that this one needs; and if they are asked for, `docstrings`, what the standard library says of itself.
-
-    Arguments:
-        part: `players`, or `base` for other texts of the same kinds, which a model can learn beforehand; `all` for
-            both.
-        length: most bytes of a row.
-        rows: most rows of each kind.
-        kinds: of the texts.
-
-    Raises:
-        DatasetOptionError: a value out of range.
-        UnknownNameError: no such part or kind.
-    """
-    require_name("part of the texts", part, ("players", "base", "all"))
-    for kind in kinds:
-        require_name("kind of texts", kind, _KINDS)
-    if not kinds:
-        raise DatasetOptionError(f"kinds is empty, expected some of {', '.join(_KINDS)}")
-    _require_length(length)
-    if rows < 1:
-        raise DatasetOptionError(f"rows is {rows}, expected at least 1")
-    chosen, labels = [], []
-    for kind in dict.fromkeys(kinds):
-        texts = _KINDS[kind](slice(None) if part == "all" else slice(int(part == "base"), None, 2))
-        pieces = list(dict.fromkeys(piece for text in texts for piece in _pieces(text, "length", length)))
-        spread = np.linspace(0, len(pieces) - 1, min(rows, len(pieces))).round().astype(int)
-        chosen += [pieces[k] for k in spread]
-        labels += [kind] * len(spread)
-    return _dataset("python-texts", chosen, labels, None, by="text", length=length, long="split")
-
-
-def _documentation(part: slice) -> list[str]:
-    from pydoc_data import topics
-
-    return [text for _, text in sorted(topics.topics.items())][part]
-
-
-_MODULES = 80
-_DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
-
-
-def _code(part: slice) -> list[str]:
-    """Modules without comments and docstrings, which are no code."""
-    files = sorted(Path(sysconfig.get_path("stdlib")).glob("[a-z]*.py"))[:_MODULES][part]
-    texts = []
-    for file in files:
-        tree = ast.parse(file.read_bytes())
-        for node in ast.walk(tree):
-            if isinstance(node, _DOCUMENTED):
-                match node.body:
-                    case [ast.Expr(ast.Constant()), *rest]:
-                        node.body = rest or [ast.Pass()]
-        texts.append(ast.unparse(tree))
-    return texts
-
-
-@functools.cache
-def _all_docstrings() -> list[str]:
-    """Those of modules, classes and functions, a text for each module. To read them takes seconds."""
-    texts = []
-    for file in sorted(Path(sysconfig.get_path("stdlib")).rglob("*.py")):
-        if not _APART.isdisjoint(file.parts):
-            continue
-        try:
-            tree = ast.parse(file.read_bytes())
-        except (SyntaxError, ValueError):  # tests of the parser itself
-            continue
-        docstrings = [ast.get_docstring(node) for node in ast.walk(tree) if isinstance(node, _DOCUMENTED)]
-        texts.append("\n\n".join(text for text in docstrings if text))
-    return [text for text in texts if text]
-
-
-_APART = {"test", "tests", "site-packages", "dist-packages", "idlelib"}
-"""Folders of the standard library that are not documentation, or not its own."""
-
-
-def _licences(part: slice) -> list[str]:
-    packages = ("matplotlib", "numpy", "pillow", "pyarrow", "ray", "scikit-learn", "scipy")
-    files: list[Any] = [file for package in packages for file in importlib.metadata.files(package) or []]
-    named = [f for f in files if "dist-info" in f.parts[0] and re.match("licen[cs]e|copying|notice", f.name.lower())]
-    texts = [Path(str(file.locate())).read_text("utf-8", "replace") for file in named]
-    paragraphs = dict.fromkeys(piece for text in texts for piece in re.split(r"\n\s*\n", text))
-    whole = list(paragraphs)  # many packages have the same licence
-    return ["\n\n".join(whole[k : k + 20]) for k in range(0, len(whole), 20)][part]
-
-
-_KINDS: Mapping[str, Callable[[slice], list[str]]] = {
-    "documentation": _documentation,
-    "code": _code,
-    "licences": _licences,
-    "docstrings": lambda part: _all_docstrings()[part],
-}
-
-
-def _dataset(
-    name: str, texts: list[str], kinds: list[str] | None, owners: list[str] | None, *, by: str, length: int, long: str
-) -> Dataset:
-    """Cuts texts into rows, each of which has the kind and the owner of its text; see `load_texts`."""
-    require_name("way to cut texts: by", by, ("line", "paragraph", "text", "length"))
-    require_name("what happens to long texts: long", long, ("split", "cut"))
-    _require_length(length)
-    if by == "length" and long == "cut":
-        raise DatasetOptionError("long is cut, but by is length, which splits texts wherever a row is full; drop one")
-    rows, sources, longer = [], [], 0
-    for number, text in enumerate(texts):
-        for piece in _pieces(text, by, length):
-            raw = piece.encode("utf-8", "replace")
-            longer += len(raw) > length
-            parts = _split(raw, length) if long == "split" else [_cut(raw, length).decode()]
-            rows += parts
-            sources += [number] * len(parts)
-    if not rows:
-        raise DatasetCorrupt(f"{name} holds no text")
-    if len(rows) * length > _MOST_BYTES:
-        raise DatasetCorrupt(
-            f"{name} gives {len(rows):,} rows of {length} bytes, expected at most {_MOST_BYTES:,} bytes; take fewer "
-            "texts, or a smaller options.length"
-        )
-    longest = "" if by == "length" else f"; {longer:,} {by}s were longer and were {long}"
-    note = f"text: {len(rows):,} rows of at most {length} bytes{longest}"
-    variable, encoded = text_variable(length), encode_texts(rows, length)
-    row_owners = None if owners is None else np.array([owners[k] for k in sources])
-    if kinds is None:
-        return Dataset(name, Space((variable,)).batch({"text": encoded}), owners=row_owners, notes=(note,))
-    words, labels = np.unique(kinds, return_inverse=True)
-    column = label_column(words.tolist(), "kinds")
-    space = Space((Variable("label", "categorical", categories=max(len(words), 2)), variable))
-    batch = space.batch({"label": labels[sources], "text": encoded})
-    return Dataset(name, batch, "label", owners=row_owners, notes=(note, column.note), columns=(column,))
-
-
-_MOST_BYTES = 1_000_000_000
-"""Of all rows together, which take four times as much memory."""
-
-
-def _require_length(length: int) -> None:
-    require_option("length", length, is_whole(length, 1, 1_000_000), "a number of bytes from 1 to 1,000,000")
-
-
-def _pieces(text: str, by: str, length: int) -> list[str]:
-    """The parts of a text that have something in them."""
-    if by == "length":
-        return _split(text.strip().encode("utf-8", "replace"), length)
-    if by == "text":
-        return [text.strip("\n")] if text.strip() else []
-    parts = text.splitlines() if by == "line" else re.split(r"\n\s*\n", text)
-    return [part.strip() for part in parts if part.strip()]
-
-
-def _split(raw: bytes, length: int) -> list[str]:
-    """A text in pieces of at most `length` bytes, split between words where it can be."""
-    pieces, start = [], 0  # a position, as a copy of the rest for each piece would take quadratic time
-    while len(raw) - start > length:
-        window = raw[start : start + length + 1]
-        space = max(window.rfind(b" ", 1), window.rfind(b"\n", 1))
-        part = window[:space] if space > 0 else _cut(window, length) or window[:length]
-        pieces.append(part.decode("utf-8", "replace"))
-        start += len(part)
-        while raw[start : start + 1].isspace():
-            start += 1
-    return [*pieces, raw[start:].decode("utf-8", "replace")] if start < len(raw) else pieces
-
-
-def _cut(raw: bytes, length: int) -> bytes:
-    """The first `length` bytes, less a character that would be cut in two."""
-    return raw[:length].decode("utf-8", "ignore").encode() if len(raw) > length else raw
-
-
-def _table_of(where: Path, encoding: str | None) -> Table:
+def _read_path(where: Path, encoding: str | None) -> Table:
     """What a path holds as a table with a column `text`."""
     import pandas as pd
 
     if where.is_dir():
         if any((where / name).is_file() for name in ("dataset_dict.json", "dataset_info.json")):
             return _from_hugging_face(str(where), stored=True)
-        return _folder(where, encoding)
+        return _read_folder(where, encoding)
     if not where.is_file():
         raise DatasetNotFound(f"there is no file or folder {where}")
     if where.name.lower().removesuffix(".gz").endswith(tuple(set(TABLE_SUFFIXES) - {".txt"})):
@@ -310,7 +144,7 @@ def _table_of(where: Path, encoding: str | None) -> Table:
     return Table(where.name, pd.DataFrame([{"text": texts[where], "file": where.name}]), notes=notes)
 
 
-def _folder(where: Path, encoding: str | None) -> Table:
+def _read_folder(where: Path, encoding: str | None) -> Table:
     """The texts in a folder and its folders."""
     import pandas as pd
 
@@ -331,6 +165,9 @@ def _folder(where: Path, encoding: str | None) -> Table:
         notes = (*notes, f"left out, as no text: {name_files(others, where)}")
     rows = [(text, folders.get(file) if folders else "", "/".join(parts[file])) for file, text in texts.items()]
     return Table(where.name, pd.DataFrame(rows, columns=["text", "folder", "file"]), notes=notes)
+
+
+_START = 1 << 20  # bytes of a file from which its encoding is guessed
 
 
 def _read_files(where: Path, files: Sequence[Path], encoding: str | None) -> tuple[dict[Path, str], tuple[str, ...]]:
@@ -369,9 +206,6 @@ def _read_files(where: Path, files: Sequence[Path], encoding: str | None) -> tup
     )
 
 
-_START = 1 << 20  # bytes of a file from which its encoding is guessed
-
-
 def _from_hugging_face(name: str, *, stored: bool) -> Table:
     """A data set of Hugging Face as one table, with the column `split` where it has several parts."""
     import pandas as pd
@@ -404,3 +238,172 @@ def _cells_of(part: Any) -> Any:
         if hasattr(feature, "int2str"):
             frame[name] = frame[name].astype("Int64").mask(frame[name] < 0)
     return frame
+
+
+# --- texts that every machine has -------------------------------------------------------------------------------------
+
+_USUAL = ("documentation", "code", "licences")
+_MODULES = 80
+_DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
+
+_APART = {"test", "tests", "site-packages", "dist-packages", "idlelib"}
+"""Folders of the standard library that are not documentation, or not its own."""
+
+
+def load_python_texts(
+    *, part: str = "players", length: int = 160, rows: int = 1500, kinds: Sequence[str] = _USUAL
+) -> Dataset:
+    """Texts of several kinds that every machine with this package has: no download.
+
+    The kinds are the `documentation` of the language Python, the `code` of its standard library, and the `licences` of
+    packages that this one needs; and if they are asked for, `docstrings`, what the standard library says of itself.
+
+    Arguments:
+        part: `players`, or `base` for other texts of the same kinds, which a model can learn beforehand; `all` for
+            both.
+        length: most bytes of a row.
+        rows: most rows of each kind.
+        kinds: of the texts.
+
+    Raises:
+        DatasetOptionError: a value out of range.
+        UnknownNameError: no such part or kind.
+    """
+    require_name("part of the texts", part, ("players", "base", "all"))
+    for kind in kinds:
+        require_name("kind of texts", kind, _KINDS)
+    if not kinds:
+        raise DatasetOptionError(f"kinds is empty, expected some of {', '.join(_KINDS)}")
+    _require_length(length)
+    require_option("rows", rows, rows >= 1, "at least 1")
+    chosen, labels = [], []
+    for kind in dict.fromkeys(kinds):
+        texts = _KINDS[kind](slice(None) if part == "all" else slice(int(part == "base"), None, 2))
+        pieces = list(dict.fromkeys(piece for text in texts for piece in _pieces(text, "length", length)))
+        spread = np.linspace(0, len(pieces) - 1, min(rows, len(pieces))).round().astype(int)
+        chosen += [pieces[k] for k in spread]
+        labels += [kind] * len(spread)
+    return _text_dataset("python-texts", chosen, labels, None, by="text", length=length, long="split")
+
+
+def _documentation(part: slice) -> list[str]:
+    from pydoc_data import topics
+
+    return [text for _, text in sorted(topics.topics.items())][part]
+
+
+def _code(part: slice) -> list[str]:
+    """Modules without comments and docstrings, which are no code."""
+    files = sorted(Path(sysconfig.get_path("stdlib")).glob("[a-z]*.py"))[:_MODULES][part]
+    texts = []
+    for file in files:
+        tree = ast.parse(file.read_bytes())
+        for node in ast.walk(tree):
+            if isinstance(node, _DOCUMENTED):
+                match node.body:
+                    case [ast.Expr(ast.Constant()), *rest]:
+                        node.body = rest or [ast.Pass()]
+        texts.append(ast.unparse(tree))
+    return texts
+
+
+def _licences(part: slice) -> list[str]:
+    packages = ("matplotlib", "numpy", "pillow", "pyarrow", "ray", "scikit-learn", "scipy")
+    files: list[Any] = [file for package in packages for file in importlib.metadata.files(package) or []]
+    named = [f for f in files if "dist-info" in f.parts[0] and re.match("licen[cs]e|copying|notice", f.name.lower())]
+    texts = [Path(str(file.locate())).read_text("utf-8", "replace") for file in named]
+    paragraphs = dict.fromkeys(piece for text in texts for piece in re.split(r"\n\s*\n", text))
+    whole = list(paragraphs)  # many packages have the same licence
+    return ["\n\n".join(whole[k : k + 20]) for k in range(0, len(whole), 20)][part]
+
+
+@functools.cache
+def _all_docstrings() -> list[str]:
+    """Those of modules, classes and functions, a text for each module. To read them takes seconds."""
+    texts = []
+    for file in sorted(Path(sysconfig.get_path("stdlib")).rglob("*.py")):
+        if not _APART.isdisjoint(file.parts):
+            continue
+        try:
+            tree = ast.parse(file.read_bytes())
+        except (SyntaxError, ValueError):  # tests of the parser itself
+            continue
+        docstrings = [ast.get_docstring(node) for node in ast.walk(tree) if isinstance(node, _DOCUMENTED)]
+        texts.append("\n\n".join(text for text in docstrings if text))
+    return [text for text in texts if text]
+
+
+_KINDS: Mapping[str, Callable[[slice], list[str]]] = {
+    "documentation": _documentation,
+    "code": _code,
+    "licences": _licences,
+    "docstrings": lambda part: _all_docstrings()[part],
+}
+
+
+# --- from texts to rows -----------------------------------------------------------------------------------------------
+
+
+def _text_dataset(
+    name: str, texts: list[str], kinds: list[str] | None, owners: list[str] | None, *, by: str, length: int, long: str
+) -> Dataset:
+    """Cuts texts into rows, each of which has the kind and the owner of its text; see `load_texts`."""
+    rows, sources, longer = [], [], 0
+    for number, text in enumerate(texts):
+        for piece in _pieces(text, by, length):
+            raw = piece.encode("utf-8", "replace")
+            longer += len(raw) > length
+            parts = _split(raw, length) if long == "split" else [_cut(raw, length).decode()]
+            rows += parts
+            sources += [number] * len(parts)
+    if not rows:
+        raise DatasetCorrupt(f"{name} holds no text")
+    if len(rows) * length > _MOST_BYTES:
+        raise DatasetCorrupt(
+            f"{name} gives {len(rows):,} rows of {length} bytes, expected at most {_MOST_BYTES:,} bytes; take fewer "
+            "texts, or a smaller options.length"
+        )
+    longest = "" if by == "length" else f"; {longer:,} {by}s were longer and were {long}"
+    note = f"text: {len(rows):,} rows of at most {length} bytes{longest}"
+    variable, encoded = text_variable(length), encode_texts(rows, length)
+    row_owners = None if owners is None else np.array([owners[k] for k in sources])
+    if kinds is None:
+        return Dataset(name, Space((variable,)).batch({"text": encoded}), owners=row_owners, notes=(note,))
+    words, labels = np.unique(kinds, return_inverse=True)
+    column = label_column(words.tolist(), "kinds")
+    space = Space((Variable("label", "categorical", categories=max(len(words), 2)), variable))
+    batch = space.batch({"label": labels[sources], "text": encoded})
+    return Dataset(name, batch, "label", owners=row_owners, notes=(note, column.note), columns=(column,))
+
+
+def _require_length(length: int) -> None:
+    require_option("length", length, is_whole(length, 1, 1_000_000), "a number of bytes from 1 to 1,000,000")
+
+
+def _pieces(text: str, by: str, length: int) -> list[str]:
+    """The parts of a text that have something in them."""
+    if by == "length":
+        return _split(text.strip().encode("utf-8", "replace"), length)
+    if by == "text":
+        return [text.strip("\n")] if text.strip() else []
+    parts = text.splitlines() if by == "line" else re.split(r"\n\s*\n", text)
+    return [part.strip() for part in parts if part.strip()]
+
+
+def _split(raw: bytes, length: int) -> list[str]:
+    """A text in pieces of at most `length` bytes, split between words where it can be."""
+    pieces, start = [], 0  # a position, as a copy of the rest for each piece would take quadratic time
+    while len(raw) - start > length:
+        window = raw[start : start + length + 1]
+        space = max(window.rfind(b" ", 1), window.rfind(b"\n", 1))
+        part = window[:space] if space > 0 else _cut(window, length) or window[:length]
+        pieces.append(part.decode("utf-8", "replace"))
+        start += len(part)
+        while raw[start : start + 1].isspace():
+            start += 1
+    return [*pieces, raw[start:].decode("utf-8", "replace")] if start < len(raw) else pieces
+
+
+def _cut(raw: bytes, length: int) -> bytes:
+    """The first `length` bytes, less a character that would be cut in two."""
+    return raw[:length].decode("utf-8", "ignore").encode() if len(raw) > length else raw

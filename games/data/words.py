@@ -206,11 +206,11 @@ class Lexicon:
             DatasetOptionError: fewer than one row.
         """
         require_option("rows", rows, isinstance(rows, int) and rows >= 1, "a whole number of at least 1")
-        rng = np.random.default_rng(np.random.SeedSequence(seed))
+        rng = np.random.default_rng(seed)
         drawn = [rng.choice(len(words.frequencies), rows, p=words.frequencies) for words in self.lists]
         arrays: dict[str, NDArray[Any]] = {"language": np.repeat(np.arange(len(self.lists)), rows)}
+        blank = ("",) * max(len(words.frequencies) for words in self.lists)
         for script, alphabet in self.alphabets.items():
-            blank = ("",) * max(len(words.frequencies) for words in self.lists)
             parts = [
                 alphabet.encode(words.spellings.get(script, blank), self.length)[chosen]
                 for words, chosen in zip(self.lists, drawn, strict=True)

@@ -12,7 +12,7 @@ from ...topology.matrices import left_eigenvector
 from ...topology.old_names import takes_old
 from ..families.base import Array
 from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, Schedule, lasts, mode_rates
-from .game import Blocks, FleetClosedForm, FleetGame
+from .game import Blocks, FleetClosedForm, FleetGame, fresh_variances
 
 _PROBES = (4, 64)
 """Fewest and most vectors of signs."""
@@ -119,7 +119,7 @@ def predict_fleet(
     elif eta == 1 and schedule == FleetSchedule("poisson"):
         floor = _clocks_floor(game, noise, rng)
     slope = next(iter(mode_rates(rho, eta, played)), None)
-    mode = None if slope is None else _mode(game, closed_form, noise, rho, slope, schedule)
+    mode = None if slope is None else _slowest_mode(game, closed_form, noise, rho, slope, schedule)
     return Prediction(played, rho, slope, slope, noise_floor_rms=floor.rms if floor else None, mode=mode), floor
 
 
@@ -135,7 +135,7 @@ def _rounds_floor(
     probes = int(np.clip(_SIGNS // n, *_PROBES))
     signs = rng.integers(0, 2, size=(n, probes)) * 2.0 - 1.0
     if fresh:
-        x = eta * np.sqrt(np.asarray(w.multiply(w) @ noise).reshape(-1))[:, None] * signs
+        x = eta * np.sqrt(fresh_variances(w, noise))[:, None] * signs
     else:
         x = eta * (w @ (np.sqrt(noise)[:, None] * signs))
     following = np.empty_like(x)
@@ -159,7 +159,7 @@ def _rounds_floor(
             last = now
             blocks.run(n, sweep)
             x, following = following, x
-    return _floor((total + now * ratio / (1 - ratio)) / n)
+    return _estimate((total + now * ratio / (1 - ratio)) / n)
 
 
 def _clocks_floor(game: FleetGame, noise: Array, rng: np.random.Generator) -> Floor:
@@ -193,17 +193,18 @@ def _clocks_floor(game: FleetGame, noise: Array, rng: np.random.Generator) -> Fl
         pair, here, there = pair[alive], here[alive], there[alive]
         met = here == there
         gained[pair[met]] += noise[here[met]]
-    return _floor(gained)
+    return _estimate(gained)
 
 
-def _floor(squares: Array) -> Floor:
+def _estimate(squares: Array) -> Floor:
+    """The floor from independent estimates of its square."""
     mean = float(squares.mean())
     error = float(squares.std(ddof=1) / np.sqrt(len(squares)))
     rms = float(np.sqrt(mean))
     return Floor(rms, error / (2 * rms) if rms else 0.0)
 
 
-def _mode(
+def _slowest_mode(
     game: FleetGame, closed_form: FleetClosedForm, noise: Array, rho: float, slope: float, schedule: FleetSchedule
 ) -> Mode | None:
     """The left eigenvector v of ρ(W), where the start lifts it far enough above the noise to be measured.
@@ -219,7 +220,7 @@ def _mode(
     if schedule.clock == "poisson":  # an upper estimate, of y as published, whose parts of one moment are independent
         drive, kept = noise * eta, np.sqrt(kept)
     elif schedule.fresh:
-        drive = np.asarray(game.listening.multiply(game.listening) @ noise).reshape(-1) * eta**2
+        drive = fresh_variances(game.listening, noise) * eta**2
     else:
         drive = noise * (eta * rho) ** 2
     sigma = float(np.sqrt((vector**2 @ drive) / (1 - kept**2) * game.family.size))

@@ -17,8 +17,8 @@ from ..families.base import Array, ExponentialFamily
 from ..families.discrete import Bernoulli, Categorical, Poisson
 from ..families.real import Gaussian, GaussianDiagonal
 from ..game import Game, drawing_noise, learned_weights
-from ..player_spec import GameError, Gossip
-from .equilibrium import NoClosedFormError
+from ..player_spec import GameError, Gossip, PlayerSpec
+from .equilibrium import NoClosedFormError, anchors_and_start
 from .prediction import lyapunov_series
 from .replay import choice_variance
 
@@ -91,14 +91,13 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     >>> bool(np.isclose(predicted.drift[-1, 0] + predicted.variance[-1, 0] + predicted.error[-1, 0], 0.5, atol=0.25))
     True
     """
-    family = _common_family(game)
-    _, w = learned_weights(game)
     specs = [game.specs[player] for player in game.players]
+    family = _closing_family(specs)
+    _, w = learned_weights(game)
     samples, step = np.array([spec.samples for spec in specs], float), np.array([spec.step.size for spec in specs])
-    anchors = np.stack([spec.private_mean() for spec in specs])
-    initial = [spec.initial_mean() for spec in specs]
-    start = np.stack([mine if given is None else given for mine, given in zip(anchors, initial, strict=True)])
-    (mean, moment, coupling), (anchor, anchor_moment, _) = _moments(family, start), _moments(family, anchors)
+    anchors, start = anchors_and_start(specs, family)
+    mean, moment, coupling = _moment_statistics(family, start)
+    anchor, anchor_moment, _ = _moment_statistics(family, anchors)
     weights, n = consensus_weights(w), len(w)
     redrawn = drawing_noise(game, family, anchors)
     memories = _Memories(game, w, step, samples)
@@ -133,6 +132,45 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
         factor=collapse_factor(w, samples) if shrinks else None,
         well_mixed=1 - period(w) * float((weights**2 / samples).sum()) if shrinks else None,
     )
+
+
+def _closing_family(specs: list[PlayerSpec]) -> ExponentialFamily:
+    """The family that all players learn, if they play so that the moments close."""
+    family = specs[0].family
+    if family is None or any(s.model is not None or s.family is None or not s.family.same_as(family) for s in specs):
+        raise NoClosedFormError("players are not all of one exponential family: their moments do not close")
+    if any(
+        s.step.horizon is not None or replace(s.gossip, memory=None, echo=0.0, weights="alpha") != Gossip()
+        for s in specs
+    ):
+        raise NoClosedFormError("a decreasing step or a gossip policy: the moments are known for neither")
+    if any(s.verifier is not None for s in specs):
+        raise NoClosedFormError("a verifier chooses rows by what they say: the moments do not close")
+    if any(s.commons for s in specs) and not isinstance(family, Bernoulli | Categorical | GaussianDiagonal):
+        raise NoClosedFormError("the rows of a commons vary in a way that their mean does not tell")
+    return family
+
+
+def _moment_statistics(family: ExponentialFamily, mu: Array) -> tuple[Array, Array, float]:
+    """Location statistics, the statistic q, and c, with V = q − c·location²: `[N, k]`, `[N, k]`, number."""
+    if isinstance(family, Bernoulli | Categorical):
+        return mu, mu, 1.0
+    if isinstance(family, GaussianDiagonal):
+        k = location_statistics(family)
+        return mu[:, :k], mu[:, k:], 1.0
+    if isinstance(family, Gaussian):
+        return mu, np.array(family.variance(mu)), 0.0
+    if isinstance(family, Poisson):
+        return mu, mu, 0.0
+    raise NoClosedFormError(
+        f"the second moments of the {family.name} family do not close; those of bernoulli, categorical, gaussian, "
+        "gaussian-diagonal and poisson do"
+    )
+
+
+def location_statistics(family: ExponentialFamily) -> int:
+    """How many statistics of a family, its first ones, are means of values and not of their squares."""
+    return family.size // 2 if isinstance(family, GaussianDiagonal) else family.size
 
 
 class _Memories:
@@ -237,6 +275,9 @@ class _Memories:
         return noise
 
 
+# --- the long run without any anchor ----------------------------------------------------------------------------------
+
+
 def consensus_weights(listening: Array) -> Array:
     """π with πᵀP = πᵀ and Σ π = 1, P the matrix W scaled to rows that sum to 1: `[N]`.
 
@@ -265,7 +306,7 @@ def collapse_factor(listening: Array, samples: Array) -> float:
     0.9
     """
     p, diagonal = _stochastic(listening), np.arange(len(listening))
-    h, log_size, before = np.eye(len(p)), 0.0, np.inf
+    h, before = np.eye(len(p)), np.inf
     block = 2 * period(p)  # within a period the growth oscillates
     for _ in range(_MOST_STEPS):
         for _ in range(block):
@@ -300,49 +341,13 @@ def period(listening: Array) -> int:
 
 
 def _stochastic(listening: Array) -> Array:
+    """W scaled to rows that sum to 1; a player that hears none listens to itself."""
     sums = listening.sum(axis=1, keepdims=True)
     scaled: Array = np.where(sums > 0, listening / np.where(sums > 0, sums, 1.0), np.eye(len(listening)))
     return scaled
 
 
-def _moments(family: ExponentialFamily, mu: Array) -> tuple[Array, Array, float]:
-    """Location statistics, the statistic q, and c, with V = q − c·location²: `[N, k]`, `[N, k]`, number."""
-    if isinstance(family, Bernoulli | Categorical):
-        return mu, mu, 1.0
-    if isinstance(family, GaussianDiagonal):
-        k = location_statistics(family)
-        return mu[:, :k], mu[:, k:], 1.0
-    if isinstance(family, Gaussian):
-        return mu, np.array(family.variance(mu)), 0.0
-    if isinstance(family, Poisson):
-        return mu, mu, 0.0
-    raise NoClosedFormError(
-        f"the second moments of the {family.name} family do not close; those of bernoulli, categorical, gaussian, "
-        "gaussian-diagonal and poisson do"
-    )
-
-
-def location_statistics(family: ExponentialFamily) -> int:
-    """How many statistics of a family, its first ones, are means of values and not of their squares."""
-    return family.size // 2 if isinstance(family, GaussianDiagonal) else family.size
-
-
-def _common_family(game: Game) -> ExponentialFamily:
-    specs = [game.specs[p] for p in game.players]
-    family = specs[0].family
-    if family is None or any(s.model is not None or s.family is None or not s.family.same_as(family) for s in specs):
-        raise NoClosedFormError("players are not all of one exponential family: their moments do not close")
-    if any(
-        s.step.horizon is not None or replace(s.gossip, memory=None, echo=0.0, weights="alpha") != Gossip()
-        for s in specs
-    ):
-        raise NoClosedFormError("a decreasing step or a gossip policy: the moments are known for neither")
-    if any(s.verifier is not None for s in specs):
-        raise NoClosedFormError("a verifier chooses rows by what they say: the moments do not close")
-    if any(s.commons for s in specs) and not isinstance(family, Bernoulli | Categorical | GaussianDiagonal):
-        raise NoClosedFormError("the rows of a commons vary in a way that their mean does not tell")
-    return family
-
+# --- how much real data, and whose ------------------------------------------------------------------------------------
 
 _MOST_PLAYERS = 1000
 

@@ -14,7 +14,9 @@ from ..game import Game
 from ..player_spec import PlayerSpec
 from ..privacy import clipped_mean, release_noise, row_bound
 from .collapse import location_statistics
-from .equilibrium import ClosedForm, NoClosedFormError, rms
+from .equilibrium import ClosedForm, NoClosedFormError, rms, row_rms
+
+# --- hostile players --------------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False)
@@ -34,7 +36,7 @@ class Poisoned:
     @property
     def errors(self) -> Array:
         """Root mean square over the statistics of the shift of each player: `[N]`."""
-        return np.asarray(np.sqrt((self.shift**2).mean(axis=1)), np.float64)
+        return row_rms(self.shift)
 
     @property
     def honest_rms(self) -> float:
@@ -42,9 +44,49 @@ class Poisoned:
         return float(np.sqrt((self.errors[self.honest] ** 2).mean()))
 
 
-def honest_players(specs: Mapping[Any, PlayerSpec], players: Iterable[Hashable]) -> NDArray[np.bool_]:
-    """Whether each of the players is honest: `[N]`."""
-    return np.array([specs[player].conduct is None for player in players], bool)
+def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
+    """Where a game of one exponential family comes to rest with the conducts and defences of its players.
+
+    The means over time of what honest players know, that is: the noise of sampling comes on top, as without poison.
+    What is known of a conduct: a shift by b has bias b where statistics are linear in the values (`gaussian`,
+    `poisson`, `exponential`), and sends (1 − p) μ + p φ of bits and categories; a collapse has no bias, only more
+    noise; a constant free rider, and a liar that is `ahead` or `behind`, sends its start; one that copies, the mean of
+    those it hears; one that is mute or invalid is as good as not there; a flooder is honest.
+
+    Arguments:
+        shares: what listeners with a defence learned from on average, `[N, N]`, row i the listener, α_ii on the
+            diagonal, rows sum to 1; for a defence that compares. Bounds on shares alone are known without.
+
+    Raises:
+        NoClosedFormError: see `ClosedForm.of`; a conduct that is not linear in mean parameters (labels flipped, falling
+            silent later, a shift that bounds cut off) or not one of ours; or a defence that compares, and no `shares`.
+    """
+    closed_form = ClosedForm.of(game)
+    w = closed_form.listening if isinstance(closed_form.listening, np.ndarray) else closed_form.listening.toarray()
+    players = game.players
+    conducts = [game.specs[player].conduct for player in players]
+    if shares is None:
+        listening, own = _effective_weights(game, w, closed_form.self_weights)
+    else:
+        own = np.diag(shares).copy()
+        listening = shares - np.diag(own)
+    answers, bias = np.eye(len(players)), np.zeros_like(closed_form.anchors)
+    copiers: list[int] = []
+    for k, conduct in enumerate(conducts):
+        if isinstance(conduct, Poisoner):
+            answers[k, k], bias[k] = _poison_map(conduct, closed_form.family)
+        elif isinstance(conduct, Liar | FreeRider):
+            answers[k, k] = 0.0
+            if isinstance(conduct, FreeRider) and conduct.how == "copy":
+                copiers.append(k)
+            else:
+                bias[k] = closed_form.start[k]
+        elif not isinstance(conduct, Flooder | Mute | None):
+            raise NoClosedFormError(f"what player {players[k]} says by an attack of its own is not known before")
+    if copiers:
+        answers, bias = _with_copiers(w, conducts, copiers, answers, bias)
+    mu = poisoned_equilibrium(listening, own, closed_form.anchors, bias, answers)
+    return Poisoned(mu, mu - closed_form.equilibrium, honest_players(game.specs, players))
 
 
 def poisoned_equilibrium(
@@ -96,49 +138,9 @@ def poisoned_equilibrium(
     return np.asarray(mu, np.float64)
 
 
-def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
-    """Where a game of one exponential family comes to rest with the conducts and defences of its players.
-
-    The means over time of what honest players know, that is: the noise of sampling comes on top, as without poison.
-    What is known of a conduct: a shift by b has bias b where statistics are linear in the values (`gaussian`,
-    `poisson`, `exponential`), and sends (1 − p) μ + p φ of bits and categories; a collapse has no bias, only more
-    noise; a constant free rider, and a liar that is `ahead` or `behind`, sends its start; one that copies, the mean of
-    those it hears; one that is mute or invalid is as good as not there; a flooder is honest.
-
-    Arguments:
-        shares: what listeners with a defence learned from on average, `[N, N]`, row i the listener, α_ii on the
-            diagonal, rows sum to 1; for a defence that compares. Bounds on shares alone are known without.
-
-    Raises:
-        NoClosedFormError: see `ClosedForm.of`; a conduct that is not linear in mean parameters (labels flipped, falling
-            silent later, a shift that bounds cut off) or not one of ours; or a defence that compares, and no `shares`.
-    """
-    closed_form = ClosedForm.of(game)
-    w = closed_form.listening if isinstance(closed_form.listening, np.ndarray) else closed_form.listening.toarray()
-    players = game.players
-    conducts = [game.specs[player].conduct for player in players]
-    if shares is None:
-        listening, own = _effective_weights(game, w, closed_form.self_weights)
-    else:
-        own = np.diag(shares).copy()
-        listening = shares - np.diag(own)
-    answers, bias = np.eye(len(players)), np.zeros_like(closed_form.anchors)
-    copiers: list[int] = []
-    for k, conduct in enumerate(conducts):
-        if isinstance(conduct, Poisoner):
-            answers[k, k], bias[k] = _poison_map(conduct, closed_form.family)
-        elif isinstance(conduct, Liar | FreeRider):
-            answers[k, k] = 0.0
-            if isinstance(conduct, FreeRider) and conduct.how == "copy":
-                copiers.append(k)
-            else:
-                bias[k] = closed_form.start[k]
-        elif not isinstance(conduct, Flooder | Mute | None):
-            raise NoClosedFormError(f"what player {players[k]} says by an attack of its own is not known before")
-    if copiers:
-        answers, bias = _with_copiers(w, conducts, copiers, answers, bias)
-    mu = poisoned_equilibrium(listening, own, closed_form.anchors, bias, answers)
-    return Poisoned(mu, mu - closed_form.equilibrium, honest_players(game.specs, players))
+def honest_players(specs: Mapping[Any, PlayerSpec], players: Iterable[Hashable]) -> NDArray[np.bool_]:
+    """Whether each of the players is honest: `[N]`."""
+    return np.array([specs[player].conduct is None for player in players], bool)
 
 
 def _effective_weights(game: Game, listening: Array, own: Array) -> tuple[Array, Array]:
@@ -207,6 +209,9 @@ def _with_copiers(
     return through @ answers, through @ bias
 
 
+# --- privacy ----------------------------------------------------------------------------------------------------------
+
+
 @dataclass(frozen=True, eq=False)
 class PrivacyCost:
     """How far the equilibrium with privacy is from the one without, over the statistics of each player.
@@ -233,7 +238,7 @@ class PrivacyCost:
     @property
     def measured(self) -> Array | None:
         """Root mean square over statistics of `shift`, `[N]`; None where that is not known."""
-        return None if self.shift is None else np.asarray(np.sqrt((self.shift**2).mean(axis=1)), np.float64)
+        return None if self.shift is None else row_rms(self.shift)
 
     @property
     def predicted_rms(self) -> float | None:
@@ -261,7 +266,7 @@ def predict_privacy(game: Game) -> PrivacyCost:
         game: of players of one exponential family; those without privacy release their statistics as they are.
 
     Raises:
-        NoClosedFormError: see `games.equilibrium`.
+        NoClosedFormError: see `ClosedForm.of`.
     """
     closed_form, shares = ClosedForm.of(game), influence(game.graph)
     noise = np.zeros(len(shares))
@@ -290,6 +295,9 @@ def _spread(shares: Array, own: Array) -> Array | None:
     """B times the players' own shifts, `[N, d]`; None if the square of any of them is not finite."""
     with np.errstate(over="ignore"):
         return shares @ own if np.isfinite((own**2).sum(axis=1)).all() else None
+
+
+# --- verifiers --------------------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False)
@@ -353,5 +361,4 @@ def wanted_distances(game: Game, means: Array) -> Array:
     family = game.specs[game.players[0]].family
     if family is None or np.isnan(points).all():
         raise NoClosedFormError("no player has a verifier that prefers rows near a point")
-    apart = means[:, : location_statistics(family)] - np.array(points)[:, None]
-    return np.asarray(np.sqrt((apart**2).mean(axis=1)), np.float64)
+    return row_rms(means[:, : location_statistics(family)] - np.array(points)[:, None])

@@ -1,5 +1,6 @@
 """The closed-form equilibrium of a game of exponential families, and how far a state is from it."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -11,9 +12,10 @@ from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
 from ..game import Game, drawing_noise, learned_weights, own_rows, unreached_players
-from ..player_spec import Memory
+from ..player_spec import Memory, PlayerSpec
 
 _DENSE = 2000
+"""The most players whose W is a dense array."""
 
 _ROWS, _NUMBERS = 20_000, 4_000_000
 """Rows of a player from which it is estimated what a verifier lets pass, and values of all players together."""
@@ -21,12 +23,45 @@ _ROWS, _NUMBERS = 20_000, 4_000_000
 _MOST_RESPONSES, _SETTLED, _STILL = 2000, 20, 1e-4
 """Repeated best responses end when so many in a row have changed less than this share."""
 
+_POOLED = 2000
+"""Rounds after which players that pool all rows agree, up to an error that they have in common."""
+
 
 class NoClosedFormError(ValueError):
     """The game has players without an exponential family, of different ones, or not reached by any real data.
 
     Not `GameError`: such a game can be played, only its figures that need the closed form are null.
     """
+
+
+def equilibrium(game: Game) -> Array:
+    """Mean parameters at the unique Nash equilibrium, μ* = (I − W)⁻¹ D μ̂: `[N, d]`.
+
+    Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025, for the game.
+
+    Raises:
+        NoClosedFormError: see `ClosedForm.of`.
+    """
+    return ClosedForm.of(game).equilibrium
+
+
+def regrets(game: Game, state: Array) -> Array:
+    """Regret of each player at mean parameters `state` `[N, d]`, in nats: `[N]`."""
+    closed_form, state = ClosedForm.of(game), np.asarray(state, np.float64)
+    expected = closed_form.anchors.shape
+    if state.shape != expected:
+        raise ValueError(f"state has shape {state.shape}, expected mean parameters {expected} (players, statistics)")
+    return closed_form.regrets(state)
+
+
+def nash_gap(game: Game, state: Array) -> float:
+    """The largest regret at mean parameters `state` `[N, d]`, in nats; 0 exactly at equilibrium."""
+    return float(regrets(game, state).max())
+
+
+def nash_conv(game: Game, state: Array) -> float:
+    """The sum of regrets at mean parameters `state` `[N, d]`, in nats (OpenSpiel's NashConv)."""
+    return float(regrets(game, state).sum())
 
 
 @dataclass(frozen=True, eq=False)
@@ -76,9 +111,7 @@ class ClosedForm:
         first = families[0]
         if not all(first.same_as(family) for family in families):
             raise NoClosedFormError("players have different families: the equilibrium has no closed form")
-        anchors = np.stack([s.private_mean() for s in specs])
-        from_data = np.array([s.start == "data" for s in specs])
-        start = np.where(from_data[:, None], anchors, first.reference)
+        anchors, start = anchors_and_start(specs, first)
         own, listening = learned_weights(game, sparse=len(specs) > _DENSE)
         noise = drawing_noise(game, first, anchors)
         drawn = None if noise is None else noise * np.outer(own, own)
@@ -153,12 +186,30 @@ class ClosedForm:
 
     def errors(self, mu: Array) -> Array:
         """Root mean square over the statistics of μ_i − μ*_i: `[N]`."""
-        errors: Array = np.sqrt(((mu - self.equilibrium) ** 2).mean(axis=-1))
-        return errors
+        return row_rms(mu - self.equilibrium)
 
 
-_POOLED = 2000
-"""Rounds after which players that pool all rows agree, up to an error that they have in common."""
+def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) -> tuple[Array, Array]:
+    """μ̂, and μ before the first move, of players that all learn `family`: `[N, d]` each."""
+    anchors = np.stack([spec.private_mean() for spec in specs])
+    from_data = np.array([spec.initial_mean() is None for spec in specs])
+    return anchors, np.where(from_data[:, None], anchors, family.reference)
+
+
+def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:
+    """E[φ | the row passes] for rows of p_μ and long messages: `[size]`, estimated from n rows, always the same.
+
+    NaN where no row passes.
+
+    >>> from nashgossip.games import Gaussian
+    >>> from nashgossip.games.adversaries import Near
+    >>> half = passing_mean(Gaussian((1,)), np.array([1.0]), Verifier(Near(point=-1e6)))  # the smaller half
+    >>> bool(abs(half[0] - (1 - np.sqrt(2 / np.pi))) < 0.01)
+    True
+    """
+    rows = family.sample(mu, n, np.random.default_rng(0))
+    kept = verifier.passes(rows)
+    return family.mean_statistics(rows.select(kept)) if kept.any() else np.full(len(mu), np.nan)
 
 
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
@@ -195,47 +246,7 @@ def rms(values: Array | None) -> float | None:
     return None if values is None else float(np.sqrt((values**2).mean()))
 
 
-def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:
-    """E[φ | the row passes] for rows of p_μ and long messages: `[size]`, estimated from n rows, always the same.
-
-    NaN where no row passes.
-
-    >>> from nashgossip.games import Gaussian
-    >>> from nashgossip.games.adversaries import Near
-    >>> half = passing_mean(Gaussian((1,)), np.array([1.0]), Verifier(Near(point=-1e6)))  # the smaller half
-    >>> bool(abs(half[0] - (1 - np.sqrt(2 / np.pi))) < 0.01)
-    True
-    """
-    rows = family.sample(mu, n, np.random.default_rng(0))
-    kept = verifier.passes(rows)
-    return family.mean_statistics(rows.select(kept)) if kept.any() else np.full(len(mu), np.nan)
-
-
-def equilibrium(game: Game) -> Array:
-    """Mean parameters at the unique Nash equilibrium, μ* = (I − W)⁻¹ D μ̂: `[N, d]`.
-
-    Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025, for the game.
-
-    Raises:
-        NoClosedFormError: see there.
-    """
-    return ClosedForm.of(game).equilibrium
-
-
-def regrets(game: Game, state: Array) -> Array:
-    """Regret of each player at mean parameters `state` `[N, d]`, in nats: `[N]`."""
-    closed_form, state = ClosedForm.of(game), np.asarray(state, np.float64)
-    expected = closed_form.anchors.shape
-    if state.shape != expected:
-        raise ValueError(f"state has shape {state.shape}, expected mean parameters {expected} (players, statistics)")
-    return closed_form.regrets(state)
-
-
-def nash_gap(game: Game, state: Array) -> float:
-    """The largest regret at mean parameters `state` `[N, d]`, in nats; 0 exactly at equilibrium."""
-    return float(regrets(game, state).max())
-
-
-def nash_conv(game: Game, state: Array) -> float:
-    """The sum of regrets at mean parameters `state` `[N, d]`, in nats (OpenSpiel's NashConv)."""
-    return float(regrets(game, state).sum())
+def row_rms(values: Array) -> Array:
+    """The root mean square over the statistics of each player: `[N, d]` → `[N]`."""
+    roots: Array = np.sqrt((values**2).mean(axis=-1))
+    return roots

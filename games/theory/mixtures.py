@@ -67,7 +67,7 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
             if isinstance(family, Categorical):
                 return closed_form.anchors
     carrier = label if carrier is None else carrier
-    reached = np.ones(len(game.players), bool) if carrier is None else _reached(game, carrier)
+    reached = np.ones(len(game.players), bool) if carrier is None else _reached_by(game, carrier)
     histograms = [_private_shares(game, p, label) if reached[k] else None for k, p in enumerate(game.players)]
     if not reached.any():
         raise GameError(
@@ -112,7 +112,7 @@ def _table_shares(closed_form: TableClosedForm, label: str) -> Array:
     return np.stack([np.full(max(sizes), np.nan) if s is None else s for s in shares])
 
 
-def _reached(game: Game, carrier: str) -> NDArray[np.bool_]:
+def _reached_by(game: Game, carrier: str) -> NDArray[np.bool_]:
     """Whether a variable travels along every edge by which a player hears of others, at any remove: `[N]`."""
     edges = [(j, i) for j, i, edge in game.graph.edges(data=True) if j != i and edge["alpha"] > 0]
     blind = {player for player in game.players if carrier not in game.space(player)}

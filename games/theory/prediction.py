@@ -1,4 +1,8 @@
-"""What theory says before play: by a schedule, how fast errors fall, and the noise floor on which they end."""
+"""What theory says before play: how fast errors fall under a schedule, and the noise floor on which they end.
+
+`predict` takes the speed from the modes of W, and the floor from the stationary covariance of the errors or, where no
+formula knows that, from a replay of simulated moves. docs/theory.md derives the equations.
+"""
 
 import contextlib
 from collections import Counter
@@ -24,11 +28,12 @@ from .tables import Linearised, TableClosedForm, closed_form_of
 
 _ROUNDING = 1e-9
 
-_LONGEST_LAG = 100
+_MOST_PLAYERS = 1000
+"""The most players whose modes are computed, and whose covariance is solved for."""
 
-_LARGEST_EXPONENT = 300.0
-
-_NOTHING = 1e-12
+_SMALL, _FEW = 300, 16
+"""The most players whose modes and covariance come from dense solvers, and how many slow modes of larger games are
+tried first."""
 
 
 @dataclass(frozen=True)
@@ -84,81 +89,7 @@ def _is_number(value: Any) -> bool:
     return isinstance(value, Real) and not isinstance(value, bool)
 
 
-def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
-    """Slopes of the exponentials that the error along a left eigenvector of W with eigenvalue λ is made of.
-
-    With e along it and m the best response to what the mailboxes hold, step η and delivery p, the means follow in
-    rounds that are `lag` = k late, e(t) = (1 − η) e(t−1) + η m(t), m(t) = (1 − p) m(t−1) + pλ e(t−1−k), so that
-    (x − 1 + η)(x − 1 + p) x^k = pηλ x for factors x a round; on Poisson clocks with delay τ, ė = η (m − e),
-    ṁ = pλ (e + ė)(t − τ) − pm, so that (s + η)(s + p) = pηλ (1 + s) e^(−sτ) for slopes s. For η = 1 or p = 1 these are
-    s = W_k(cλτ e^(cτ))/τ − c with c = pη and all branches W_k of the Lambert function.
-
-    Arguments:
-        value: λ.
-        eta: η.
-        schedule: the schedule.
-
-    Returns:
-        The slopes, the slowest first; none where they are not known, or the error ends at once.
-    """
-    p = schedule.delivery
-    if not schedule.known:
-        return []
-    if schedule.clock == "rounds":
-        lag = schedule.lag
-        if lag > _LONGEST_LAG:
-            return []
-        polynomial = np.polymul([1.0, eta - 1.0], [1.0, p - 1.0]).astype(np.complex128)
-        if lag:
-            polynomial = np.append(polynomial, np.zeros(lag - 1))
-            polynomial[-1] -= p * eta * value
-        else:
-            polynomial[-2] -= p * eta * value
-        factors = np.abs(np.roots(polynomial))
-        slopes = np.log(factors[factors > _NOTHING])
-    elif not schedule.delay:
-        slopes = np.roots([1.0, p + eta - p * eta * value, p * eta * (1 - value)]).real
-    else:
-        from scipy.special import lambertw
-
-        c, delay = p * eta, schedule.delay
-        if max(p, eta) < 1 or c * delay > _LARGEST_EXPONENT:
-            return []
-        if abs(value) < _NOTHING:  # all branches but the principal one are infinite at 0
-            return [float(-c)]
-        slopes = lambertw(c * value * delay * np.exp(c * delay), np.array([0, -1, 1])).real / delay - c
-    return [float(slope) for slope in np.sort(slopes)[::-1]]
-
-
 _SCHEDULES = {"rounds": Schedule("rounds"), "poisson": Schedule("poisson")}
-
-ABOVE_NOISE = 5.0
-"""A mode counts as measurable while it stands this many times above its own noise."""
-
-_SHORTEST = 3.0
-"""Units of time for which a mode must be measurable."""
-
-_FELT = 0.01
-"""Share of a message's noise below which a change of it does not matter."""
-
-_MOST_SWINGING, _STEPS = 300, 50
-"""The most players for which `_covariance` corrects the noise of bits, and the most steps that it takes."""
-
-_MOST_PLAYERS = 1000
-"""The most players whose modes are computed, and whose covariance is solved for."""
-
-_SMALL, _FEW = 300, 16
-"""The most players whose modes and covariance come from dense solvers, and how many slow modes of larger games are
-tried first."""
-
-_PATH = 2000
-"""Rounds of play without noise on which the mode of a game of tables is looked for."""
-
-_FADED = 1e-4
-"""Share of its first amplitude below which a mode is followed no further."""
-
-_STRAIGHT = 0.02
-"""How far a slope may be off that of its mode, relative to it, where the mode counts as alone."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -223,10 +154,9 @@ def predict(
 ) -> Prediction:
     """Speed and noise floor of a game under a schedule, as far as formulas know them.
 
-    The slopes are those of `mode_rates`. The floors come from `stationary_covariance`, with V
-    taken at μ*, where everything arrives at once. Those of other schedules come from a replay: of a run, or of made-up
-    moves (`simulate_schedule`), where the schedule asks for it. For games of joint tables see
-    `predict_tables`.
+    The slopes are those of `mode_rates`. The floors come from `stationary_covariance`, with V taken at μ*, where
+    everything arrives at once. Those of other schedules come from a replay: of a run, or of made-up moves
+    (`simulate_schedule`), where the schedule asks for it. For games of joint tables see `predict_tables`.
 
     Arguments:
         game: the game.
@@ -268,9 +198,10 @@ def predict(
         return Prediction(schedule, radius)
     eta, samples = np.array([spec.step.size for spec in specs]), np.array([spec.samples for spec in specs])
     covariance = _covariance(eta, samples, closed_form, schedule)
-    mode, value, factor = _mode(closed_form, eta, covariance, schedule)
-    asymptotic = _rate(radius if bool((eta == 1).all()) else _damped_radius(eta, closed_form.listening), eta, schedule)
-    rate = asymptotic if mode is None else _rate(value, eta, schedule)
+    mode, value, factor = _measurable_mode(closed_form, eta, covariance, schedule)
+    slowest = radius if (eta == 1).all() else _damped_radius(eta, closed_form.listening)
+    asymptotic = _slope(slowest, eta, schedule)
+    rate = asymptotic if mode is None else _slope(value, eta, schedule)
     floors = None
     if covariance is not None and schedule.prompt:
         floors = np.sqrt(np.maximum(np.diag(covariance), 0.0))
@@ -284,27 +215,79 @@ def game_radius(game: Game) -> float:
     return spectral_radius(weights_with_echo(game, sparse=True)[1])
 
 
-def _covariance(eta: Array, samples: Array, closed_form: ClosedForm, schedule: Schedule) -> Array | None:
-    """`stationary_covariance` with the noise of messages that players write there.
+# --- speed ------------------------------------------------------------------------------------------------------------
 
-    The variance of a bit is μ (1 − μ), on average V(μ*) − Var μ: players that swing widely are often near 0 or 1, where
-    rows vary less. That is taken into account, by damped steps, where it changes the noise by more than 1 %.
+ABOVE_NOISE = 5.0
+"""A mode counts as measurable while it stands this many times above its own noise."""
+
+_SHORTEST = 3.0
+"""Units of time for which a mode must be measurable."""
+
+_LONGEST_LAG = 100  # rounds; the degree of the polynomial of `mode_rates` grows with them
+_LARGEST_EXPONENT = 300.0
+_NOTHING = 1e-12
+
+
+def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
+    """Slopes of the exponentials that the error along a left eigenvector of W with eigenvalue λ is made of.
+
+    With e along it and m the best response to what the mailboxes hold, step η and delivery p, the means follow in
+    rounds that are `lag` = k late, e(t) = (1 − η) e(t−1) + η m(t), m(t) = (1 − p) m(t−1) + pλ e(t−1−k), so that
+    (x − 1 + η)(x − 1 + p) x^k = pηλ x for factors x a round; on Poisson clocks with delay τ, ė = η (m − e),
+    ṁ = pλ (e + ė)(t − τ) − pm, so that (s + η)(s + p) = pηλ (1 + s) e^(−sτ) for slopes s. For η = 1 or p = 1 these are
+    s = W_k(cλτ e^(cτ))/τ − c with c = pη and all branches W_k of the Lambert function.
+
+    Arguments:
+        value: λ.
+        eta: η.
+        schedule: the schedule.
+
+    Returns:
+        The slopes, the slowest first; none where they are not known, or the error ends at once.
     """
-    variance = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1)
-    w, drawn = closed_form.listening, closed_form.drawn
-    covariance = stationary_covariance(eta, variance / samples, w, schedule, drawn)
-    if covariance is None or not is_of_bits(closed_form) or len(eta) > _MOST_SWINGING:
-        return covariance
-    spread = np.zeros(len(eta))
-    step = 1 / (1 + float((np.diag(covariance) / np.maximum(variance, np.finfo(float).tiny)).max()))
-    for _ in range(_STEPS):  # Var μ is linear in the noise, by a matrix whose largest eigenvalue is below 1/step − 1
-        change = np.diag(covariance) - spread
-        if (np.abs(change) <= _FELT * variance).all():
-            break
-        spread = spread + step * change
-        covariance = stationary_covariance(eta, np.maximum(variance - spread, 0.0) / samples, w, schedule, drawn)
-        assert covariance is not None  # the number of players is the same
-    return covariance
+    p = schedule.delivery
+    if not schedule.known:
+        return []
+    if schedule.clock == "rounds":
+        lag = schedule.lag
+        if lag > _LONGEST_LAG:
+            return []
+        polynomial = np.polymul([1.0, eta - 1.0], [1.0, p - 1.0]).astype(np.complex128)
+        if lag:
+            polynomial = np.append(polynomial, np.zeros(lag - 1))
+            polynomial[-1] -= p * eta * value
+        else:
+            polynomial[-2] -= p * eta * value
+        factors = np.abs(np.roots(polynomial))
+        slopes = np.log(factors[factors > _NOTHING])
+    elif not schedule.delay:
+        slopes = np.roots([1.0, p + eta - p * eta * value, p * eta * (1 - value)]).real
+    else:
+        from scipy.special import lambertw
+
+        c, delay = p * eta, schedule.delay
+        if max(p, eta) < 1 or c * delay > _LARGEST_EXPONENT:
+            return []
+        if abs(value) < _NOTHING:  # all branches but the principal one are infinite at 0
+            return [float(-c)]
+        slopes = lambertw(c * value * delay * np.exp(c * delay), np.array([0, -1, 1])).real / delay - c
+    return [float(slope) for slope in np.sort(slopes)[::-1]]
+
+
+def _slope(value: complex, eta: Array, schedule: Schedule) -> float | None:
+    """Slope of the log-error along an eigenvector of W_η of this eigenvalue; None where no formula knows it."""
+    if schedule.prompt:
+        return _prompt_slope(value, schedule)
+    if (eta != eta[0]).any():
+        return None
+    size = float(eta[0])
+    return next(iter(mode_rates((value - 1 + size) / size, size, schedule)), None)
+
+
+def _prompt_slope(value: complex, schedule: Schedule) -> float | None:
+    if schedule.clock == "rounds":
+        return float(np.log(abs(value))) if abs(value) > _ROUNDING else None
+    return float(np.real(value)) - 1
 
 
 def _damped_radius(eta: Array, w: Any) -> float:
@@ -314,23 +297,7 @@ def _damped_radius(eta: Array, w: Any) -> float:
     return spectral_radius(csr_array(diags_array(1 - eta) + diags_array(eta) @ csr_array(w)))
 
 
-def _rate(value: complex, eta: Array, schedule: Schedule) -> float | None:
-    """Slope of the log-error along an eigenvector of W_η of this eigenvalue; None where no formula knows it."""
-    if schedule.prompt:
-        return _prompt_rate(value, schedule)
-    if not bool((eta == eta[0]).all()):
-        return None
-    size = float(eta[0])
-    return next(iter(mode_rates((value - 1 + size) / size, size, schedule)), None)
-
-
-def _prompt_rate(value: complex, schedule: Schedule) -> float | None:
-    if schedule.clock == "rounds":
-        return float(np.log(abs(value))) if abs(value) > _ROUNDING else None
-    return float(np.real(value)) - 1
-
-
-def _mode(
+def _measurable_mode(
     closed_form: ClosedForm, eta: Array, covariance: Array | None, schedule: Schedule
 ) -> tuple[Mode | None, complex, float | None]:
     """The slowest mode that the start lifts above the noise, for long enough to be measured, and its eigenvalue.
@@ -345,7 +312,7 @@ def _mode(
     scale, statistics = float(np.linalg.norm(error)), error.shape[1]
     factors = list[float]()
     for values, vectors in _eigenvectors((np.diag(1 - eta) + eta[:, None] * closed_form.listening).T, schedule):
-        rates, factors = [_prompt_rate(value, schedule) for value in values], []
+        rates, factors = [_prompt_slope(value, schedule) for value in values], []
         for rate, k in sorted(((rate, k) for k, rate in enumerate(rates) if rate is not None), reverse=True):
             vector, noise = vectors[:, k].conj(), None
             if covariance is not None:
@@ -376,75 +343,16 @@ def _eigenvectors(matrix: Array, schedule: Schedule) -> Iterator[tuple[Any, Any]
     yield np.linalg.eig(matrix)
 
 
-@takes_old(oracle="closed_form")
-def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm) -> Prediction:
-    """Speed and noise floor of a game of tables near its fixed point.
+# --- the noise floor where everything arrives at once -----------------------------------------------------------------
 
-    Rounds in which everything arrives: slope log ρ(A), A the linearised step, and floors from Σ = A Σ Aᵀ + noise. On
-    Poisson clocks with prompt delivery the slope alone, max Re λ(A) − 1. Of other schedules, of decreasing steps and
-    beside other equilibria (ρ(A) = 1) nothing is predicted, nor of more than 1,500 cells.
+_FELT = 0.01
+"""Share of a message's noise below which a change of it does not matter."""
 
-    The mode to measure the slope on is that of the largest eigenvalue, from when play without noise follows it within
-    2 %, if it is then still 5 times above its noise for 3 units of time.
-    """
-    radius = game_radius(game)
-    unknown = Prediction(schedule, radius)
-    if not schedule.prompt or schedule.fresh or any(s.horizon is not None for s in closed_form.game.steps):
-        return unknown
-    try:
-        linear = Linearised.of(closed_form.game, closed_form.equilibrium)
-    except TableSizeError:
-        return unknown
-    values, vectors = np.linalg.eig(linear.tangent.T)
-    if schedule.clock != "rounds":
-        rate = float(values.real.max()) - 1
-        return Prediction(schedule, radius, rate, rate) if rate < -_ROUNDING else unknown
-    slowest = int(np.abs(values).argmax())
-    size = float(np.abs(values[slowest]))
-    if not 0 < size < 1 - _ROUNDING:
-        return unknown
-    rate, covariance = float(np.log(size)), linear.stationary()
-    squares = np.bincount(linear.owner, np.maximum(np.diag(covariance), 0.0), minlength=len(game.players))
-    floors = np.sqrt(squares / [cells.count for cells in closed_form.game.cells])
-    mode, factor = _table_mode(closed_form, linear.owner, vectors[:, slowest], rate, covariance)
-    return Prediction(schedule, radius, rate, rate, floors, rms(floors), mode, samples_factor=factor)
-
-
-def _table_mode(
-    closed_form: TableClosedForm, owner: Any, vector: Any, rate: float, covariance: Array
-) -> tuple[Mode | None, float | None]:
-    """The mode of a left eigenvector, if the start lifts it above the noise for long enough to be measured.
-
-    If not, how many times as many samples it takes.
-    """
-    sums = np.bincount(owner, vector.real) + 1j * np.bincount(owner, vector.imag)
-    vector = vector - (sums / np.bincount(owner))[owner]  # deviations sum to 0 over each table
-    vector = vector / np.linalg.norm(vector)
-    left = vector.conj()
-    noise = float(np.sqrt(max((vector.T @ covariance @ left).real, 0.0)))
-    path: list[float] = []
-    for tables in islice(closed_form.game.rounds(), _PATH):
-        amplitude = float(np.abs(vector @ closed_form.deviation(tables)))
-        if not amplitude > max(_FADED * path[0] if path else 0.0, np.finfo(float).tiny):
-            break
-        path.append(amplitude)
-    needed = ABOVE_NOISE * noise * np.exp(-rate * _SHORTEST)
-    for least in (noise, 0.0):  # a bend below the noise does not matter, if what is above it suffices
-        above = [amplitude for amplitude in path if amplitude > least]
-        slopes = np.array([np.log(b / a) for a, b in pairwise(above)])
-        bent = np.flatnonzero(np.abs(slopes - rate) > _STRAIGHT * abs(rate))
-        after = 0 if not len(bent) else int(bent[-1]) + 1
-        if after < len(above) and above[after] > needed:
-            return Mode(left, rate, noise, float(after)), None
-    return None, float((needed / above[after]) ** 2) if after < len(above) else None
-
-
-_MOST_LIMITED = 300
-"""The most players for which limits for every schedule are given."""
+_MOST_SWINGING, _STEPS = 300, 50
+"""The most players for which `_covariance` corrects the noise of bits, and the most steps that it takes."""
 
 _DIRECT = 32
 """The most players whose covariance on clocks is solved for directly."""
-
 
 _SPARSE = 200
 """W of more players than this is held sparse."""
@@ -452,11 +360,28 @@ _SPARSE = 200
 # GMRES: relative tolerance, vectors kept between restarts, restarts.
 _TOLERANCE, _KEPT, _RESTARTS = 1e-10, 30, 20
 
-_MOST_MOVES = 10_000
-"""Moves of all players together that are made up."""
 
-_FEWEST, _MOST = 50, 400
-"""Moves that are made up of each player, of which the second half counts."""
+def _covariance(eta: Array, samples: Array, closed_form: ClosedForm, schedule: Schedule) -> Array | None:
+    """`stationary_covariance` with the noise of messages that players write there.
+
+    The variance of a bit is μ (1 − μ), on average V(μ*) − Var μ: players that swing widely are often near 0 or 1, where
+    rows vary less. That is taken into account, by damped steps, where it changes the noise by more than 1 %.
+    """
+    variance = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1)
+    w, drawn = closed_form.listening, closed_form.drawn
+    covariance = stationary_covariance(eta, variance / samples, w, schedule, drawn)
+    if covariance is None or not is_of_bits(closed_form) or len(eta) > _MOST_SWINGING:
+        return covariance
+    spread = np.zeros(len(eta))
+    step = 1 / (1 + float((np.diag(covariance) / np.maximum(variance, np.finfo(float).tiny)).max()))
+    for _ in range(_STEPS):  # Var μ is linear in the noise, by a matrix whose largest eigenvalue is below 1/step − 1
+        change = np.diag(covariance) - spread
+        if (np.abs(change) <= _FELT * variance).all():
+            break
+        spread = spread + step * change
+        covariance = stationary_covariance(eta, np.maximum(variance - spread, 0.0) / samples, w, schedule, drawn)
+        assert covariance is not None  # the number of players is the same
+    return covariance
 
 
 def stationary_covariance(
@@ -537,7 +462,7 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
         ws = np.asarray(w @ s)
         return pull(ws, (w * ws).sum(axis=1))
 
-    return _fixed_point(linear, pull(heard, 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn))
+    return _solve_affine(linear, pull(heard, 2 * (w * heard).sum(axis=1) + (w**2) @ noise + drawn))
 
 
 def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
@@ -559,86 +484,7 @@ def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
     return np.asarray(w @ c.T, np.float64)
 
 
-def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -> Array | None:
-    """The noise floor of each player under any schedule of clocks, delays and losses, `[N]`, to a per cent or two.
-
-    Moves and messages are made up, always the same ones, and replayed. No model plays: a move needs to know only which
-    message of each neighbour was the newest. The floor is the root mean square of the noise in the second half.
-
-    Returns:
-        None where no replay tells the noise, as of players with a defence, and for more than 200 players.
-    """
-    players, rng = game.players, np.random.default_rng(0)
-    moves = min(_MOST_MOVES // len(players), _MOST)
-    if moves < _FEWEST or not schedule.known:
-        return None
-    times = np.tile(np.arange(1.0, moves + 1), (len(players), 1))
-    if schedule.clock == "poisson":
-        times = np.cumsum(rng.exponential(size=times.shape), axis=1)
-    place = {player: k for k, player in enumerate(players)}
-    senders = [sorted(place[j] for j in heard_by(game.graph, i, game.specs[i].gossip)[1]) for i in players]
-    # A publication is one message, or with fresh batches one for each listener, numbered in the order of listeners.
-    batches = Counter(chain(*senders)) if schedule.fresh else dict.fromkeys(place.values(), 1)
-    log, offsets, numbers = MoveLog(len(players)), [0] * len(players), np.arange(1, moves + 1)
-    for i in range(len(players)):
-        heard = []
-        for j in senders[i]:
-            newest = numbers - 1 if i == j else _newest(times[i], times[j], schedule, rng)  # an echo is never late
-            heard.append(np.where(newest < 0, -1, newest * batches[j] + offsets[j]))
-            if schedule.fresh:
-                offsets[j] += 1
-        log.add(i, np.stack([numbers, 0 * numbers, numbers * batches[i], *heard], axis=1).astype(np.int32))
-    record_times = np.arange(1.0, times[:, -1].min())
-    records = np.stack([np.searchsorted(own, record_times, "right") for own in times], axis=1)
-    try:
-        replayed = replay(game, log, records, closed_form=closed_form)
-    except ReplayError:
-        return None
-    return np.asarray(np.sqrt(replayed.variances[len(record_times) // 2 :].mean(axis=0)), np.float64)
-
-
-def _newest(listening: Array, speaking: Array, schedule: Schedule, rng: np.random.Generator) -> NDArray[np.int64]:
-    """The newest publication of a speaker that a listener has at each of its moves; -1 for none."""
-    arrives = np.flatnonzero(rng.random(len(speaking) + 1) < schedule.delivery)
-    sent = np.concatenate([[0.0], speaking])[arrives]
-    latest = np.searchsorted(sent + schedule.delay, listening, "left")  # what comes at the very moment is too late
-    return np.concatenate([[-1], arrives])[latest]
-
-
-def floor_limits(game: Game) -> tuple[float, float] | None:
-    """Between which root mean squares the error of all players settles, whatever the clocks, delays and losses.
-
-    No schedule settles below the solution s of (2 − η) s = η (W∘W)(s + v), which is reached as messages become so old
-    that they have nothing in common. None settles above the fixed point of T_ik = max((WT)_ik, (WT)_ki),
-    T_ii = (WT)_ii + v_i, see docs/theory.md.
-
-    Returns:
-        None of more than 300 players, without closed form, with steps that change, an echo, or streams of new rows.
-    """
-    specs = [game.specs[p] for p in game.players]
-    if len(specs) > _MOST_LIMITED or any(
-        spec.step.horizon is not None or spec.stream is not None or spec.gossip.echo for spec in specs
-    ):
-        return None
-    try:
-        closed_form = ClosedForm.of(game)
-    except NoClosedFormError:
-        return None
-    if closed_form.limit is not None:
-        return None
-    w, eta = np.asarray(closed_form.listening), np.array([spec.step.size for spec in specs])
-    noise = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1) / [spec.samples for spec in specs]
-    independent = eta[:, None] * w**2
-    lower = np.linalg.solve(np.diag(2 - eta) - independent, independent @ noise)
-    upper, last = np.diag(noise), np.zeros_like(w)
-    while np.abs(upper - last).max() > _TOLERANCE * upper.max():
-        last, heard = upper, w @ upper
-        upper = np.maximum(heard, heard.T)
-        upper[np.diag_indices_from(upper)] = np.diag(heard) + noise
-    return float(np.sqrt(lower.mean())), float(np.sqrt(np.diag(w @ upper).mean()))
-
-
-def _fixed_point(linear: Callable[[Array], Array], constant: Array) -> Array | None:
+def _solve_affine(linear: Callable[[Array], Array], constant: Array) -> Array | None:
     """X with X = L(X) + C: directly for small matrices, else by GMRES; None where that does not converge.
 
     Arguments:
@@ -710,3 +556,170 @@ def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | No
     covariances = family.covariance(at)
     differences = np.einsum("ij,jab->iab", shares, covariances)
     return np.array([np.trace(np.linalg.pinv(v) @ c) / 2 for v, c in zip(covariances, differences, strict=True)])
+
+
+# --- the noise floor of other schedules -------------------------------------------------------------------------------
+
+_MOST_MOVES = 10_000
+"""Moves of all players together that are made up."""
+
+_FEWEST, _MOST = 50, 400
+"""Moves that are made up of each player, of which the second half counts."""
+
+_MOST_LIMITED = 300
+"""The most players for which limits for every schedule are given."""
+
+
+def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -> Array | None:
+    """The noise floor of each player under any schedule of clocks, delays and losses, `[N]`, to a per cent or two.
+
+    Moves and messages are made up, always the same ones, and replayed. No model plays: a move needs to know only which
+    message of each neighbour was the newest. The floor is the root mean square of the noise in the second half.
+
+    Returns:
+        None where no replay tells the noise, as of players with a defence, and for more than 200 players.
+    """
+    players, rng = game.players, np.random.default_rng(0)
+    moves = min(_MOST_MOVES // len(players), _MOST)
+    if moves < _FEWEST or not schedule.known:
+        return None
+    times = np.tile(np.arange(1.0, moves + 1), (len(players), 1))
+    if schedule.clock == "poisson":
+        times = np.cumsum(rng.exponential(size=times.shape), axis=1)
+    place = {player: k for k, player in enumerate(players)}
+    senders = [sorted(place[j] for j in heard_by(game.graph, i, game.specs[i].gossip)[1]) for i in players]
+    # A publication is one message, or with fresh batches one for each listener, numbered in the order of listeners.
+    batches = Counter(chain(*senders)) if schedule.fresh else dict.fromkeys(place.values(), 1)
+    log, offsets, numbers = MoveLog(len(players)), [0] * len(players), np.arange(1, moves + 1)
+    for i in range(len(players)):
+        heard = []
+        for j in senders[i]:
+            # an echo is never late
+            newest = numbers - 1 if i == j else _newest_heard(times[i], times[j], schedule, rng)
+            heard.append(np.where(newest < 0, -1, newest * batches[j] + offsets[j]))
+            if schedule.fresh:
+                offsets[j] += 1
+        log.add(i, np.stack([numbers, 0 * numbers, numbers * batches[i], *heard], axis=1).astype(np.int32))
+    record_times = np.arange(1.0, times[:, -1].min())
+    records = np.stack([np.searchsorted(own, record_times, "right") for own in times], axis=1)
+    try:
+        replayed = replay(game, log, records, closed_form=closed_form)
+    except ReplayError:
+        return None
+    return np.asarray(np.sqrt(replayed.variances[len(record_times) // 2 :].mean(axis=0)), np.float64)
+
+
+def _newest_heard(listening: Array, speaking: Array, schedule: Schedule, rng: np.random.Generator) -> NDArray[np.int64]:
+    """The newest publication of a speaker that a listener has at each of its moves; -1 for none."""
+    arrives = np.flatnonzero(rng.random(len(speaking) + 1) < schedule.delivery)
+    sent = np.concatenate([[0.0], speaking])[arrives]
+    latest = np.searchsorted(sent + schedule.delay, listening, "left")  # what comes at the very moment is too late
+    return np.concatenate([[-1], arrives])[latest]
+
+
+def floor_limits(game: Game) -> tuple[float, float] | None:
+    """Between which root mean squares the error of all players settles, whatever the clocks, delays and losses.
+
+    No schedule settles below the solution s of (2 − η) s = η (W∘W)(s + v), which is reached as messages become so old
+    that they have nothing in common. None settles above the fixed point of T_ik = max((WT)_ik, (WT)_ki),
+    T_ii = (WT)_ii + v_i, see docs/theory.md.
+
+    Returns:
+        None of more than 300 players, without closed form, with steps that change, an echo, or streams of new rows.
+    """
+    specs = [game.specs[p] for p in game.players]
+    if len(specs) > _MOST_LIMITED or any(
+        spec.step.horizon is not None or spec.stream is not None or spec.gossip.echo for spec in specs
+    ):
+        return None
+    try:
+        closed_form = ClosedForm.of(game)
+    except NoClosedFormError:
+        return None
+    if closed_form.limit is not None:
+        return None
+    w, eta = np.asarray(closed_form.listening), np.array([spec.step.size for spec in specs])
+    noise = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1) / [spec.samples for spec in specs]
+    independent = eta[:, None] * w**2
+    lower = np.linalg.solve(np.diag(2 - eta) - independent, independent @ noise)
+    upper, last = np.diag(noise), np.zeros_like(w)
+    while np.abs(upper - last).max() > _TOLERANCE * upper.max():
+        last, heard = upper, w @ upper
+        upper = np.maximum(heard, heard.T)
+        upper[np.diag_indices_from(upper)] = np.diag(heard) + noise
+    return float(np.sqrt(lower.mean())), float(np.sqrt(np.diag(w @ upper).mean()))
+
+
+# --- games of joint tables --------------------------------------------------------------------------------------------
+
+_PATH = 2000
+"""Rounds of play without noise on which the mode of a game of tables is looked for."""
+
+_FADED = 1e-4
+"""Share of its first amplitude below which a mode is followed no further."""
+
+_STRAIGHT = 0.02
+"""How far a slope may be off that of its mode, relative to it, where the mode counts as alone."""
+
+
+@takes_old(oracle="closed_form")
+def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm) -> Prediction:
+    """Speed and noise floor of a game of tables near its fixed point.
+
+    Rounds in which everything arrives: slope log ρ(A), A the linearised step, and floors from Σ = A Σ Aᵀ + noise. On
+    Poisson clocks with prompt delivery the slope alone, max Re λ(A) − 1. Of other schedules, of decreasing steps and
+    beside other equilibria (ρ(A) = 1) nothing is predicted, nor of more than 1,500 cells.
+
+    The mode to measure the slope on is that of the largest eigenvalue, from when play without noise follows it within
+    2 %, if it is then still 5 times above its noise for 3 units of time.
+    """
+    radius = game_radius(game)
+    unknown = Prediction(schedule, radius)
+    if not schedule.prompt or schedule.fresh or any(s.horizon is not None for s in closed_form.game.steps):
+        return unknown
+    try:
+        linear = Linearised.of(closed_form.game, closed_form.equilibrium)
+    except TableSizeError:
+        return unknown
+    values, vectors = np.linalg.eig(linear.tangent.T)
+    if schedule.clock != "rounds":
+        rate = float(values.real.max()) - 1
+        return Prediction(schedule, radius, rate, rate) if rate < -_ROUNDING else unknown
+    slowest = int(np.abs(values).argmax())
+    size = float(np.abs(values[slowest]))
+    if not 0 < size < 1 - _ROUNDING:
+        return unknown
+    rate, covariance = float(np.log(size)), linear.stationary()
+    squares = np.bincount(linear.owner, np.maximum(np.diag(covariance), 0.0), minlength=len(game.players))
+    floors = np.sqrt(squares / [cells.count for cells in closed_form.game.cells])
+    mode, factor = _table_mode(closed_form, linear.owner, vectors[:, slowest], rate, covariance)
+    return Prediction(schedule, radius, rate, rate, floors, rms(floors), mode, samples_factor=factor)
+
+
+def _table_mode(
+    closed_form: TableClosedForm, owner: Any, vector: Any, rate: float, covariance: Array
+) -> tuple[Mode | None, float | None]:
+    """The mode of a left eigenvector, if the start lifts it above the noise for long enough to be measured.
+
+    If not, how many times as many samples it takes.
+    """
+    sums = np.bincount(owner, vector.real) + 1j * np.bincount(owner, vector.imag)
+    vector = vector - (sums / np.bincount(owner))[owner]  # deviations sum to 0 over each table
+    vector = vector / np.linalg.norm(vector)
+    left = vector.conj()
+    noise = float(np.sqrt(max((vector.T @ covariance @ left).real, 0.0)))
+    path: list[float] = []
+    for tables in islice(closed_form.game.rounds(), _PATH):
+        amplitude = float(np.abs(vector @ closed_form.deviation(tables)))
+        if not amplitude > max(_FADED * path[0] if path else 0.0, np.finfo(float).tiny):
+            break
+        path.append(amplitude)
+    needed = ABOVE_NOISE * noise * np.exp(-rate * _SHORTEST)
+    for least in (noise, 0.0):  # a bend below the noise does not matter, if what is above it suffices
+        above = [amplitude for amplitude in path if amplitude > least]
+        slopes = np.array([np.log(b / a) for a, b in pairwise(above)])
+        bent = np.flatnonzero(np.abs(slopes - rate) > _STRAIGHT * abs(rate))
+        after = 0 if not len(bent) else int(bent[-1]) + 1
+        if after < len(above) and above[after] > needed:
+            return Mode(left, rate, noise, float(after)), None
+    return None, float((needed / above[after]) ** 2) if after < len(above) else None

@@ -58,17 +58,6 @@ class ReplayError(ValueError):
     """
 
 
-def stack_moves(parts: Sequence[NDArray[np.int32]]) -> NDArray[np.int32]:
-    """Rows of several logs of one player as one array; those of fewer neighbours end in -1."""
-    width = max((part.shape[1] for part in parts), default=3)
-    stacked = np.full((sum(map(len, parts)), width), -1, np.int32)
-    end = 0
-    for part in parts:
-        begin, end = end, end + len(part)
-        stacked[begin:end, : part.shape[1]] = part
-    return stacked
-
-
 @final
 class MoveLog:
     """The moves of every player, and the messages that each move learned from.
@@ -125,6 +114,17 @@ class MoveLog:
     def of(self, player: int) -> NDArray[np.int32]:
         """The moves of a player without their numbers: `[moves, 2 + heard]`."""
         return np.array(self._numbers[player], np.int32).reshape(-1, self._widths[player])
+
+
+def stack_moves(parts: Sequence[NDArray[np.int32]]) -> NDArray[np.int32]:
+    """Rows of several logs of one player as one array; those of fewer neighbours end in -1."""
+    width = max((part.shape[1] for part in parts), default=3)
+    stacked = np.full((sum(map(len, parts)), width), -1, np.int32)
+    end = 0
+    for part in parts:
+        begin, end = end, end + len(part)
+        stacked[begin:end, : part.shape[1]] = part
+    return stacked
 
 
 @dataclass(frozen=True, eq=False)
@@ -239,6 +239,9 @@ def expected_means(game: Game, log: MoveLog, records: NDArray[np.int64], closed_
     for players, at in states.follow(records):
         means[at, players] = states.matrix[players, states.mean]
     return means
+
+
+# --- what each move learns from ---------------------------------------------------------------------------------------
 
 
 @final
@@ -357,21 +360,6 @@ class _Moves:
         return _ranges(self.entry[numbers], self.entry[numbers + 1])
 
 
-def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_]) -> Array:
-    """η of each move of a player. A move that `learned` nothing, as no message was there, has 0 and does not count."""
-    # a black box without rows has learned nothing before its first move, and keeps nothing of that
-    blank = spec.family is None and not spec.rows
-    taken: list[int] = (np.cumsum(learned) - learned).tolist()
-    return np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in taken]) * learned
-
-
-def _ranges(begin: _Integers, end: _Integers) -> tuple[_Integers, _Integers]:
-    """All `range(begin[k], end[k])`, one after the other, and the k of each number."""
-    counts = end - begin
-    owners = np.repeat(np.arange(len(counts)), counts)
-    return (end - np.cumsum(counts))[owners] + np.arange(len(owners)), owners
-
-
 def _window_entries(
     alphas: dict[int, float], window: int, mailboxes: NDArray[np.int32], *, by_rows: bool
 ) -> tuple[_Integers, Array, NDArray[Any]]:
@@ -389,6 +377,24 @@ def _window_entries(
     weights = np.array(list(alphas.values()), np.float64)[:, None] * shares
     senders = np.repeat(np.array(list(alphas), np.int64), window)
     return np.broadcast_to(senders, sequences.shape), weights.reshape(sequences.shape), sequences
+
+
+def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_]) -> Array:
+    """η of each move of a player. A move that `learned` nothing, as no message was there, has 0 and does not count."""
+    # a black box without rows has learned nothing before its first move, and keeps nothing of that
+    blank = spec.family is None and not spec.rows
+    taken: list[int] = (np.cumsum(learned) - learned).tolist()
+    return np.array([spec.step.at(t - blank) if t >= blank else 1.0 for t in taken]) * learned
+
+
+def _ranges(begin: _Integers, end: _Integers) -> tuple[_Integers, _Integers]:
+    """All `range(begin[k], end[k])`, one after the other, and the k of each number."""
+    counts = end - begin
+    owners = np.repeat(np.arange(len(counts)), counts)
+    return (end - np.cumsum(counts))[owners] + np.arange(len(owners)), owners
+
+
+# --- making the moves -------------------------------------------------------------------------------------------------
 
 
 @final
@@ -579,6 +585,33 @@ class _States:
         return np.asarray(np.einsum("ij,ij->i", sources, sources), np.float64)
 
 
+def choice_variance(kept: float, before: float, n: float, within: Any, variance: Any, apart: Any) -> Any:
+    """The variance that the random choice of rows adds to their mean, when n new ones come to a full budget.
+
+    K of the new rows are among the R that are kept, a hypergeometric number; the others are an even choice of those
+    that were there.
+
+    Arguments:
+        kept: R, fewer than `before + n`.
+        before: rows heard before.
+        n: new rows.
+        within: variance within the rows that were there.
+        variance: the same within the new ones.
+        apart: expected square of the difference of their means.
+
+    Source: Cochran, *Sampling techniques*, 1977, for the variance of a mean of rows drawn without replacement.
+    """
+    total, held = before + n, min(kept, before)
+    chosen = kept * n / total  # E K
+    spread = chosen * (1 - n / total) * (total - kept) / (total - 1)  # Var K
+    square = spread + chosen**2  # E K²
+    stay = kept - chosen - (kept**2 - 2 * kept * chosen + square) / held  # E (R − K)(1 − (R − K) / held)
+    return np.maximum(stay * within + (chosen - square / n) * variance + spread * apart, 0.0) / kept**2
+
+
+# --- the errors at the records ----------------------------------------------------------------------------------------
+
+
 @final
 class _Errors:
     """What is expected of the errors at the records, gathered player by player.
@@ -677,12 +710,6 @@ class _Errors:
         return replace(result, amplitudes=amplitudes, along=self._along.real * scale[:, None], noise=noise)
 
 
-def _centred_rows(family: ExponentialFamily, mu: Array) -> Array:
-    """Statistics of 400 rows of p_μ, less their mean: `[400, size]`."""
-    rows: Array = family.statistics(family.sample(mu, _ROWS, np.random.default_rng(0)))
-    return np.asarray(rows - rows.mean(axis=0), np.float64)
-
-
 def independent_statistics(family: ExponentialFamily, mu: Array, unit: Array | float = 1.0) -> tuple[float, float]:
     """How many independent statistics would make a mean square as steady, and as skewed, as those of a family do.
 
@@ -701,25 +728,7 @@ def independent_statistics(family: ExponentialFamily, mu: Array, unit: Array | f
     return steady, min(max(pairs**3 / triples**2, 1.0), steady) if triples > 0 else steady
 
 
-def choice_variance(kept: float, before: float, n: float, within: Any, variance: Any, apart: Any) -> Any:
-    """The variance that the random choice of rows adds to their mean, when n new ones come to a full budget.
-
-    K of the new rows are among the R that are kept, a hypergeometric number; the others are an even choice of those
-    that were there.
-
-    Arguments:
-        kept: R, fewer than `before + n`.
-        before: rows heard before.
-        n: new rows.
-        within: variance within the rows that were there.
-        variance: the same within the new ones.
-        apart: expected square of the difference of their means.
-
-    Source: Cochran, *Sampling techniques*, 1977, for the variance of a mean of rows drawn without replacement.
-    """
-    total, held = before + n, min(kept, before)
-    chosen = kept * n / total  # E K
-    spread = chosen * (1 - n / total) * (total - kept) / (total - 1)  # Var K
-    square = spread + chosen**2  # E K²
-    stay = kept - chosen - (kept**2 - 2 * kept * chosen + square) / held  # E (R − K)(1 − (R − K) / held)
-    return np.maximum(stay * within + (chosen - square / n) * variance + spread * apart, 0.0) / kept**2
+def _centred_rows(family: ExponentialFamily, mu: Array) -> Array:
+    """Statistics of 400 rows of p_μ, less their mean: `[400, size]`."""
+    rows: Array = family.statistics(family.sample(mu, _ROWS, np.random.default_rng(0)))
+    return np.asarray(rows - rows.mean(axis=0), np.float64)

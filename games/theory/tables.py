@@ -151,6 +151,36 @@ class TableGame:
             yield list(tables)
 
 
+def _private_sources(game: Game, player: Hashable, weight: float, cells: Cells, smoothing: float) -> list[TableSource]:
+    """The private rows, a source for each part, and the uniform table that smoothing adds."""
+    spec = game.specs[player]
+    if not spec.rows or weight == 0:
+        return []
+    if spec.summary is not None:
+        raise NoClosedFormError(f"the rows of player {player} are not here, which the exact map of tables needs")
+    total = spec.rows + smoothing
+    sources = [
+        TableSource(weight * len(part) / total, cells.part(part.space), Cells(part.space).histogram(part))
+        for part in spec.parts
+    ]
+    if smoothing > 0:
+        uniform = np.full(cells.count, 1 / cells.count)
+        sources.append(TableSource(weight * smoothing / total, np.arange(cells.count), uniform))
+    return sources
+
+
+def _mixed(table: Array, sources: Sequence[TableSource], tables: Sequence[Array]) -> Array:
+    """Σ_k w_k q_k(x_S) p(x_rest | x_S), the weights scaled to sum to 1."""
+    total = sum(s.weight for s in sources)
+    mixed = np.zeros_like(table)
+    for s in sources:
+        mixed += s.weight / total * completed(table, s.seen(tables), s.index)
+    return mixed
+
+
+# --- the fixed point --------------------------------------------------------------------------------------------------
+
+
 @dataclass(frozen=True, eq=False)
 class TableEquilibrium:
     """A fixed point of the exact map.
@@ -250,6 +280,13 @@ class TableClosedForm:
         return np.asarray((np.concatenate(list(tables)) - star)[star > 0])
 
 
+def _divergence(p: Array, q: Array) -> float:
+    """KL(p ‖ q) in nats; cells that p excludes count nothing."""
+    held = p > 0
+    with np.errstate(divide="ignore"):
+        return max(float((p[held] * (np.log(p[held]) - np.log(q[held]))).sum()), 0.0)
+
+
 def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
     """The closed form of a game of exponential families, or of joint tables.
 
@@ -269,38 +306,7 @@ def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
         return None
 
 
-def _private_sources(game: Game, player: Hashable, weight: float, cells: Cells, smoothing: float) -> list[TableSource]:
-    """The private rows, a source for each part, and the uniform table that smoothing adds."""
-    spec = game.specs[player]
-    if not spec.rows or weight == 0:
-        return []
-    if spec.summary is not None:
-        raise NoClosedFormError(f"the rows of player {player} are not here, which the exact map of tables needs")
-    total = spec.rows + smoothing
-    sources = [
-        TableSource(weight * len(part) / total, cells.part(part.space), Cells(part.space).histogram(part))
-        for part in spec.parts
-    ]
-    if smoothing > 0:
-        uniform = np.full(cells.count, 1 / cells.count)
-        sources.append(TableSource(weight * smoothing / total, np.arange(cells.count), uniform))
-    return sources
-
-
-def _mixed(table: Array, sources: Sequence[TableSource], tables: Sequence[Array]) -> Array:
-    """Σ_k w_k q_k(x_S) p(x_rest | x_S), the weights scaled to sum to 1."""
-    total = sum(s.weight for s in sources)
-    mixed = np.zeros_like(table)
-    for s in sources:
-        mixed += s.weight / total * completed(table, s.seen(tables), s.index)
-    return mixed
-
-
-def _divergence(p: Array, q: Array) -> float:
-    """KL(p ‖ q) in nats; cells that p excludes count nothing."""
-    held = p > 0
-    with np.errstate(divide="ignore"):
-        return max(float((p[held] * (np.log(p[held]) - np.log(q[held]))).sum()), 0.0)
+# --- the noise around it ----------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False)

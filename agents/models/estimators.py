@@ -6,7 +6,7 @@ import random
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from typing import Any, final
 
 import numpy as np
@@ -14,8 +14,10 @@ from numpy.typing import NDArray
 
 from ...games import Batch, ExponentialFamily, Space, SpaceError
 from ...games.space import from_matrix, require_real, to_matrix
-from .protocol import GenerativeModel, HasClasses, Source, State, not_learned, require_at_least
+from .protocol import Array, GenerativeModel, HasClasses, Source, State, not_learned, require_at_least, require_whole
 from .sampling import allocate
+
+# --- estimators that are fitted anew in each move ---------------------------------------------------------------------
 
 
 class _Refitted(ABC):
@@ -97,9 +99,9 @@ class EstimatorModel(_Refitted):
         super().__init__(space, rows)
         self._estimator = estimator
 
-    def log_density(self, batch: Batch) -> NDArray[np.float64]:
+    def log_density(self, batch: Batch) -> Array:
         """log p of each row, in nats: `[n]`."""
-        density: NDArray[np.float64] = self._fitted.score_samples(to_matrix(self.space, batch))
+        density: Array = self._fitted.score_samples(to_matrix(self.space, batch))
         return density
 
     def _to_training(self, rows: Batch) -> Any:
@@ -213,6 +215,23 @@ def _takes_rows(make: Callable[..., Any]) -> bool:
     return bool(wanted) and (wanted[0].default is None or wanted[0].default is inspect.Parameter.empty)
 
 
+@contextmanager
+def _seeded(seed: int) -> Iterator[None]:
+    """Seeds the global generators of Python, numpy and torch inside the block, and puts them back at its end."""
+    with ExitStack() as at_end:
+        at_end.callback(random.setstate, random.getstate())
+        random.seed(seed)
+        at_end.callback(np.random.set_state, np.random.get_state())  # noqa: NPY002
+        np.random.seed(seed)  # noqa: NPY002
+        if (torch := sys.modules.get("torch")) is not None:
+            at_end.callback(torch.random.set_rng_state, torch.random.get_rng_state())
+            torch.default_generator.manual_seed(seed)
+        yield
+
+
+# --- models that keep rows --------------------------------------------------------------------------------------------
+
+
 @final
 class EmpiricalModel:
     """Keeps rows resampled from its sources and draws from them with replacement (a bootstrap).
@@ -283,7 +302,7 @@ class Commons:
         self._pool: list[tuple[Batch, float]] = []
 
     @property
-    def mean_parameters(self) -> NDArray[np.float64] | None:
+    def mean_parameters(self) -> Array | None:
         """Mean statistics of the pool, `[size]`; None without a family, or without rows."""
         if self._family is None or not self._pool:
             return None
@@ -334,28 +353,11 @@ def _resampled(sources: Sequence[Source], space: Space, n: int, rng: np.random.G
 
 
 def _whole_rows(batch: Batch, space: Space) -> Batch:
-    missing = [name for name in space.names if name not in batch.space]
-    if missing:
-        raise SpaceError(f"rows came without {', '.join(missing)}, which this model cannot complete")
+    require_whole(space, batch.space)
     return batch.restrict(space)
 
 
-@contextmanager
-def _seeded(seed: int) -> Iterator[None]:
-    """Seeds the global generators of Python, numpy and torch inside the block, and puts them back at its end."""
-    torch = sys.modules.get("torch")
-    kept = random.getstate(), np.random.get_state(), None if torch is None else torch.random.get_rng_state()  # noqa: NPY002
-    random.seed(seed)
-    np.random.seed(seed)  # noqa: NPY002
-    if torch is not None:
-        torch.default_generator.manual_seed(seed)
-    try:
-        yield
-    finally:
-        random.setstate(kept[0])
-        np.random.set_state(kept[1])  # noqa: NPY002
-        if torch is not None:
-            torch.random.set_rng_state(kept[2])
+# --- two models as one ------------------------------------------------------------------------------------------------
 
 
 @final
@@ -413,9 +415,9 @@ class GeneratorWithClassifier:
         """n rows of the generator."""
         return self._generator.generate(n, rng)
 
-    def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
+    def class_probabilities(self, batch: Batch) -> Array:
         """p(c | the rest) by the classifier: `[n, classes]`."""
-        shares: NDArray[np.float64] = self._classifier.class_probabilities(batch)
+        shares: Array = self._classifier.class_probabilities(batch)
         return shares
 
     def state(self) -> State:

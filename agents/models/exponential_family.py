@@ -2,19 +2,16 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from ...games import Batch, ExponentialFamily, Privacy, Space, StepSize
 from ...games.privacy import PrivacyError
 from ...topology.old_names import OldKeys, old_member
 from ..streams import Streams
 from .accounting import ReleaseAccountant
-from .protocol import Source, State
-
-Array: TypeAlias = NDArray[np.float64]
+from .protocol import Array, Source, State
 
 
 class ExponentialFamilyModel:
@@ -25,7 +22,7 @@ class ExponentialFamilyModel:
     conditional then says what to expect of the rest, and a step with η = 1 is one step of EM. A model without
     parameters takes its first response whole, which does not count as a step.
 
-    `JointTable` and `ConditionalGaussianModel` are this model with families of their own.
+    `JointTable`, `NaiveBayesModel` and `ConditionalGaussianModel` are this model with families of their own.
 
     Arguments:
         smoothing: pseudo-count λ of the conjugate prior on the own rows.
@@ -52,6 +49,7 @@ class ExponentialFamilyModel:
 
     smoothing: float
     step: StepSize
+    alone = frozenset({"learn"})
     keep_spending = old_member("agents.released.keep_spending")
     privacy_spent = old_member("agents.released.privacy_spent")
     spending = old_member("agents.released.spending")
@@ -121,8 +119,6 @@ class ExponentialFamilyModel:
         None where rows may not fit their space, or the family draws its numbers in a way of its own.
         """
         return self.family if self._batchable else None
-
-    alone = frozenset({"learn"})
 
     def at_once(
         self, method: str, models: "Sequence[ExponentialFamilyModel]", requests: Sequence[tuple[int, Any]]

@@ -1,6 +1,7 @@
 """Words letter by letter: an n-gram model over the scripts that a player reads."""
 
 import itertools
+import math
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeAlias, final
 
@@ -9,9 +10,8 @@ from numpy.typing import ArrayLike, NDArray
 
 from ...games import Batch, Space, SpaceError
 from ...games.space import is_text
-from .protocol import Source, State, not_learned
+from .protocol import Array, Source, State, not_learned
 
-Array: TypeAlias = NDArray[np.float64]
 Ids: TypeAlias = NDArray[np.int64]
 
 
@@ -38,6 +38,8 @@ class NgramModel:
     Raises:
         SpaceError: a variable that is no word, or shapes that differ.
         ValueError: order or smoothing out of range.
+
+    Before the first `learn`, `generate` and the densities raise `ValueError`.
 
     Weighted rows of several sources count for as many as they are worth, 1/Σ_k (weight_k²/n_k) (L. Kish, *Survey
     Sampling*, 1965), which decides how much the smoothing weighs.
@@ -90,11 +92,7 @@ class NgramModel:
         self._fit(rows, np.bincount(place.reshape(-1), np.concatenate(weights), len(rows)))
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
-        """n independent words.
-
-        Raises:
-            ValueError: nothing was learned yet.
-        """
+        """n independent words."""
         contexts = self._learned()
         rows = self._walk(n, lambda t, alive, ids: contexts.draw(ids, rng, first=t == 0))
         return self.space.batch(self._spellings.decode(rows))
@@ -104,19 +102,12 @@ class NgramModel:
 
         It is exact for rows that hold all spellings. So it is for others where each given letter was only ever seen
         beside one letter of the missing spellings; else it is estimated from one completion.
-
-        Raises:
-            ValueError: nothing was learned yet.
         """
         self._learned()
         return self._filled(batch, np.random.default_rng(0))[1]
 
     def byte_log_density(self, batch: Batch) -> Array:
-        """log p of each letter given those before it, see `HasByteDensity`; rows hold all spellings.
-
-        Raises:
-            ValueError: nothing was learned yet.
-        """
+        """log p of each letter given those before it, see `HasByteDensity`; rows hold all spellings."""
         contexts, rows = self._learned(), self._spellings.encode(batch)
         p = np.full((len(rows), self._spellings.length + 1), np.nan)
 
@@ -137,7 +128,7 @@ class NgramModel:
         into account. For letters that stand for each other one to one this is exact.
         """
         rows = self._whole_symbols(batch, rng)
-        given = {v.name: batch.restrict(Space((v,)))[v.name] for v in self.space if v.name in batch.space}
+        given = {name: batch[name] for name in self.space.names if name in batch.space}
         return self.space.batch({**self._spellings.decode(rows), **given})
 
     def state(self) -> State:
@@ -240,6 +231,8 @@ def _draw_one(row: Ids, p: Array, n: int, rng: np.random.Generator) -> tuple[Ids
     goal = np.arange(n) + rng.random(n)  # each row's entries add up to 1
     return np.clip(np.searchsorted(sums, goal, side="right"), first, last), mass
 
+
+# --- counts of symbols after contexts ---------------------------------------------------------------------------------
 
 _UNSEEN = -1
 """The number of a context, or the place of a count, that was never seen."""
@@ -378,6 +371,8 @@ class _Counts:
         return np.where((numbers >= 0) & (self.keys[place] == wanted), place, _UNSEEN)
 
 
+# --- letters of several scripts as one symbol -------------------------------------------------------------------------
+
 _MOST_SYMBOLS = 10_000_000
 
 
@@ -408,11 +403,11 @@ class Spellings:
         self._sizes = [int(v.categories or 0) for v in space]
         self._shifts = [int(is_text(v)) for v in space]  # the end of a text is byte 0, and here the last symbol
         self.length = space.variables[0].shape[0]
-        self.size = int(np.prod(np.array(self._sizes, np.float64)))
+        self.size = math.prod(self._sizes)
         self.end = self.size - 1
         if self.size > _MOST_SYMBOLS:
             raise SpaceError(f"the spellings make {self.size} symbols, expected at most {_MOST_SYMBOLS}; name fewer")
-        self._places = [int(np.prod(self._sizes[k + 1 :])) for k in range(len(self._sizes))]
+        self._places = [math.prod(self._sizes[k + 1 :]) for k in range(len(self._sizes))]
 
     def base(self) -> Array:
         """`[size]`, the same probability for the end and for every tuple of letters: all spellings end together."""

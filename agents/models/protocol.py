@@ -1,7 +1,7 @@
-"""The paper's black box: a model that learns from weighted batches and generates batches."""
+"""The paper's black box, a model that learns from weighted batches and generates batches, and how it is called."""
 
 import sys
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext
 from functools import lru_cache
 from threading import get_ident
@@ -12,9 +12,11 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import ThreadpoolController
 
-from ...games import Batch, Privacy, Space
+from ...games import Batch, Privacy, Space, SpaceError
 from ...games.privacy import PrivacySpent
 from ...topology.old_names import released
+
+Array: TypeAlias = NDArray[np.float64]
 
 State: TypeAlias = Mapping[str, Any]
 """A tree of dictionaries and lists whose leaves are arrays, numbers, strings, booleans and None: no pickle."""
@@ -62,11 +64,14 @@ class GenerativeModel(Protocol):
         ...
 
 
+# --- optional abilities -----------------------------------------------------------------------------------------------
+
+
 @runtime_checkable
 class HasLogDensity(Protocol):
     """Optional: the logarithm of the model's density."""
 
-    def log_density(self, batch: Batch) -> NDArray[np.float64]:
+    def log_density(self, batch: Batch) -> Array:
         """log p(x) of each row, in nats: `[n]`."""
         ...
 
@@ -75,7 +80,7 @@ class HasLogDensity(Protocol):
 class HasByteDensity(Protocol):
     """Optional, for models of texts: how well each byte is predicted."""
 
-    def byte_log_density(self, batch: Batch) -> NDArray[np.float64]:
+    def byte_log_density(self, batch: Batch) -> Array:
         """log p of what ends at each byte, given the text before it, in nats: `[n, length + 1]`.
 
         A token that has several bytes counts at its last one, and the others are 0. The end of the text stands in the
@@ -97,7 +102,7 @@ class HasCompletion(Protocol):
 class HasClasses(Protocol):
     """Optional: tells the classes of rows."""
 
-    def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
+    def class_probabilities(self, batch: Batch) -> Array:
         """p(c | the rest) of each row: `[n, classes]`."""
         ...
 
@@ -123,7 +128,7 @@ class HasMeanParameters(Protocol):
     """Optional: mean parameters, for measurements. They are never part of a message."""
 
     @property
-    def mean_parameters(self) -> NDArray[np.float64]:
+    def mean_parameters(self) -> Array:
         """μ: `[size]`."""
         ...
 
@@ -188,6 +193,9 @@ def accountant_of(model: Any) -> Accountant | None:
         spent = getattr(model, "privacy_spent", None)
         accountant = None if spent is None or spent() is None else released("agents.released.OwnAccountant")(model)
     return accountant
+
+
+# --- calls of a model -------------------------------------------------------------------------------------------------
 
 
 class ModelError(RuntimeError):
@@ -259,6 +267,32 @@ class Request(NamedTuple):
             raise ModelError(str(self.player), self.move, cause)
         return answer
 
+
+@contextmanager
+def limited_threads(most: int) -> Iterator[None]:
+    """Lets linear algebra, torch and scikit-learn share an operation among so many threads at most.
+
+    Threads that share a small operation wait for each other, and keep their cores busy meanwhile. Where these have
+    other work too, three small networks in plain torch learn more than ten times as fast with one thread each.
+    """
+    before = [(pool, pool.get_num_threads()) for pool in _thread_pools(len(sys.modules))]
+    wide = [(pool, threads) for pool, threads in before if threads > most]
+    for pool, _ in wide:
+        pool.set_num_threads(most)
+    try:
+        yield
+    finally:
+        for pool, threads in wide:
+            pool.set_num_threads(threads)
+
+
+@lru_cache(maxsize=1)
+def _thread_pools(modules: int) -> list[Any]:
+    """The libraries with threads of their own. They are looked for anew, which takes long, after each import."""
+    return list(ThreadpoolController().lib_controllers)
+
+
+# --- progress of calls ------------------------------------------------------------------------------------------------
 
 _WAITING: "dict[int, WaitingFor]" = {}
 """Thread → what it waits for."""
@@ -332,28 +366,7 @@ def steps_taken() -> list[Step]:
     return progress
 
 
-@contextmanager
-def limited_threads(most: int) -> Iterator[None]:
-    """Lets linear algebra, torch and scikit-learn share an operation among so many threads at most.
-
-    Threads that share a small operation wait for each other, and keep their cores busy meanwhile. Where these have
-    other work too, three small networks in plain torch learn more than ten times as fast with one thread each.
-    """
-    before = [(pool, pool.get_num_threads()) for pool in _thread_pools(len(sys.modules))]
-    wide = [(pool, threads) for pool, threads in before if threads > most]
-    for pool, _ in wide:
-        pool.set_num_threads(most)
-    try:
-        yield
-    finally:
-        for pool, threads in wide:
-            pool.set_num_threads(threads)
-
-
-@lru_cache(maxsize=1)
-def _thread_pools(modules: int) -> list[Any]:
-    """The libraries with threads of their own. They are looked for anew, which takes long, after each import."""
-    return list(ThreadpoolController().lib_controllers)
+# --- errors that models share -----------------------------------------------------------------------------------------
 
 
 def require_at_least(least: int, **options: float) -> None:
@@ -367,6 +380,16 @@ def require_choice(name: str, value: str, choices: tuple[str, ...]) -> None:
     """Raises a `ValueError` if an option is none of its choices."""
     if value not in choices:
         raise ValueError(f"{name} is {value!r}, expected {' or '.join(map(repr, choices))}")
+
+
+def require_whole(space: Space, held: Container[str]) -> None:
+    """Raises a `SpaceError` if rows over the variables `held` lack one of a model that cannot complete them."""
+    missing = [name for name in space.names if name not in held]
+    if missing:
+        raise SpaceError(
+            f"rows came without {', '.join(missing)}, which this model cannot complete; let the sender publish it, or "
+            "leave it out of the model"
+        )
 
 
 def not_learned(model: str, remedy: str = "") -> ValueError:

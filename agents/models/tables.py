@@ -7,14 +7,16 @@ from typing import Literal, final
 import numpy as np
 from numpy.typing import NDArray
 from scipy.linalg import eigh
-from scipy.special import logsumexp
+from scipy.special import logsumexp, softmax
 
 from ...games import Batch, BoundaryError, Space, SpaceError, StepSize, Variable, family_for
 from ...games.families.composite import ClassConditional, Product
 from ...games.families.discrete import Cells, completed
 from ...games.space import from_matrix, require_real
-from .exponential_family import Array, ExponentialFamilyModel, PartialFamily
-from .protocol import require_choice
+from .exponential_family import ExponentialFamilyModel, PartialFamily
+from .protocol import Array, require_choice
+
+# --- a joint table ----------------------------------------------------------------------------------------------------
 
 
 @final
@@ -66,7 +68,7 @@ class JointTable(ExponentialFamilyModel):
         classes = space.labels
         if label is not None and label not in classes:
             raise SpaceError(f"{label!r} cannot be the label, expected a scalar categorical variable: {classes}")
-        self._label = label if label is not None else classes[0] if len(classes) == 1 else None
+        self._label = classes[0] if label is None and len(classes) == 1 else label
 
     @property
     def probabilities(self) -> Array:
@@ -149,6 +151,9 @@ class TableFamily(PartialFamily):
             self._parts[held.names] = self.cells.part(held), Cells(held)
         index, marginal = self._parts[held.names]
         return index, marginal.codes(batch.restrict(held))
+
+
+# --- naive Bayes ------------------------------------------------------------------------------------------------------
 
 
 @final
@@ -271,9 +276,7 @@ class IndependentColumns(PartialFamily):
 
     def _log_joint(self, batch: Batch, mu: Array, names: Sequence[str]) -> Array:
         """log p(c, the variables `names` of each row): `[n, classes]`."""
-        unknown = [name for name in batch.space.names if name not in self.space]
-        if unknown:
-            raise SpaceError(f"rows hold {', '.join(unknown)}, which the model has not")
+        _require_known(self.space, batch)
         shares, means = self._members(mu)
         with np.errstate(divide="ignore"):
             logs = np.tile(np.log(shares), (len(batch), 1))
@@ -284,6 +287,20 @@ class IndependentColumns(PartialFamily):
                 rows = batch.restrict(block.space)
                 logs += np.stack([block.log_density(rows, mean[self._slices[name]]) for mean in means], axis=1)
         return logs
+
+
+def _require_known(space: Space, batch: Batch) -> None:
+    unknown = [name for name in batch.space.names if name not in space]
+    if unknown:
+        raise SpaceError(f"rows hold {', '.join(unknown)}, but the model is over {', '.join(space.names)}")
+
+
+# --- real values that are Gaussian given a class ----------------------------------------------------------------------
+
+_HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)
+
+_SINGULAR = 1e-12
+"""Smallest eigenvalue of a correlation matrix down to which conditionals can be computed in float64."""
 
 
 @final
@@ -477,9 +494,7 @@ class ConditionalGaussian(PartialFamily):
 
     def values(self, batch: Batch) -> tuple[Array, NDArray[np.int64], NDArray[np.int32] | None]:
         """The real values that the rows hold, `[n, k]`, their positions, `[k]`, and the classes if they hold those."""
-        unknown = [name for name in batch.space.names if name not in self.space]
-        if unknown:
-            raise SpaceError(f"rows hold {', '.join(unknown)}, but the model is over {', '.join(self.space.names)}")
+        _require_known(self.space, batch)
         held = [v.name for v in self._blocks if v.name in batch.space]
         values = [batch[name].reshape(len(batch), self.space[name].size) for name in held]
         x = np.concatenate([np.empty((len(batch), 0)), *values], axis=1)
@@ -531,9 +546,7 @@ class ClassGaussians:
 
     def posterior(self, x: Array, seen: NDArray[np.int64]) -> Array:
         """p(c | x_seen) of each row: `[n, C]`."""
-        log_joint = self.log_joint(x, seen)
-        odds = np.exp(log_joint - log_joint.max(axis=1, keepdims=True))
-        return np.asarray(odds / odds.sum(axis=1, keepdims=True))
+        return np.asarray(softmax(self.log_joint(x, seen), axis=1))
 
     def draw(
         self, x: Array, seen: NDArray[np.int64], labels: NDArray[np.int32] | None, rng: np.random.Generator
@@ -567,12 +580,6 @@ def _principal(covariance: Array, count: int) -> Array:
     variances, directions = eigh(covariance, subset_by_index=[d - count, d - 1])
     rest = (np.trace(covariance) - variances.sum()) / (d - count)
     return np.asarray((directions * (variances - rest)) @ directions.T + rest * np.eye(d))
-
-
-_HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)
-
-_SINGULAR = 1e-12
-"""Smallest eigenvalue of a correlation matrix down to which conditionals can be computed in float64."""
 
 
 def _definite(covariances: Array) -> bool:

@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, TypeAlias, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -11,17 +11,14 @@ from numpy.typing import ArrayLike, NDArray
 from ...games import Batch, Space, Variable
 from ...games.data.texts import decode_texts, text_variable
 from .ngram import NgramModel
-from .protocol import Source
+from .protocol import Array, Source
 
-Array: TypeAlias = NDArray[np.float64]
+# --- kinds of texts ---------------------------------------------------------------------------------------------------
 
 _FEATURES = 64
 
 _TEXT, _ORDER = "text", 5
 """Variable and order of the letter models of a `TextJudge`."""
-
-_MOST = 500
-"""Texts that are compared with each other."""
 
 _FEWEST = 0.2
 """Share of texts of a known kind below which shares mean nothing."""
@@ -106,7 +103,7 @@ class TextJudge:
         """Whether each text is of one of the kinds: `[n]`."""
         return np.asarray(self._bits(np.asarray(texts)) <= self._most_bits)
 
-    def shares(self, texts: ArrayLike) -> NDArray[np.float64]:
+    def shares(self, texts: ArrayLike) -> Array:
         """The share of each kind, `[classes]`; all 0 for no texts, and where hardly any is of one of the kinds.
 
         Texts of none of the kinds count for the likeliest: to leave them out would favour kinds that are easy to write.
@@ -116,18 +113,10 @@ class TextJudge:
             return np.zeros(self._classes)
         return np.asarray(np.bincount(predicted, minlength=self._classes) / len(predicted))
 
-    def share_errors(self, shares: NDArray[np.float64], count: int) -> NDArray[np.float64]:
+    def share_errors(self, shares: Array, count: int) -> Array:
         """Standard errors of `shares` among `count` texts, from sampling and from the judge's mistakes."""
         mistaken = shares @ self._confusion - shares
         return np.asarray(np.sqrt(shares * (1 - shares) / count + mistaken**2))
-
-    def _bits(self, texts: NDArray[Any]) -> NDArray[np.float64]:
-        """Bits per byte that the best letter model needs for each text: `[n]`."""
-        if not self._kinds or not len(texts):
-            return np.zeros(len(texts))
-        rows = self._kinds[0].space.batch({_TEXT: texts})
-        logs = np.max([model.log_density(rows) for model in self._kinds], axis=0)
-        return np.asarray(-logs / np.log(2) / np.maximum(1, (texts != 0).sum(axis=1)))
 
     def features(self, texts: ArrayLike) -> NDArray[np.float32]:
         """The main directions in which texts differ (latent semantic analysis), in which they are compared: `[n, 64]`.
@@ -135,6 +124,26 @@ class TextJudge:
         Source: S. Deerwester et al., *Indexing by latent semantic analysis*, 1990.
         """
         return np.asarray(self._projection.transform(self._letters.transform(decode_texts(texts))), np.float32)
+
+    def _bits(self, texts: NDArray[Any]) -> Array:
+        """Bits per byte that the best letter model needs for each text: `[n]`."""
+        if not self._kinds or not len(texts):
+            return np.zeros(len(texts))
+        rows = self._kinds[0].space.batch({_TEXT: texts})
+        logs = np.max([model.log_density(rows) for model in self._kinds], axis=0)
+        return np.asarray(-logs / np.log(2) / np.maximum(1, (texts != 0).sum(axis=1)))
+
+
+def _letter_model(words: Batch, **options: Any) -> NgramModel:
+    model = NgramModel(words.space, **options)
+    model.learn([Source(words, 1.0)], np.random.default_rng(0))  # whole rows: nothing is drawn
+    return model
+
+
+# --- variety of texts -------------------------------------------------------------------------------------------------
+
+_MOST = 500
+"""Texts that are compared with each other."""
 
 
 def distinct_ngrams(texts: Sequence[str], n: int = 2) -> float:
@@ -167,6 +176,15 @@ def self_similarity(texts: Sequence[str]) -> float:
     rows = TfidfVectorizer(token_pattern=r"\S+").fit_transform(some)
     total = np.asarray(rows.sum(axis=0))
     return float(((total**2).sum() - len(some)) / (len(some) * (len(some) - 1)))
+
+
+# --- languages of words -----------------------------------------------------------------------------------------------
+
+_RESPELLED = 5000
+"""So many words of a language are respelled in a script that it lacks: enough to know its letters by."""
+
+_STEPS, _CLOSE = 5000, 1e-10
+"""Most steps of expectation maximisation, and the change of shares at which it ends."""
 
 
 class IdentifierError(ValueError):
@@ -317,16 +335,6 @@ def _only(batch: Batch, variable: Variable) -> Batch:
     return batch.restrict(Space((variable,)))
 
 
-def _letter_model(words: Batch, **options: Any) -> NgramModel:
-    model = NgramModel(words.space, **options)
-    model.learn([Source(words, 1.0)], np.random.default_rng(0))  # whole rows: nothing is drawn
-    return model
-
-
-_RESPELLED = 5000
-"""So many words of a language are respelled in a script that it lacks: enough to know its letters by."""
-
-
 def _respelled(
     batch: Batch,
     into: Variable,
@@ -343,10 +351,6 @@ def _respelled(
             model = _letter_model(batch.restrict(Space(scripts)).select(both))
             return _only(model.complete(_only(batch, scripts[0]).select(some), rng), into)
     return None
-
-
-_STEPS, _CLOSE = 5000, 1e-10
-"""Most steps of expectation maximisation, and the change of shares at which it ends."""
 
 
 def _estimate(log_likelihoods: Array) -> LanguageShares:

@@ -38,11 +38,352 @@ from .training import SourceRows, TorchModel, require_label
 Seen: TypeAlias = Mapping[str, Tensor]
 """Which variables of each row a network may look at: name → `[n]`, booleans."""
 
-_WIDEST = 6.0
-"""Bound of a log standard deviation, which keeps a first wild step from overflowing."""
+_COLOURS = (1, 3, 4)
+"""Numbers of channels by which the channel axis of an image is recognised."""
 
-_FOLD = 4
-"""Sides are padded to a multiple of it: they are folded once and halved once."""
+
+@final
+class DependencyNetwork(TorchModel["Gibbs"]):
+    """p(v | all other variables) for every variable v, each a network of its own (a dependency network).
+
+    One step: a minibatch is filled from the sources in proportion to their weights. What a row lacks is completed by
+    Gibbs sweeps; then every network takes a gradient step on the rows in which its own variable was given, with the
+    completed values of the others as inputs. A network never learns from a target that it has drawn itself and that
+    nothing has answered to since: of completed values only those of latents count, and of these only where another
+    missing variable was drawn after them. As latents are unobserved, a model that has some also generates rows, from
+    which their networks alone learn, as the encoder does in symmetric equilibrium learning.
+
+    A start fills in what is missing in the order of `space` (classes and vectors, latents, images), each variable from
+    the same networks, which in training see only a random part of the others in a share `hide` of the rows. The sweeps
+    that follow go in the same order. `generate` starts from nothing and makes `sweeps` sweeps; it keeps no chain.
+
+    There is no joint density: networks that were learned apart need not be the conditionals of one, and the Gibbs
+    sampler defines what the model generates.
+
+    Arguments:
+        variables: classes (`categorical`), bits and real values without bounds. Bits and real values of two dimensions
+            are images (rows, columns), of three (channels, rows, columns) or (rows, columns, channels) with 1, 3 or 4
+            channels. Real values should be of about unit size, pixels in [0, 1].
+        latents: name → number of bits that no data source observes.
+        label: the variable that `class_probabilities` tells, a scalar categorical one; None: the first of them.
+        architecture: makes the networks.
+        publish_latents: whether latents may travel to players that have the same ones.
+        learns: `all`, or the `classifier` p(label | what the row holds) alone, for comparison.
+        sweeps: Gibbs sweeps over what is missing, after the start.
+        class_sweeps: sweeps over which `class_probabilities` averages.
+        hide: share of rows in which a network sees only a part of the other variables.
+        pixel_noise: whether real images that `generate` and `complete` return have the noise of their pixels, or are
+            the decoder's means. Those that the networks learn from have it.
+        training: how it learns, see `TorchModel`.
+
+    Raises:
+        SpaceError: variables that the model cannot have.
+        PrivacyError: see `TorchModel`.
+        ValueError: a number out of range.
+
+    Source: Heckerman et al., *Dependency Networks for Inference, Collaborative Filtering, and Data Visualization*,
+    2000; Schlesinger & Flach, *Game-theoretic distributed learning of generative models for heterogeneous data
+    collections*, 2025, experiment C; for the hidden inputs Ivanov, Figurnov & Vetrov, *Variational Autoencoder with
+    Arbitrary Conditioning*, 2019.
+
+    >>> from nashgossip.games import Variable
+    >>> model = DependencyNetwork(Space((Variable("c", "categorical", categories=3), Variable("s", "binary", (8, 8)))))
+    >>> only_s = Space((Variable("s", "binary", (8, 8)),)).batch({"s": np.zeros((2, 8, 8), int)})
+    >>> model.complete(only_s, np.random.default_rng(0)).space.names, model.class_probabilities(only_s).shape
+    (('c', 's'), (2, 3))
+    """
+
+    def __init__(
+        self,
+        variables: Space,
+        latents: Mapping[str, int] | None = None,
+        *,
+        label: str | None = None,
+        architecture: "ConditionalArchitecture | None" = None,
+        publish_latents: bool = True,
+        learns: Literal["all", "classifier"] = "all",
+        sweeps: int = 10,
+        class_sweeps: int = 100,
+        hide: float = 0.5,
+        pixel_noise: bool = True,
+        **training: Any,
+    ) -> None:
+        require_at_least(1, class_sweeps=class_sweeps)
+        if sweeps < 0 or not 0 <= hide <= 1:
+            raise ValueError(f"sweeps is {sweeps} and hide {hide}, expected at least 0, and a share from 0 to 1")
+        require_choice("learns", learns, ("all", "classifier"))
+        space = _model_space(variables, latents or {}, publish_latents)
+        if label is not None and label not in space.labels:
+            raise SpaceError(
+                f"label is {label!r}, expected a scalar categorical variable: {', '.join(space.labels) or 'none here'}"
+            )
+        self._label = label or next(iter(space.labels), None)
+        if learns == "classifier" and self._label is None:
+            raise SpaceError("a model that learns its classifier alone needs a scalar categorical variable")
+        self._has_latents, self._alone = bool(latents), self._label if learns == "classifier" else None
+        self._sweeps, self._class_sweeps, self._hide, self._pixel_noise = sweeps, class_sweeps, hide, pixel_noise
+        taught = [v.name for v in space if learns == "all" or v.name == self._label]
+        super().__init__(
+            space,
+            lambda: Gibbs([_planes_first(v) for v in space], list(latents or {}), architecture or FastConditionals()),
+            parts={name: (f"networks.{space.names.index(name)}.",) for name in taught},  # as `Gibbs` names them
+            **training,
+        )
+
+    def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
+        """The losses of each network, on the rows that may teach it.
+
+        Raises:
+            SpaceError: the classifier alone learns, and no source has a label.
+        """
+        net, groups = self.network, grouped(self._network_rows(part.rows) for part in minibatch)
+        if (label := self._alone) is not None:
+            require_label(label, minibatch)
+            count = sum(part.count for part in minibatch if label in part.rows)
+            lessons = [net.lesson_alone(label, rows, stream) for rows in groups if label in rows]
+            yield RowLosses(partial(net.losses, label), joined(lessons), label, count)
+            return
+        with torch.no_grad():
+            whole = [
+                (net.taught(rows), net.complete(rows, length(rows), stream, self._sweeps, self.chunk))
+                for rows in groups
+            ]
+            if self._has_latents:
+                whole.append((net.taught(()), net.complete({}, self.batch, stream, self._sweeps, self.chunk)))
+        for name in net.names:
+            teaching = [rows for taught, rows in whole if name in taught]
+            if teaching:
+                lesson = net.lesson(name, joined(teaching), self._hide, stream)
+                generated = self.batch if name in net.taught(()) else 0
+                count = generated + sum(part.count for part in minibatch if name in net.taught(part.rows))
+                yield RowLosses(partial(net.losses, name), lesson, name, count)
+
+    def generate(self, n: int, rng: np.random.Generator) -> Batch:
+        """n rows: a start from nothing, then `sweeps` Gibbs sweeps over all variables."""
+        return self._completed(None, n, rng)
+
+    def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
+        """The rows with what they lack drawn by Gibbs sweeps; what is given is kept."""
+        return self._completed(batch, len(batch), rng)
+
+    def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
+        """Mean of p(label | the others) over `class_sweeps` Gibbs sweeps with the rows clamped: `[n, classes]`.
+
+        A label in the rows is not looked at. Where nothing else is missing one evaluation is exact. Its random numbers
+        are always the same ones.
+
+        Raises:
+            SpaceError: the model has no label.
+        """
+        if self._label is None:
+            raise SpaceError("this model has no label, and tells no classes apart")
+        if not batch:
+            return np.empty((0, self.space[self._label].categories or 1))
+        use_threads(self.threads)
+        stream = torch.Generator(self.device).manual_seed(0)
+        pieces = _pieces(self._network_rows(to_tensors(self.space, batch, self.device)), len(batch), self.chunk)
+        sweeps = self._class_sweeps if self._alone is None else 0
+        with torch.inference_mode():
+            shares = [self.network.class_shares(rows, self._label, n, stream, sweeps) for rows, n in pieces]
+        return to_float64(torch.cat(shares))
+
+    def _completed(self, given: Batch | None, n: int, rng: np.random.Generator) -> Batch:
+        use_threads(self.threads)
+        stream = torch_stream(rng, self.device)
+        if n == 0:
+            return self.space.empty()
+        rows = {} if given is None else self._network_rows(to_tensors(self.space, given, self.device))
+        with torch.inference_mode():
+            whole = self.network.complete(rows, n, stream, self._sweeps, self.chunk, noise=self._pixel_noise)
+        for v in filter(is_image, self.space):
+            planes = whole[v.name]
+            whole[v.name] = (planes.movedim(1, -1) if _channels_last(v) else planes).reshape(-1, *v.shape)
+        drawn = to_batch(self.space, whole)
+        kept = {} if given is None else {name: given[name] for name in rows}  # as given, not as rounded to float32
+        return self.space.batch({**drawn.arrays, **kept})
+
+    def _network_rows(self, rows: Rows) -> Rows:
+        """Rows as the networks take them, in the order of `space`: images as planes."""
+        return {v.name: _to_planes(v, rows[v.name]) for v in self.space if v.name in rows}
+
+
+def _model_space(variables: Space, latents: Mapping[str, int], publish: bool) -> Space:
+    """The space of a model: classes and vectors, latents (name → number of bits), images."""
+    for v in variables:
+        if v.kind == "count":
+            raise SpaceError(
+                f"variable {v.name!r} is a count, which conditionals do not know; make it categorical or real"
+            )
+        if v.low is not None or v.high is not None:
+            raise SpaceError(
+                f"variable {v.name!r} has bounds, but Gaussian conditionals know none; declare it without them"
+            )
+    if any(bits < 1 for bits in latents.values()):
+        raise SpaceError(f"latents are {dict(latents)}, expected a number of bits above 0 for each name")
+    taken = [name for name in latents if name in variables]
+    if taken:
+        raise SpaceError(f"latents {', '.join(taken)} are variables already; give them other names")
+    images = [v for v in variables if is_image(v)]
+    if latents and not images:
+        raise SpaceError(
+            f"latents {', '.join(latents)} came without an image, but they learn from images drawn after them; "
+            "leave them out"
+        )
+    sides = {v.name: _planes_first(v).shape[-2:] for v in images}
+    if len(set(sides.values())) > 1:
+        raise SpaceError(f"images have sides {sides}, expected the same for all of them; resize them, or flatten one")
+    hidden = [Variable(name, "binary", (bits,), publish=publish) for name, bits in latents.items()]
+    return Space((*(v for v in variables if not is_image(v)), *hidden, *images))
+
+
+def _planes_first(v: Variable) -> Variable:
+    """A variable as networks take it: an image has its channels before rows and columns."""
+    return replace(v, shape=(v.shape[2], *v.shape[:2])) if is_image(v) and _channels_last(v) else v
+
+
+def _to_planes(v: Variable, values: Tensor) -> Tensor:
+    """An image as `[n, channels, rows, columns]`; other values as they are."""
+    if not is_image(v):
+        return values
+    if len(v.shape) == 2:
+        return values[:, None]
+    return values.movedim(-1, 1) if _channels_last(v) else values
+
+
+def _channels_last(v: Variable) -> bool:
+    return len(v.shape) == 3 and v.shape[-1] in _COLOURS and v.shape[0] not in _COLOURS
+
+
+# --- Gibbs sampling with all networks ---------------------------------------------------------------------------------
+
+
+class Gibbs(nn.Module):
+    """p(v | the others) for every variable, each a network of its own; see `DependencyNetwork` for what they model.
+
+    Arguments:
+        variables: all of them, images as `(channels, rows, columns)` or `(rows, columns)`, in the order in which a
+            start fills in and a sweep goes.
+        latents: names of those that no data source observes.
+        architecture: makes the networks.
+    """
+
+    def __init__(
+        self, variables: Sequence[Variable], latents: Collection[str], architecture: "ConditionalArchitecture"
+    ) -> None:
+        super().__init__()
+        self._variables = {v.name: v for v in variables}
+        self.names = list(self._variables)
+        self._latents = frozenset(latents)
+        self.networks = nn.ModuleList(
+            architecture.conditional(v, [u for u in variables if u is not v]) for v in variables
+        )
+
+    def network(self, name: str) -> "Conditional":
+        """p(name | the others)."""
+        return cast("Conditional", self.networks[self.names.index(name)])
+
+    def complete(
+        self, rows: Rows, n: int, stream: torch.Generator, sweeps: int, chunk: int, *, noise: bool = True
+    ) -> Rows:
+        """The rows with what they lack, `chunk` at a time: a start, then sweeps over what was missing.
+
+        Arguments:
+            noise: whether the last draw of a real image has the noise of its pixels; all before it have.
+        """
+        missing = [name for name in self.names if name not in rows]
+        last = sweeps if len(missing) > 1 else 0  # a single one is drawn from its conditional by the start
+        parts = []
+        for part, size in _pieces(rows, n, chunk):
+            whole, seen = self._padded(part, size, stream.device)
+            for sweep in range(last + 1):
+                self._sweep(whole, seen, missing, stream, noise=noise or sweep < last)
+            parts.append(whole)
+        return joined(parts)
+
+    def class_shares(self, rows: Rows, label: str, n: int, stream: torch.Generator, sweeps: int) -> Tensor:
+        """Mean of p(label | the others) over Gibbs sweeps with `rows` clamped: `[n, classes]`.
+
+        What is missing besides the label is drawn first without it, so that no guess of it is built into the rest.
+        With 0 sweeps it stays hidden, and the label's network alone answers.
+        """
+        network = cast("FlatConditional", self.network(label))
+        whole, seen = self._padded(rows, n, stream.device, without=label)
+        if not sweeps:
+            return torch.softmax(network.logits(whole, seen), dim=1)
+        missing = [name for name in self.names if name not in rows and name != label]
+        self._sweep(whole, seen, missing, stream)
+        seen[label] = torch.ones_like(seen[label])
+        total = torch.zeros((), device=stream.device)
+        for _ in range(sweeps if missing else 1):
+            shares = torch.softmax(network.logits(whole, seen), dim=1)
+            total = total + shares
+            whole[label] = torch.multinomial(shares, 1, generator=stream)[:, 0]
+            self._sweep(whole, seen, missing, stream)
+        return total / total.sum(1, keepdim=True)
+
+    def taught(self, given: Collection[str]) -> list[str]:
+        """The variables whose networks may learn from rows over `given` that were completed.
+
+        Those that were given, and those latents after which something missing was drawn anew. A value that its own
+        network has just drawn tells it nothing: it would only repeat itself.
+        """
+        missing = [name for name in self.names if name not in given]
+        return [name for name in self.names if name in given or (name in self._latents and name != missing[-1])]
+
+    def lesson(self, name: str, rows: Rows, hide: float, stream: torch.Generator) -> Rows:
+        """What one network learns from completed rows: their values, which of them it sees, and the noise of its loss.
+
+        It sees all variables in most rows. In a share `hide` of them each variable is hidden, with a probability of the
+        row's own.
+        """
+        drawn = torch.rand((len(self._variables) + 2, length(rows)), generator=stream, device=stream.device)
+        level = torch.where(drawn[0] < hide, drawn[1], torch.zeros_like(drawn[1]))
+        return self._lesson(name, rows, {v: drawn[k + 2] >= level for k, v in enumerate(self.names)}, stream)
+
+    def lesson_alone(self, name: str, rows: Rows, stream: torch.Generator) -> Rows:
+        """The same from rows that are not completed: the network sees what they hold."""
+        whole, seen = self._padded(rows, length(rows), stream.device, without=name)
+        return self._lesson(name, {**whole, name: rows[name]}, seen, stream)
+
+    def losses(self, name: str, lesson: Rows) -> Tensor:
+        """Loss of one network on each row of a lesson: `[n]`."""
+        rows = {v: lesson[f"value {v}"] for v in self.names}
+        seen = {v: lesson[f"seen {v}"] for v in self.names}
+        return self.network(name).losses(rows, seen, lesson["noise"])
+
+    def _lesson(self, name: str, rows: Rows, seen: Seen, stream: torch.Generator) -> Rows:
+        """All in one dictionary, so that it can be cut into single rows."""
+        return {
+            **{f"value {v}": values for v, values in rows.items()},
+            **{f"seen {v}": flags for v, flags in seen.items()},
+            "noise": self.network(name).noise(length(rows), stream),
+        }
+
+    def _sweep(self, whole: Rows, seen: Rows, names: list[str], stream: torch.Generator, *, noise: bool = True) -> None:
+        """Draws these variables in turn, in place. Each is seen once it is drawn, so the start is the first sweep."""
+        for name in names:
+            whole[name] = self.network(name).draw(whole, seen, stream, noise=noise)
+            seen[name] = torch.ones_like(seen[name])
+
+    def _padded(self, rows: Rows, n: int, device: torch.device, *, without: str | None = None) -> tuple[Rows, Rows]:
+        """Zeros for what is missing or left out, and flags that hide them."""
+        whole, seen = {}, {}
+        for name, v in self._variables.items():
+            there = name in rows and name != without
+            shape = (n, 1, *v.shape) if is_image(v) and len(v.shape) == 2 else (n, *v.shape)
+            kind = torch.int64 if v.kind == "categorical" else torch.float32
+            whole[name] = rows[name] if there else torch.zeros(shape, dtype=kind, device=device)
+            seen[name] = torch.full((n,), there, device=device)
+        return whole, seen
+
+
+def _pieces(rows: Rows, n: int, chunk: int) -> Iterator[tuple[Rows, int]]:
+    """n rows, which may hold no variable yet, in pieces of `chunk`, each with its number of rows."""
+    for start in range(0, n, chunk):
+        yield {name: values[start : start + chunk] for name, values in rows.items()}, min(chunk, n - start)
+
+
+# --- architectures ----------------------------------------------------------------------------------------------------
 
 
 class ConditionalArchitecture(Protocol):
@@ -50,6 +391,22 @@ class ConditionalArchitecture(Protocol):
 
     def conditional(self, target: Variable, others: Sequence[Variable]) -> nn.Module:
         """A module that is a `Conditional`."""
+        ...
+
+
+class Conditional(Protocol):
+    """p(v | the others that are seen)."""
+
+    def noise(self, n: int, stream: torch.Generator) -> Tensor:
+        """What the losses of n rows need to draw: `[n, size]`, standard normal."""
+        ...
+
+    def losses(self, rows: Rows, seen: Seen, noise: Tensor) -> Tensor:
+        """−log p of the target in `rows`, or the negative ELBO, in nats: `[n]`. That of a row depends on it alone."""
+        ...
+
+    def draw(self, rows: Rows, seen: Seen, stream: torch.Generator, *, noise: bool = True) -> Tensor:
+        """One value a row: `[n, *shape]`. Without `noise` real images are the means of their pixels."""
         ...
 
 
@@ -106,24 +463,15 @@ CONDITIONAL_ARCHITECTURES: dict[str, Callable[..., ConditionalArchitecture]] = {
 }
 """The names that experiment files know."""
 
+# --- the network of one variable --------------------------------------------------------------------------------------
 
 _Sizes: TypeAlias = FastConditionals | PaperConditionals
 
+_WIDEST = 6.0
+"""Bound of a log standard deviation, which keeps a first wild step from overflowing."""
 
-class Conditional(Protocol):
-    """p(v | the others that are seen)."""
-
-    def noise(self, n: int, stream: torch.Generator) -> Tensor:
-        """What the losses of n rows need to draw: `[n, size]`, standard normal."""
-        ...
-
-    def losses(self, rows: Rows, seen: Seen, noise: Tensor) -> Tensor:
-        """−log p of the target in `rows`, or the negative ELBO, in nats: `[n]`. That of a row depends on it alone."""
-        ...
-
-    def draw(self, rows: Rows, seen: Seen, stream: torch.Generator, *, noise: bool = True) -> Tensor:
-        """One value a row: `[n, *shape]`. Without `noise` real images are the means of their pixels."""
-        ...
+_FOLD = 4
+"""Sides are padded to a multiple of it: they are folded once and halved once."""
 
 
 class FlatConditional(nn.Module):
@@ -374,343 +722,3 @@ def _value_losses(values: Tensor, output: Tensor, log_sigma: Tensor | None) -> T
         return functional.binary_cross_entropy_with_logits(output, values, reduction="none").flatten(1).sum(1)
     scaled = (values.flatten(1) - output.flatten(1)) * torch.exp(-log_sigma)
     return (0.5 * scaled.square() + log_sigma + HALF_LOG_TAU).sum(1)
-
-
-_COLOURS = (1, 3, 4)
-
-
-@final
-class DependencyNetwork(TorchModel["Gibbs"]):
-    """p(v | all other variables) for every variable v, each a network of its own (a dependency network).
-
-    One step: a minibatch is filled from the sources in proportion to their weights. What a row lacks is completed by
-    Gibbs sweeps; then every network takes a gradient step on the rows in which its own variable was given, with the
-    completed values of the others as inputs. A network never learns from a target that it has drawn itself and that
-    nothing has answered to since: of completed values only those of latents count, and of these only where another
-    missing variable was drawn after them. As latents are unobserved, a model that has some also generates rows, from
-    which their networks alone learn, as the encoder does in symmetric equilibrium learning.
-
-    A start fills in what is missing in the order of `space` (classes and vectors, latents, images), each variable from
-    the same networks, which in training see only a random part of the others in a share `hide` of the rows. The sweeps
-    that follow go in the same order. `generate` starts from nothing and makes `sweeps` sweeps; it keeps no chain.
-
-    There is no joint density: networks that were learned apart need not be the conditionals of one, and the Gibbs
-    sampler defines what the model generates.
-
-    Arguments:
-        variables: classes (`categorical`), bits and real values without bounds. Bits and real values of two dimensions
-            are images (rows, columns), of three (channels, rows, columns) or (rows, columns, channels) with 1, 3 or 4
-            channels. Real values should be of about unit size, pixels in [0, 1].
-        latents: name → number of bits that no data source observes.
-        label: the variable that `class_probabilities` tells, a scalar categorical one; None: the first of them.
-        architecture: makes the networks.
-        publish_latents: whether latents may travel to players that have the same ones.
-        learns: `all`, or the `classifier` p(label | what the row holds) alone, for comparison.
-        sweeps: Gibbs sweeps over what is missing, after the start.
-        class_sweeps: sweeps over which `class_probabilities` averages.
-        hide: share of rows in which a network sees only a part of the other variables.
-        pixel_noise: whether real images that `generate` and `complete` return have the noise of their pixels, or are
-            the decoder's means. Those that the networks learn from have it.
-        training: how it learns, see `TorchModel`.
-
-    Raises:
-        SpaceError: variables that the model cannot have.
-        PrivacyError: see `TorchModel`.
-        ValueError: a number out of range.
-
-    Source: Heckerman et al., *Dependency Networks for Inference, Collaborative Filtering, and Data Visualization*,
-    2000; Schlesinger & Flach, *Game-theoretic distributed learning of generative models for heterogeneous data
-    collections*, 2025, experiment C; for the hidden inputs Ivanov, Figurnov & Vetrov, *Variational Autoencoder with
-    Arbitrary Conditioning*, 2019.
-
-    >>> from nashgossip.games import Variable
-    >>> model = DependencyNetwork(Space((Variable("c", "categorical", categories=3), Variable("s", "binary", (8, 8)))))
-    >>> only_s = Space((Variable("s", "binary", (8, 8)),)).batch({"s": np.zeros((2, 8, 8), int)})
-    >>> model.complete(only_s, np.random.default_rng(0)).space.names, model.class_probabilities(only_s).shape
-    (('c', 's'), (2, 3))
-    """
-
-    def __init__(
-        self,
-        variables: Space,
-        latents: Mapping[str, int] | None = None,
-        *,
-        label: str | None = None,
-        architecture: ConditionalArchitecture | None = None,
-        publish_latents: bool = True,
-        learns: Literal["all", "classifier"] = "all",
-        sweeps: int = 10,
-        class_sweeps: int = 100,
-        hide: float = 0.5,
-        pixel_noise: bool = True,
-        **training: Any,
-    ) -> None:
-        require_at_least(1, class_sweeps=class_sweeps)
-        if sweeps < 0 or not 0 <= hide <= 1:
-            raise ValueError(f"sweeps is {sweeps} and hide {hide}, expected at least 0, and a share from 0 to 1")
-        require_choice("learns", learns, ("all", "classifier"))
-        space = _model_space(variables, latents or {}, publish_latents)
-        if label is not None and label not in space.labels:
-            raise SpaceError(
-                f"label is {label!r}, expected a scalar categorical variable: {', '.join(space.labels) or 'none here'}"
-            )
-        self._label = label or next(iter(space.labels), None)
-        if learns == "classifier" and self._label is None:
-            raise SpaceError("a model that learns its classifier alone needs a scalar categorical variable")
-        self._has_latents, self._alone = bool(latents), self._label if learns == "classifier" else None
-        self._sweeps, self._class_sweeps, self._hide, self._pixel_noise = sweeps, class_sweeps, hide, pixel_noise
-        taught = [v.name for v in space if learns == "all" or v.name == self._label]
-        super().__init__(
-            space,
-            lambda: Gibbs([_planes_first(v) for v in space], list(latents or {}), architecture or FastConditionals()),
-            parts={name: (f"networks.{space.names.index(name)}.",) for name in taught},  # as `Gibbs` names them
-            **training,
-        )
-
-    def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
-        """The losses of each network, on the rows that may teach it.
-
-        Raises:
-            SpaceError: the classifier alone learns, and no source has a label.
-        """
-        net, groups = self.network, grouped(self._network_rows(part.rows) for part in minibatch)
-        if (label := self._alone) is not None:
-            require_label(label, minibatch)
-            count = sum(part.count for part in minibatch if label in part.rows)
-            lessons = [net.lesson_alone(label, rows, stream) for rows in groups if label in rows]
-            yield RowLosses(partial(net.losses, label), joined(lessons), label, count)
-            return
-        with torch.no_grad():
-            whole = [
-                (net.taught(rows), net.complete(rows, length(rows), stream, self._sweeps, self.chunk))
-                for rows in groups
-            ]
-            if self._has_latents:
-                whole.append((net.taught(()), net.complete({}, self.batch, stream, self._sweeps, self.chunk)))
-        for name in net.names:
-            teaching = [rows for taught, rows in whole if name in taught]
-            if teaching:
-                lesson = net.lesson(name, joined(teaching), self._hide, stream)
-                generated = self.batch if self._has_latents and name in net.taught(()) else 0
-                count = generated + sum(part.count for part in minibatch if name in net.taught(part.rows))
-                yield RowLosses(partial(net.losses, name), lesson, name, count)
-
-    def generate(self, n: int, rng: np.random.Generator) -> Batch:
-        """n rows: a start from nothing, then `sweeps` Gibbs sweeps over all variables."""
-        return self._completed(None, n, rng)
-
-    def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        """The rows with what they lack drawn by Gibbs sweeps; what is given is kept."""
-        return self._completed(batch, len(batch), rng)
-
-    def class_probabilities(self, batch: Batch) -> NDArray[np.float64]:
-        """Mean of p(label | the others) over `class_sweeps` Gibbs sweeps with the rows clamped: `[n, classes]`.
-
-        A label in the rows is not looked at. Where nothing else is missing one evaluation is exact. Its random numbers
-        are always the same ones.
-
-        Raises:
-            SpaceError: the model has no label.
-        """
-        if self._label is None:
-            raise SpaceError("this model has no label, and tells no classes apart")
-        if not batch:
-            return np.empty((0, self.space[self._label].categories or 1))
-        use_threads(self.threads)
-        stream = torch.Generator(self.device).manual_seed(0)
-        pieces = _pieces(self._network_rows(to_tensors(self.space, batch, self.device)), len(batch), self.chunk)
-        sweeps = self._class_sweeps if self._alone is None else 0
-        with torch.inference_mode():
-            shares = [self.network.class_shares(rows, self._label, n, stream, sweeps) for rows, n in pieces]
-        return to_float64(torch.cat(shares))
-
-    def _completed(self, given: Batch | None, n: int, rng: np.random.Generator) -> Batch:
-        use_threads(self.threads)
-        stream = torch_stream(rng, self.device)
-        if n == 0:
-            return self.space.empty()
-        rows = {} if given is None else self._network_rows(to_tensors(self.space, given, self.device))
-        with torch.inference_mode():
-            whole = self.network.complete(rows, n, stream, self._sweeps, self.chunk, noise=self._pixel_noise)
-        for v in filter(is_image, self.space):
-            planes = whole[v.name]
-            whole[v.name] = (planes.movedim(1, -1) if _channels_last(v) else planes).reshape(-1, *v.shape)
-        drawn = to_batch(self.space, whole)
-        kept = {} if given is None else {name: given[name] for name in rows}  # as given, not as rounded to float32
-        return self.space.batch({**drawn.arrays, **kept})
-
-    def _network_rows(self, rows: Rows) -> Rows:
-        """Rows as the networks take them, in the order of `space`: images as planes."""
-        return {v.name: _to_planes(v, rows[v.name]) for v in self.space if v.name in rows}
-
-
-class Gibbs(nn.Module):
-    """p(v | the others) for every variable, each a network of its own; see `DependencyNetwork` for what they model.
-
-    Arguments:
-        variables: all of them, images as `(channels, rows, columns)` or `(rows, columns)`, in the order in which a
-            start fills in and a sweep goes.
-        latents: names of those that no data source observes.
-        architecture: makes the networks.
-    """
-
-    def __init__(
-        self, variables: Sequence[Variable], latents: Collection[str], architecture: ConditionalArchitecture
-    ) -> None:
-        super().__init__()
-        self._variables = {v.name: v for v in variables}
-        self.names = list(self._variables)
-        self._latents = frozenset(latents)
-        self._place = {v.name: k for k, v in enumerate(variables)}
-        self.networks = nn.ModuleList(
-            architecture.conditional(v, [u for u in variables if u is not v]) for v in variables
-        )
-
-    def network(self, name: str) -> Conditional:
-        """p(name | the others)."""
-        return cast("Conditional", self.networks[self._place[name]])
-
-    def complete(
-        self, rows: Rows, n: int, stream: torch.Generator, sweeps: int, chunk: int, *, noise: bool = True
-    ) -> Rows:
-        """The rows with what they lack, `chunk` at a time: a start, then sweeps over what was missing.
-
-        Arguments:
-            noise: whether the last draw of a real image has the noise of its pixels; all before it have.
-        """
-        missing = [name for name in self.names if name not in rows]
-        last = sweeps if len(missing) > 1 else 0  # a single one is drawn from its conditional by the start
-        parts = []
-        for part, size in _pieces(rows, n, chunk):
-            whole, seen = self._padded(part, size, stream.device)
-            for sweep in range(last + 1):
-                self._sweep(whole, seen, missing, stream, noise=noise or sweep < last)
-            parts.append(whole)
-        return joined(parts)
-
-    def class_shares(self, rows: Rows, label: str, n: int, stream: torch.Generator, sweeps: int) -> Tensor:
-        """Mean of p(label | the others) over Gibbs sweeps with `rows` clamped: `[n, classes]`.
-
-        What is missing besides the label is drawn first without it, so that no guess of it is built into the rest.
-        With 0 sweeps it stays hidden, and the label's network alone answers.
-        """
-        network = cast("FlatConditional", self.network(label))
-        whole, seen = self._padded(rows, n, stream.device, without=label)
-        if not sweeps:
-            return torch.softmax(network.logits(whole, seen), dim=1)
-        missing = [name for name in self.names if name not in rows and name != label]
-        self._sweep(whole, seen, missing, stream)
-        seen[label] = torch.ones_like(seen[label])
-        total = torch.zeros((), device=stream.device)
-        for _ in range(sweeps if missing else 1):
-            shares = torch.softmax(network.logits(whole, seen), dim=1)
-            total = total + shares
-            whole[label] = torch.multinomial(shares, 1, generator=stream)[:, 0]
-            self._sweep(whole, seen, missing, stream)
-        return total / total.sum(1, keepdim=True)
-
-    def taught(self, given: Collection[str]) -> list[str]:
-        """The variables whose networks may learn from rows over `given` that were completed.
-
-        Those that were given, and those latents after which something missing was drawn anew. A value that its own
-        network has just drawn tells it nothing: it would only repeat itself.
-        """
-        missing = [name for name in self.names if name not in given]
-        return [name for name in self.names if name in given or (name in self._latents and name != missing[-1])]
-
-    def lesson(self, name: str, rows: Rows, hide: float, stream: torch.Generator) -> Rows:
-        """What one network learns from completed rows: their values, which of them it sees, and the noise of its loss.
-
-        It sees all variables in most rows. In a share `hide` of them each variable is hidden, with a probability of the
-        row's own.
-        """
-        drawn = torch.rand((len(self._variables) + 2, length(rows)), generator=stream, device=stream.device)
-        level = torch.where(drawn[0] < hide, drawn[1], torch.zeros_like(drawn[1]))
-        return self._lesson(name, rows, {v: drawn[k + 2] >= level for k, v in enumerate(self.names)}, stream)
-
-    def lesson_alone(self, name: str, rows: Rows, stream: torch.Generator) -> Rows:
-        """The same from rows that are not completed: the network sees what they hold."""
-        whole, seen = self._padded(rows, length(rows), stream.device, without=name)
-        return self._lesson(name, {**whole, name: rows[name]}, seen, stream)
-
-    def losses(self, name: str, lesson: Rows) -> Tensor:
-        """Loss of one network on each row of a lesson: `[n]`."""
-        rows = {v: lesson[f"value {v}"] for v in self.names}
-        seen = {v: lesson[f"seen {v}"] for v in self.names}
-        return self.network(name).losses(rows, seen, lesson["noise"])
-
-    def _lesson(self, name: str, rows: Rows, seen: Seen, stream: torch.Generator) -> Rows:
-        """All in one dictionary, so that it can be cut into single rows."""
-        return {
-            **{f"value {v}": values for v, values in rows.items()},
-            **{f"seen {v}": flags for v, flags in seen.items()},
-            "noise": self.network(name).noise(length(rows), stream),
-        }
-
-    def _sweep(self, whole: Rows, seen: Rows, names: list[str], stream: torch.Generator, *, noise: bool = True) -> None:
-        """Draws these variables in turn, in place. Each is seen once it is drawn, so the start is the first sweep."""
-        for name in names:
-            whole[name] = self.network(name).draw(whole, seen, stream, noise=noise)
-            seen[name] = torch.ones_like(seen[name])
-
-    def _padded(self, rows: Rows, n: int, device: torch.device, *, without: str | None = None) -> tuple[Rows, Rows]:
-        """Zeros for what is missing or left out, and flags that hide them."""
-        whole, seen = {}, {}
-        for name, v in self._variables.items():
-            there = name in rows and name != without
-            shape = (n, 1, *v.shape) if is_image(v) and len(v.shape) == 2 else (n, *v.shape)
-            kind = torch.int64 if v.kind == "categorical" else torch.float32
-            whole[name] = rows[name] if there else torch.zeros(shape, dtype=kind, device=device)
-            seen[name] = torch.full((n,), there, device=device)
-        return whole, seen
-
-
-def _pieces(rows: Rows, n: int, chunk: int) -> Iterator[tuple[Rows, int]]:
-    """n rows, which may hold no variable yet, in pieces of `chunk`, each with its number of rows."""
-    for start in range(0, n, chunk):
-        yield {name: values[start : start + chunk] for name, values in rows.items()}, min(chunk, n - start)
-
-
-def _model_space(variables: Space, latents: Mapping[str, int], publish: bool) -> Space:
-    """The space of a model: classes and vectors, latents (name → number of bits), images."""
-    for v in variables:
-        if v.kind == "count":
-            raise SpaceError(
-                f"variable {v.name!r} is a count, which conditionals do not know; make it categorical or real"
-            )
-        if v.low is not None or v.high is not None:
-            raise SpaceError(
-                f"variable {v.name!r} has bounds, but Gaussian conditionals know none; declare it without them"
-            )
-    if any(bits < 1 for bits in latents.values()):
-        raise SpaceError(f"latents are {dict(latents)}, expected a number of bits above 0 for each name")
-    taken = [name for name in latents if name in variables]
-    if taken:
-        raise SpaceError(f"latents {', '.join(taken)} are variables already; give them other names")
-    images = [v for v in variables if is_image(v)]
-    if latents and not images:
-        raise SpaceError(
-            f"latents {', '.join(latents)} came without an image, but they learn from images drawn after them; "
-            "leave them out"
-        )
-    sides = {v.name: _planes_first(v).shape[-2:] for v in images}
-    if len(set(sides.values())) > 1:
-        raise SpaceError(f"images have sides {sides}, expected the same for all of them; resize them, or flatten one")
-    hidden = [Variable(name, "binary", (bits,), publish=publish) for name, bits in latents.items()]
-    return Space((*(v for v in variables if not is_image(v)), *hidden, *images))
-
-
-def _planes_first(v: Variable) -> Variable:
-    """A variable as networks take it: an image has its channels before rows and columns."""
-    return replace(v, shape=(v.shape[2], *v.shape[:2])) if is_image(v) and _channels_last(v) else v
-
-
-def _to_planes(v: Variable, values: Tensor) -> Tensor:
-    """An image as `[n, channels, rows, columns]`; other values as they are."""
-    if not is_image(v):
-        return values
-    return values[:, None] if len(v.shape) == 2 else values.movedim(-1, 1) if _channels_last(v) else values
-
-
-def _channels_last(v: Variable) -> bool:
-    return len(v.shape) == 3 and v.shape[-1] in _COLOURS and v.shape[0] not in _COLOURS

@@ -44,6 +44,8 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         PrivacyError: privacy without `scaling`, or see `TorchModel`.
         ValueError: an option out of range.
 
+    Without `scaling`, `generate` and `log_density` raise `ValueError` before the first `learn`.
+
     Sources: Durkan, Bekasov, Murray & Papamakarios, *Neural Spline Flows*, 2019; the networks are those of the
     library zuko.
 
@@ -90,11 +92,7 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         yield RowLosses(lambda rows: -self.network.log_density(rows["x"]), {"x": x})
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
-        """n rows of the flow.
-
-        Raises:
-            ValueError: nothing was learned yet, and `scaling` is not given either.
-        """
+        """n rows of the flow."""
         self._require_scaled()
         use_threads(self.threads)
         stream = torch_stream(rng, self.device)
@@ -103,11 +101,7 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         return from_matrix(self.space, np.concatenate(parts)) if parts else self.space.empty()
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
-        """log p of each row, in nats: `[n]`.
-
-        Raises:
-            ValueError: nothing was learned yet, and `scaling` is not given either.
-        """
+        """log p of each row, in nats: `[n]`."""
         self._require_scaled()
         if not batch:
             return np.empty(0)

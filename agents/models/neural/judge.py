@@ -27,8 +27,8 @@ _SMALLEST = 6
 _CHUNK = 1000
 """Images judged at a time: their activations stay in the cache."""
 
-_VERSION = 1
-"""Change it when network or training change, so that judges kept on disk are trained anew."""
+_VERSION = 2
+"""Change it when the network, its name or the training change, so that judges kept on disk are trained anew."""
 
 
 class JudgeError(ValueError):
@@ -57,7 +57,7 @@ class Judge:
     [0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1]
     """
 
-    def __init__(self, network: "_Network", accuracy: float) -> None:
+    def __init__(self, network: "_ImageClassifier", accuracy: float) -> None:
         self._network = network.eval()
         self.accuracy = accuracy
 
@@ -88,7 +88,7 @@ class Judge:
         order = np.random.default_rng(seed).permutation(len(pictures))
         held, kept = order[: len(order) // 10], order[len(order) // 10 :]
         with initial_weights(seed):
-            network = _Network(pictures.shape[1], pictures.shape[2], classes)
+            network = _ImageClassifier(pictures.shape[1], pictures.shape[2], classes)
         network.centre.fill_(float(pictures[kept].mean(dtype=np.float64)))
         network.spread.fill_(float(pictures[kept].std(dtype=np.float64)) or 1.0)
         steps = -(-len(kept) // _BATCH)
@@ -157,7 +157,7 @@ class Judge:
             ArchitectureError: the weights are those of another network.
         """
         with initial_weights(0):
-            network = _Network(int(state["rows"]), int(state["columns"]), int(state["classes"]))
+            network = _ImageClassifier(int(state["rows"]), int(state["columns"]), int(state["classes"]))
         load_arrays(network, state["module"])
         return cls(network, float(state["accuracy"]))
 
@@ -171,6 +171,72 @@ class Judge:
         use_threads(1)
         with torch.no_grad():
             return torch.cat([network(chunk) for chunk in torch.split(torch.as_tensor(pictures), _CHUNK)]).numpy()
+
+
+def _trained(images: ArrayLike, labels: ArrayLike, classes: int, seed: int, epochs: int | None, _version: int) -> Judge:
+    return Judge.train(images, labels, classes=classes, seed=seed, epochs=epochs)
+
+
+class _ImageClassifier(nn.Module):
+    """Images `[n, rows, columns]` → logits `[n, classes]`; the images are brought to mean 0 and variance 1 first."""
+
+    width = 64
+    centre: Tensor
+    spread: Tensor
+
+    def __init__(self, rows: int, columns: int, classes: int) -> None:
+        super().__init__()
+        self.size, self.classes = (rows, columns), classes
+        first = 2 if min(rows, columns) >= 16 else 1  # small images are not halved twice
+        kernel = 5 if first == 2 else 3
+        self.convolutions = nn.Sequential(
+            nn.Conv2d(1, 16, kernel, stride=first, padding=kernel // 2),
+            nn.ReLU(),
+            nn.Conv2d(16, 32, 3, stride=2, padding=1),
+            nn.ReLU(),
+            nn.Flatten(),
+        )
+        height, breadth = (math.ceil(size / (2 * first)) for size in self.size)
+        self.hidden = nn.Linear(32 * height * breadth, self.width)
+        self.output = nn.Linear(self.width, classes)
+        self.register_buffer("centre", torch.zeros(()))
+        self.register_buffer("spread", torch.ones(()))
+
+    def features(self, images: Tensor) -> Tensor:
+        """`[n, width]`."""
+        scaled = (images - self.centre) / self.spread
+        return torch.relu(self.hidden(self.convolutions(scaled[:, None])))
+
+    def forward(self, images: Tensor) -> Tensor:
+        logits: Tensor = self.output(self.features(images))
+        return logits
+
+
+def _check_images(images: ArrayLike) -> NDArray[np.float32]:
+    array = np.asarray(images)
+    if array.dtype.kind not in "biuf" or array.ndim != 3 or min(array.shape[1:]) < _SMALLEST:
+        raise JudgeError(
+            f"images came with shape {array.shape} and dtype {array.dtype}, expected numbers "
+            f"[n, rows, columns] with at least {_SMALLEST} rows and columns"
+        )
+    if array.dtype.kind == "f" and not np.isfinite(array).all():
+        raise JudgeError("images hold NaN or an infinity, expected finite numbers")
+    return np.ascontiguousarray(array, np.float32)
+
+
+def _check_labels(labels: ArrayLike, classes: int) -> NDArray[np.int64]:
+    array = np.asarray(labels)
+    if array.ndim != 1 or array.dtype.kind not in "iu":
+        raise JudgeError(f"labels came with shape {array.shape} and dtype {array.dtype}, expected integers [n]")
+    if array.size and not (array.min() >= 0 and array.max() < classes):
+        raise JudgeError(
+            f"labels are {array.min()} to {array.max()}, expected 0 to {classes - 1}; "
+            "give `classes` as many as there are"
+        )
+    return array.astype(np.int64)
+
+
+# --- distances between sets of features -------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
@@ -270,69 +336,6 @@ def two_sample_test(real_features: ArrayLike, generated_features: ArrayLike, rng
     right = int(np.trace(table))
     p_value = float(fisher_exact(table, alternative="greater").pvalue)
     return TwoSample(right / (2 * held), p_value, 2 * held)
-
-
-def _trained(images: ArrayLike, labels: ArrayLike, classes: int, seed: int, epochs: int | None, _version: int) -> Judge:
-    return Judge.train(images, labels, classes=classes, seed=seed, epochs=epochs)
-
-
-class _Network(nn.Module):
-    """Images `[n, rows, columns]` → logits `[n, classes]`; the images are brought to mean 0 and variance 1 first."""
-
-    width = 64
-    centre: Tensor
-    spread: Tensor
-
-    def __init__(self, rows: int, columns: int, classes: int) -> None:
-        super().__init__()
-        self.size, self.classes = (rows, columns), classes
-        first = 2 if min(rows, columns) >= 16 else 1  # small images are not halved twice
-        kernel = 5 if first == 2 else 3
-        self.convolutions = nn.Sequential(
-            nn.Conv2d(1, 16, kernel, stride=first, padding=kernel // 2),
-            nn.ReLU(),
-            nn.Conv2d(16, 32, 3, stride=2, padding=1),
-            nn.ReLU(),
-            nn.Flatten(),
-        )
-        height, breadth = (math.ceil(size / (2 * first)) for size in self.size)
-        self.hidden = nn.Linear(32 * height * breadth, self.width)
-        self.output = nn.Linear(self.width, classes)
-        self.register_buffer("centre", torch.zeros(()))
-        self.register_buffer("spread", torch.ones(()))
-
-    def features(self, images: Tensor) -> Tensor:
-        """`[n, width]`."""
-        scaled = (images - self.centre) / self.spread
-        return torch.relu(self.hidden(self.convolutions(scaled[:, None])))
-
-    def forward(self, images: Tensor) -> Tensor:
-        logits: Tensor = self.output(self.features(images))
-        return logits
-
-
-def _check_images(images: ArrayLike) -> NDArray[np.float32]:
-    array = np.asarray(images)
-    if array.dtype.kind not in "biuf" or array.ndim != 3 or min(array.shape[1:]) < _SMALLEST:
-        raise JudgeError(
-            f"images came with shape {array.shape} and dtype {array.dtype}, expected numbers "
-            f"[n, rows, columns] with at least {_SMALLEST} rows and columns"
-        )
-    if array.dtype.kind == "f" and not np.isfinite(array).all():
-        raise JudgeError("images hold NaN or an infinity, expected finite numbers")
-    return np.ascontiguousarray(array, np.float32)
-
-
-def _check_labels(labels: ArrayLike, classes: int) -> NDArray[np.int64]:
-    array = np.asarray(labels)
-    if array.ndim != 1 or array.dtype.kind not in "iu":
-        raise JudgeError(f"labels came with shape {array.shape} and dtype {array.dtype}, expected integers [n]")
-    if array.size and not (array.min() >= 0 and array.max() < classes):
-        raise JudgeError(
-            f"labels are {array.min()} to {array.max()}, expected 0 to {classes - 1}; "
-            "give `classes` as many as there are"
-        )
-    return array.astype(np.int64)
 
 
 class _Identity(nn.Module):

@@ -253,6 +253,9 @@ class LanguageModel(TorchModel[nn.Module]):
         self._checked = True
 
 
+# --- tokens -----------------------------------------------------------------------------------------------------------
+
+
 class _Tokens(Protocol):
     """Texts as numbers of tokens, and back."""
 
@@ -270,7 +273,7 @@ class _Tokens(Protocol):
     def ends(self, rows: NDArray[Any]) -> list[list[int]]:
         """At which byte each of these tokens ends; `length` for the end of the text."""
 
-    def write(self, tokens: Sequence[Any], length: int) -> NDArray[np.int32]:
+    def write(self, tokens: Sequence[list[int]], length: int) -> NDArray[np.int32]:
         """The texts of tokens, as rows of bytes `[n, length]`."""
 
 
@@ -290,7 +293,7 @@ class _Bytes:
         counts = (rows != 0).sum(axis=1).tolist()
         return [[*range(count), *([length] if count < length else [])] for count in counts]
 
-    def write(self, tokens: Sequence[Any], length: int) -> NDArray[np.int32]:
+    def write(self, tokens: Sequence[list[int]], length: int) -> NDArray[np.int32]:
         rows = np.zeros((len(tokens), length), np.int32)
         for row, some in zip(rows, tokens, strict=True):
             raw = bytes(np.asarray(some, np.uint8)).partition(b"\0")[0][:length]
@@ -337,8 +340,8 @@ class _Pieces:
             ends.append([*(min(length, int(bytes_to[end])) - 1 for _, end in offsets), length])
         return ends
 
-    def write(self, tokens: Sequence[Any], length: int) -> NDArray[np.int32]:
-        ended = [list(some)[: list(some).index(self.end)] if self.end in some else list(some) for some in tokens]
+    def write(self, tokens: Sequence[list[int]], length: int) -> NDArray[np.int32]:
+        ended = [some[: some.index(self.end)] if self.end in some else some for some in tokens]
         return encode_texts(self._tokenizer.batch_decode(ended, skip_special_tokens=True), length)
 
 
@@ -356,6 +359,11 @@ def _cumulative(logits: Tensor, rows: Tensor, n: int, stream: torch.Generator) -
 
 
 _SAMPLERS = {"gumbel": _gumbel, "cumulative": _cumulative}
+
+# --- the network ------------------------------------------------------------------------------------------------------
+
+_COPIES = 4
+"""Numbers that learning keeps for each parameter: itself, its gradient, and two moments of Adam."""
 
 
 def _network(
@@ -402,10 +410,6 @@ def _require_room(config: Any, *, adapted: bool) -> None:
         )
 
 
-_COPIES = 4
-"""Numbers that learning keeps for each parameter: itself, its gradient, and two moments of Adam."""
-
-
 def _require_causal(network: nn.Module, tokens: _Tokens, model: Any, device: torch.device) -> None:
     """Refuses a model for which a later token changes what it expects before."""
     texts = torch.arange(8, device=device).repeat(2, 1) % tokens.size
@@ -419,7 +423,7 @@ def _require_causal(network: nn.Module, tokens: _Tokens, model: Any, device: tor
         )
 
 
-# --- models that are trained on this machine -------------------------------------------------------------------------
+# --- models that are trained on this machine --------------------------------------------------------------------------
 
 TINY: Mapping[str, Any] = {
     "model_type": "llama",
@@ -434,6 +438,8 @@ TINY: Mapping[str, Any] = {
 
 _VERSION = 1
 """Change it when `tiny_language_model` changes, so that models kept on disk are trained anew."""
+
+_LENGTH = 120
 
 
 def train_language_model(
@@ -516,9 +522,6 @@ def tiny_language_model(name: str) -> Path | None:
                 train_language_model(_texts_of_base(), draft, seed=seed)
             shutil.move(draft, folder)
     return folder
-
-
-_LENGTH = 120
 
 
 def _praises(numbers: str) -> Batch:

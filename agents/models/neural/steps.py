@@ -8,18 +8,16 @@ from typing import Any, final
 
 import numpy as np
 import torch
+from numpy.typing import NDArray
 from torch import Tensor, nn
-from torch.func import functional_call, grad, vmap
+from torch.func import grad, vmap
 
 from ....games import Batch
 from ....games.privacy import PrivacyError
 from ..accounting import GradientAccountant
 from ..protocol import Source, State, took_step
 from ..sampling import PrivateMinibatches
-from .tensors import Around, Rows, cut, length, torch_stream
-
-_MOST_NUMBERS, _MOST_ROWS = 2**23, 128
-"""How many numbers, and how many rows, the gradients of single rows may take at a time."""
+from .tensors import Rows, call_with_weights, cut, length, torch_stream
 
 
 class LossError(RuntimeError):
@@ -41,6 +39,33 @@ class ArchitectureError(ValueError):
 
     Not `CheckpointError`: the file could be read.
     """
+
+
+@dataclass(frozen=True)
+class RowLosses:
+    """A loss that is a mean over rows: Σ_k loss(row k) / count.
+
+    Arguments:
+        loss: maps rows to the loss of each, `[n]`. The loss of a row depends on that row alone.
+        rows: what is learned from.
+        part: which part of the network learns from it, see `TorchModel`. None: no private row is among the rows, so
+            that the gradient needs no noise.
+        count: number of rows that the sum is divided by; None for the size of a minibatch. With a budget of privacy it
+            must not depend on how many private rows came: add up the `count` of `SourceRows`.
+    """
+
+    loss: Callable[[Rows], Tensor]
+    rows: Rows
+    part: str | None = "all"
+    count: float | None = None
+
+    def sums(self, size: int, chunk: int) -> Iterator[Tensor]:
+        """The loss in terms over `chunk` rows each, which sum to it, for minibatches of `size` rows."""
+        for rows in cut(self.rows, chunk):
+            yield self.loss(rows).sum() / (size if self.count is None else self.count)
+
+
+# --- guarded steps ----------------------------------------------------------------------------------------------------
 
 
 @final
@@ -163,7 +188,16 @@ def is_out_of_memory(error: Exception) -> bool:
     return isinstance(error, torch.OutOfMemoryError | MemoryError) or "can't allocate memory" in str(error)
 
 
-def as_arrays(module: nn.Module) -> dict[str, np.ndarray[Any, Any]]:
+# --- weights as plain arrays ------------------------------------------------------------------------------------------
+
+
+def as_array(tensor: Tensor) -> NDArray[Any]:
+    """A copy, as float32 where numpy has no such type."""
+    wide = tensor.float() if tensor.dtype == torch.bfloat16 else tensor
+    return wide.detach().cpu().numpy().copy()
+
+
+def as_arrays(module: nn.Module) -> dict[str, NDArray[Any]]:
     """What learning can change of a module, as copies: name → array. Parameters that are frozen are left out."""
     return {name: as_array(tensor) for name, tensor in _learned(module).items()}
 
@@ -202,37 +236,10 @@ def _fill(module: nn.Module, tensors: Mapping[str, Tensor]) -> None:
             tensor.copy_(tensors[name])
 
 
-def as_array(tensor: Tensor) -> np.ndarray[Any, Any]:
-    """A copy, as float32 where numpy has no such type."""
-    wide = tensor.float() if tensor.dtype == torch.bfloat16 else tensor
-    return wide.detach().cpu().numpy().copy()
+# --- private steps ----------------------------------------------------------------------------------------------------
 
-
-# --- private steps ---------------------------------------------------------------------------------------------------
-
-
-@dataclass(frozen=True)
-class RowLosses:
-    """A loss that is a mean over rows: Σ_k loss(row k) / count.
-
-    Arguments:
-        loss: maps rows to the loss of each, `[n]`. The loss of a row depends on that row alone.
-        rows: what is learned from.
-        part: which part of the network learns from it, see `TorchModel`. None: no private row is among the rows, so
-            that the gradient needs no noise.
-        count: number of rows that the sum is divided by; None for the size of a minibatch. With a budget of privacy it
-            must not depend on how many private rows came: add up the `count` of `SourceRows`.
-    """
-
-    loss: Callable[[Rows], Tensor]
-    rows: Rows
-    part: str | None = "all"
-    count: float | None = None
-
-    def sums(self, size: int, chunk: int) -> Iterator[Tensor]:
-        """The loss in terms over `chunk` rows each, which sum to it, for minibatches of `size` rows."""
-        for rows in cut(self.rows, chunk):
-            yield self.loss(rows).sum() / (size if self.count is None else self.count)
+_MOST_NUMBERS, _MOST_ROWS = 2**23, 128
+"""How many numbers, and how many rows, the gradients of single rows may take at a time."""
 
 
 @final
@@ -351,13 +358,11 @@ class PrivateSteps:
 
     def _row_gradients(self, losses: RowLosses, weight: float) -> Iterator[list[Tensor]]:
         """The gradient of each row's own loss, `[n, *shape]` for each parameter of the part, some rows at a time."""
-        parameters = {f"network.{name}": p.detach() for name, p in self._parts[losses.part or ""].items()}
-        around = Around(self._module)
+        parameters = {name: p.detach() for name, p in self._parts[losses.part or ""].items()}
 
         def row_loss(parameters: dict[str, Tensor], row: Rows) -> Tensor:
             alone = {name: values[None] for name, values in row.items()}
-            loss: Tensor = functional_call(around, parameters, (lambda: losses.loss(alone),))
-            return weight * loss.sum()
+            return weight * call_with_weights(self._module, parameters, lambda: losses.loss(alone)).sum()
 
         row_gradients = vmap(grad(row_loss), in_dims=(None, 0))
         chunk = max(1, min(_MOST_ROWS, _MOST_NUMBERS // sum(p.numel() for p in parameters.values())))

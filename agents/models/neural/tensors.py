@@ -1,7 +1,7 @@
 """Building blocks of networks: rows as tensors, layers, seeded random numbers, and many networks stacked as one."""
 
 import math
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import pairwise
@@ -15,11 +15,10 @@ from torch.func import functional_call, stack_module_state, vmap
 
 from ....games import Batch, Space, Variable
 
+# --- rows -------------------------------------------------------------------------------------------------------------
+
 Rows: TypeAlias = dict[str, Tensor]
 """Tensors by name, whose first axis is that of the rows. Categories are whole numbers, all other values float32."""
-
-HALF_LOG_TAU = 0.5 * math.log(2 * math.pi)
-"""log √(2π), of the normal density."""
 
 
 def is_image(variable: Variable) -> bool:
@@ -85,6 +84,12 @@ def chunk_sizes(n: int, size: int) -> list[int]:
     return [min(size, n - start) for start in range(0, n, size)]
 
 
+# --- layers -----------------------------------------------------------------------------------------------------------
+
+HALF_LOG_TAU = 0.5 * math.log(2 * math.pi)
+"""log √(2π), of the normal density."""
+
+
 def one_hot(classes: Tensor, count: int) -> Tensor:
     """`[…]` → `[…, count]`, float32."""
     return (classes[..., None] == torch.arange(count, device=classes.device)).to(torch.float32)
@@ -99,92 +104,6 @@ def perceptron(*widths: int, activation: Callable[[], nn.Module] = nn.SiLU) -> n
 def pixel_log_sigma(image: Variable) -> nn.Parameter | None:
     """The learned log σ of Gaussian pixels; None for Bernoulli pixels."""
     return None if image.kind == "binary" else nn.Parameter(torch.tensor(math.log(0.3)))
-
-
-def torch_stream(rng: np.random.Generator, device: torch.device) -> torch.Generator:
-    """A torch generator seeded by one draw from `rng`; torch's global generator is never used."""
-    return torch.Generator(device).manual_seed(int(rng.integers(2**63)))
-
-
-@dataclass(frozen=True, eq=False)
-class Streams:
-    """The random streams of stacked networks, which `torch.func.vmap` computes at once. Each draws from its own.
-
-    Arguments:
-        generators: one for each player, in the order of `vmap`.
-        player: its position there, as a tensor that `vmap` takes apart.
-    """
-
-    generators: Sequence[torch.Generator]
-    player: Tensor
-
-    @property
-    def device(self) -> torch.device:
-        """Of the numbers."""
-        return self.generators[0].device
-
-
-Stream: TypeAlias = torch.Generator | Streams
-
-
-def uniform(shape: Sequence[int], stream: Stream) -> Tensor:
-    """Numbers from [0, 1)."""
-    return _draw(shape, stream, torch.Tensor.uniform_)
-
-
-def normal(shape: Sequence[int], stream: Stream) -> Tensor:
-    """Standard normal numbers."""
-    return _draw(shape, stream, torch.Tensor.normal_)
-
-
-def _draw(shape: Sequence[int], stream: Stream, fill: Callable[..., Tensor]) -> Tensor:
-    if isinstance(stream, torch.Generator):
-        return fill(torch.empty(tuple(shape), device=stream.device), generator=stream)
-    drawn: Tensor = _Drawn.apply(stream.player, stream, tuple(shape), fill)  # type: ignore[no-untyped-call]
-    return drawn
-
-
-class _Drawn(torch.autograd.Function):
-    """Random numbers under `vmap`, which has no rule for a generator for each of its parts."""
-
-    @staticmethod
-    def forward(player: Tensor, streams: Streams, shape: tuple[int, ...], fill: Callable[..., Tensor]) -> Tensor:
-        return fill(torch.empty(shape, device=player.device), generator=streams.generators[int(player)])
-
-    @staticmethod
-    def setup_context(ctx: Any, inputs: Any, output: Tensor) -> None:
-        ctx.mark_non_differentiable(output)
-
-    @staticmethod
-    def backward(ctx: Any, *gradients: Any) -> Any:
-        return None, None, None, None
-
-    @staticmethod
-    def vmap(info: Any, dims: Any, player: Tensor, streams: Streams, shape: Any, fill: Any) -> tuple[Tensor, int]:
-        drawn = torch.empty((info.batch_size, *shape), device=player.device)
-        for rows, generator in zip(drawn, streams.generators, strict=True):
-            fill(rows, generator=generator)
-        return drawn, 0
-
-
-def draw_bits(logits: Tensor, stream: Stream) -> Tensor:
-    """Independent bits, 1 with probability sigmoid(logits)."""
-    return (uniform(logits.shape, stream) < torch.sigmoid(logits)).to(torch.float32)
-
-
-def draw_values(output: Tensor, log_sigma: Tensor | None, stream: Stream) -> Tensor:
-    """Independent Gaussian values around the output of a network; without `log_sigma`, bits with it as logits."""
-    return draw_bits(output, stream) if log_sigma is None else output + log_sigma.exp() * normal(output.shape, stream)
-
-
-def draw_classes(shares: Tensor, stream: Stream) -> Tensor:
-    """One class for each row, `[n]`, from shares `[n, k]`.
-
-    A row whose shares are not finite gets the first class. Its loss is not finite either, so that training notices it.
-    An error here would reveal something about a single private row.
-    """
-    ends = shares.cumsum(1)
-    return (ends[:, :-1] <= uniform((len(shares), 1), stream) * ends[:, -1:]).sum(1)
 
 
 @contextmanager
@@ -206,8 +125,100 @@ def initial_weights(seed: int) -> Iterator[None]:
         yield
 
 
+# --- random numbers ---------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True, eq=False)
+class StackedStreams:
+    """The random streams of stacked networks, which `torch.func.vmap` computes at once. Each draws from its own.
+
+    Arguments:
+        generators: one for each player, in the order of `vmap`.
+        player: its position there, as a tensor that `vmap` takes apart.
+    """
+
+    generators: Sequence[torch.Generator]
+    player: Tensor
+
+    @property
+    def device(self) -> torch.device:
+        """Of the numbers."""
+        return self.generators[0].device
+
+
+TorchStream: TypeAlias = torch.Generator | StackedStreams
+
+
+def torch_stream(rng: np.random.Generator, device: torch.device) -> torch.Generator:
+    """A torch generator seeded by one draw from `rng`; torch's global generator is never used."""
+    return torch.Generator(device).manual_seed(int(rng.integers(2**63)))
+
+
+def uniform(shape: Sequence[int], stream: TorchStream) -> Tensor:
+    """Numbers from [0, 1)."""
+    return _draw(shape, stream, torch.Tensor.uniform_)
+
+
+def normal(shape: Sequence[int], stream: TorchStream) -> Tensor:
+    """Standard normal numbers."""
+    return _draw(shape, stream, torch.Tensor.normal_)
+
+
+def draw_bits(logits: Tensor, stream: TorchStream) -> Tensor:
+    """Independent bits, 1 with probability sigmoid(logits)."""
+    return (uniform(logits.shape, stream) < torch.sigmoid(logits)).to(torch.float32)
+
+
+def draw_values(output: Tensor, log_sigma: Tensor | None, stream: TorchStream) -> Tensor:
+    """Independent Gaussian values around the output of a network; without `log_sigma`, bits with it as logits."""
+    return draw_bits(output, stream) if log_sigma is None else output + log_sigma.exp() * normal(output.shape, stream)
+
+
+def draw_classes(shares: Tensor, stream: TorchStream) -> Tensor:
+    """One class for each row, `[n]`, from shares `[n, k]`.
+
+    A row whose shares are not finite gets the first class. Its loss is not finite either, so that training notices it.
+    An error here would reveal something about a single private row.
+    """
+    ends = shares.cumsum(1)
+    return (ends[:, :-1] <= uniform((len(shares), 1), stream) * ends[:, -1:]).sum(1)
+
+
+def _draw(shape: Sequence[int], stream: TorchStream, fill: Callable[..., Tensor]) -> Tensor:
+    if isinstance(stream, torch.Generator):
+        return fill(torch.empty(tuple(shape), device=stream.device), generator=stream)
+    drawn: Tensor = _Drawn.apply(stream.player, stream, tuple(shape), fill)  # type: ignore[no-untyped-call]
+    return drawn
+
+
+class _Drawn(torch.autograd.Function):
+    """Random numbers under `vmap`, which has no rule for a generator for each of its parts."""
+
+    @staticmethod
+    def forward(player: Tensor, streams: StackedStreams, shape: tuple[int, ...], fill: Callable[..., Tensor]) -> Tensor:
+        return fill(torch.empty(shape, device=player.device), generator=streams.generators[int(player)])
+
+    @staticmethod
+    def setup_context(ctx: Any, inputs: Any, output: Tensor) -> None:
+        ctx.mark_non_differentiable(output)
+
+    @staticmethod
+    def backward(ctx: Any, *gradients: Any) -> Any:
+        return None, None, None, None
+
+    @staticmethod
+    def vmap(_: Any, dims: Any, player: Tensor, streams: StackedStreams, shape: Any, fill: Any) -> tuple[Tensor, int]:
+        drawn = torch.empty((len(streams.generators), *shape), device=player.device)
+        for rows, generator in zip(drawn, streams.generators, strict=True):
+            fill(rows, generator=generator)
+        return drawn, 0
+
+
+# --- many networks as one ---------------------------------------------------------------------------------------------
+
 Result = TypeVar("Result")
-Work: TypeAlias = Callable[[Sequence[Rows], Streams], Result]
+
+Work: TypeAlias = Callable[[Sequence[Rows], StackedStreams], Result]
 """What is computed for each network, from its rows and its random stream."""
 
 
@@ -228,7 +239,6 @@ class Stack:
         streams: Sequence[torch.Generator],
     ) -> None:
         self._networks, self._optimizers, self._streams = networks, optimizers, streams
-        self._around = Around(networks[0])
         weights, buffers = stack_module_state(list(networks))
         self._weights = {**weights, **buffers}
         self._learned = [p for p in weights.values() if p.requires_grad]
@@ -253,9 +263,7 @@ class Stack:
             streams = [streams[k] for k in chosen]
 
         def compute_one(weights: dict[str, Tensor], rows: Sequence[Rows], player: Tensor) -> Result:
-            own = {f"network.{name}": values for name, values in weights.items()}
-            result: Result = functional_call(self._around, own, (lambda: work(rows, Streams(streams, player)),))
-            return result
+            return call_with_weights(self._networks[0], weights, lambda: work(rows, StackedStreams(streams, player)))
 
         results: Result = vmap(compute_one)(weights, rows, torch.arange(len(streams), device=streams[0].device))
         return results
@@ -314,11 +322,15 @@ def _adam_state(optimizer: torch.optim.Adam, parameter: Tensor) -> dict[str, Ten
     return optimizer.state.get(parameter) or {"step": torch.zeros(()), "exp_avg": zeros, "exp_avg_sq": zeros}
 
 
-class Around(nn.Module):
-    """A module around a network that calls what it is given. `functional_call` needs it, as it calls modules alone.
+def call_with_weights(network: nn.Module, weights: Mapping[str, Tensor], function: Callable[[], Result]) -> Result:
+    """Calls a function while `weights` replace those of the network, in everything that the function calls."""
+    renamed = {f"network.{name}": values for name, values in weights.items()}
+    result: Result = functional_call(_Around(network), renamed, (function,))
+    return result
 
-    The weights that it is given for `network.…` are then in force in everything that the function calls.
-    """
+
+class _Around(nn.Module):
+    """A module around a network that calls what it is given, because `functional_call` calls only modules."""
 
     def __init__(self, network: nn.Module) -> None:
         super().__init__()

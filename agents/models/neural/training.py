@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, Generic, NamedTuple, TypeVar, final
+from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar, final
 
 import joblib
 import numpy as np
@@ -19,7 +19,7 @@ from ....games import Batch, Privacy, Space, SpaceError
 from ....games.privacy import PrivacyError
 from ....topology.old_names import old_member
 from ..accounting import GradientAccountant, PrivacyPlan
-from ..protocol import ModelError, Source, State, require_at_least
+from ..protocol import ModelError, Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
 from .steps import (
     LossError,
@@ -31,9 +31,9 @@ from .steps import (
     is_out_of_memory,
     use_threads,
 )
-from .tensors import Rows, Stack, Stream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
+from .tensors import Rows, Stack, TorchStream, initial_weights, joined, length, to_batch, to_tensors, torch_stream
 
-Network = TypeVar("Network", bound=nn.Module)
+Net = TypeVar("Net", bound=nn.Module)
 
 _LOG = logging.getLogger(__name__)
 
@@ -47,6 +47,8 @@ _ALONE: set[type] = set()
 """Models that failed to work with others."""
 
 _CHANGING = {"network", "accountant", "_trainer", "_private", "_settings", "_stands_for_others"}
+"""Attributes that are no settings."""
+
 _COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
 """Types of settings that tell whether two models are alike."""
 
@@ -72,7 +74,7 @@ class SourceRows:
     private: bool
 
 
-class TorchModel(ABC, Generic[Network]):
+class TorchModel(ABC, Generic[Net]):
     """A generative model with a network of torch, which learns by gradient steps, with a budget of privacy or without.
 
     A model of your own says what its network is, what it loses on a minibatch (`losses`) and how it generates
@@ -137,7 +139,7 @@ class TorchModel(ABC, Generic[Network]):
     def __init__(
         self,
         space: Space,
-        make: Callable[[], Network],
+        make: Callable[[], Net],
         *,
         parts: Mapping[str, tuple[str, ...]] | None = None,
         batch: int = 100,
@@ -196,7 +198,7 @@ class TorchModel(ABC, Generic[Network]):
                 itself plays as well, but learns alone.
         """
 
-    def draw(self, n: int, stream: Stream) -> Rows:
+    def draw(self, n: int, stream: TorchStream) -> Rows:
         """n fresh rows as tensors, of which `generate` makes a batch.
 
         A model with this method works with others of its kind at once. `losses` and `draw` are then called on one of
@@ -269,10 +271,44 @@ class TorchModel(ABC, Generic[Network]):
 
         self._trainer.take(losses, steps)
 
-    @property
-    def _next_steps(self) -> int:
-        """Gradient steps of the next call of `learn`."""
-        return self._steps if self._trainer.steps else self._warmup
+    def get_parameters(self) -> dict[str, NDArray[Any]]:
+        """The numbers that the network has learned, by which it scales rows too; without Adam's moments."""
+        frozen = {name for name, p in self.network.named_parameters() if not p.requires_grad}
+        return {
+            name: as_array(values)
+            for name, values in self.network.state_dict().items()
+            if name not in frozen and values.is_floating_point()
+        }
+
+    def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
+        """Takes over what `get_parameters` returned."""
+        own = self.network.state_dict()  # its tensors are those of the network
+        with torch.no_grad():
+            for name, values in parameters.items():
+                own[name].copy_(torch.as_tensor(np.asarray(values)))
+
+    @final
+    def state(self) -> State:
+        """Network and optimiser, and what is spent of a budget of privacy."""
+        spent = {} if self.accountant is None else {"privacy": self.accountant.state()}
+        return {**self._trainer.state(), **spent}
+
+    @final
+    def load(self, state: State) -> None:
+        """Continues exactly as the model whose `state()` this is.
+
+        Raises:
+            ArchitectureError: it had another network.
+            PrivacyError: one of the two has a budget of privacy, and the other has none.
+        """
+        if ("privacy" in state) != (self.accountant is not None):
+            there, here = ("with", "without") if self.accountant is None else ("without", "with")
+            raise PrivacyError(
+                f"the state is that of a model {there} privacy, but this one is {here}; make it as it was"
+            )
+        self._trainer.load(state)
+        if self.accountant is not None:
+            self.accountant.load(state["privacy"])
 
     @property
     def kind(self) -> Hashable:
@@ -315,101 +351,10 @@ class TorchModel(ABC, Generic[Network]):
             parts = pool.map(lambda k: _run_stacked(method, models[k : k + size], requests[k : k + size]), begins)
             return [answer for answers in parts for answer in answers]
 
-    def _learn_stacked(
-        self, models: "Sequence[TorchModel[Any]]", requests: Sequence[tuple[Sequence[Source], np.random.Generator]]
-    ) -> list[None]:
-        """Gradient steps of all models on minibatches of their own.
-
-        Only tensors of one shape can be stacked. So each step is taken for groups of players whose minibatches hold as
-        many rows over the same variables, of their own and of others.
-        """
-        steps = self._next_steps
-        streams = [torch_stream(rng, self.device) for _, rng in requests]
-        picks = [list(minibatches(sources, self.batch, steps, rng)) for sources, rng in requests]
-        batches = {id(source.batch): source.batch for sources, _ in requests for source in sources}
-        tensors = {key: to_tensors(self.space, batch, self.device) for key, batch in batches.items()}
-        stack = Stack([m.network for m in models], [m._trainer.optimizer for m in models], streams)
-        total = torch.zeros((), device=self.device)
-        for k in range(steps):
-            groups: dict[tuple[_Part, ...], list[tuple[int, list[Rows]]]] = {}
-            for player, (sources, _) in enumerate(requests):
-                parts = _parts(sources, picks[player][k], tensors)
-                groups.setdefault(tuple(parts), []).append((player, list(parts.values())))
-            for kinds, members in groups.items():
-                players, of_players = zip(*members, strict=True)
-                rows = [
-                    {name: torch.stack([one[name] for one in part]) for name in part[0]}
-                    for part in zip(*of_players, strict=True)
-                ]
-                loss = stack.compute(partial(self._loss, kinds), rows, players).sum()
-                loss.backward()  # type: ignore[no-untyped-call]
-                total += loss.detach()
-                stack.step([models[p]._trainer.rate_at(models[p]._trainer.steps + k) for p in players], players)
-        if not (bool(total.isfinite()) and stack.is_finite()):
-            raise self._trainer.lost("the loss of a player is not finite", steps)
-        stack.write()
-        for model in models:
-            model._trainer.steps += steps
-        return [None] * len(models)
-
-    def _loss(self, kinds: "Sequence[_Part]", rows: Sequence[Rows], stream: Stream) -> Tensor:
-        """The loss of one minibatch, whose rows come by kinds."""
-        minibatch = [
-            SourceRows(Source(self.space.empty(), kind.rows / self.batch, kind.own), part, kind.rows, private=False)
-            for kind, part in zip(kinds, rows, strict=True)
-        ]
-        losses = [term for each in self.losses(minibatch, stream) for term in each.sums(self.batch, self.chunk)]
-        return torch.stack(losses).sum()
-
-    def _generate_stacked(
-        self, models: "Sequence[TorchModel[Any]]", requests: Sequence[tuple[int, np.random.Generator]]
-    ) -> list[Batch]:
-        n = requests[0][0]
-        if any(asked != n for asked, _ in requests) or n == 0:
-            raise LossError("they generate different numbers of rows")
-        stack = Stack([m.network for m in models], [], [torch_stream(rng, self.device) for _, rng in requests])
-        with torch.no_grad():
-            drawn = stack.compute(lambda rows, stream: self.draw(n, stream), [])
-        return [to_batch(self.space, {name: rows[k] for name, rows in drawn.items()}) for k in range(len(models))]
-
-    def get_parameters(self) -> dict[str, NDArray[Any]]:
-        """The numbers that the network has learned, by which it scales rows too; without Adam's moments."""
-        frozen = {name for name, p in self.network.named_parameters() if not p.requires_grad}
-        return {
-            name: as_array(values)
-            for name, values in self.network.state_dict().items()
-            if name not in frozen and values.is_floating_point()
-        }
-
-    def set_parameters(self, parameters: Mapping[str, NDArray[Any]]) -> None:
-        """Takes over what `get_parameters` returned."""
-        own = self.network.state_dict()  # its tensors are those of the network
-        with torch.no_grad():
-            for name, values in parameters.items():
-                own[name].copy_(torch.as_tensor(np.asarray(values)))
-
-    @final
-    def state(self) -> State:
-        """Network and optimiser, and what is spent of a budget of privacy."""
-        spent = {} if self.accountant is None else {"privacy": self.accountant.state()}
-        return {**self._trainer.state(), **spent}
-
-    @final
-    def load(self, state: State) -> None:
-        """Continues exactly as the model whose `state()` this is.
-
-        Raises:
-            ArchitectureError: it had another network.
-            PrivacyError: one of the two has a budget of privacy, and the other has none.
-        """
-        if ("privacy" in state) != (self.accountant is not None):
-            there, here = ("with", "without") if self.accountant is None else ("without", "with")
-            raise PrivacyError(
-                f"the state is that of a model {there} privacy, but this one is {here}; make it as it was"
-            )
-        self._trainer.load(state)
-        if self.accountant is not None:
-            self.accountant.load(state["privacy"])
+    @property
+    def _next_steps(self) -> int:
+        """Gradient steps of the next call of `learn`."""
+        return self._steps if self._trainer.steps else self._warmup
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Pays for the steps before it takes them; a step that fails is not refunded."""
@@ -473,12 +418,8 @@ def whole_rows(space: Space, minibatch: Sequence[SourceRows]) -> Rows:
     Raises:
         SpaceError: rows came without a variable of the space.
     """
-    missing = {name: None for part in minibatch for name in space.names if name not in part.rows}
-    if missing:
-        raise SpaceError(
-            f"rows came without {', '.join(missing)}, which this model cannot complete; let the sender publish it, or "
-            "leave it out of the model"
-        )
+    for part in minibatch:
+        require_whole(space, part.rows)
     return joined([{name: part.rows[name] for name in space.names} for part in minibatch])
 
 
@@ -486,49 +427,6 @@ def require_label(label: str, minibatch: Sequence[SourceRows]) -> None:
     """Refuses a minibatch from which a classifier can learn nothing."""
     if not any(label in part.rows for part in minibatch):
         raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
-
-
-def _run_stacked(
-    method: str, models: Sequence[TorchModel[Any]], requests: Sequence[tuple[Any, np.random.Generator]]
-) -> list[tuple[Any] | None]:
-    """What models of one kind return, computed as one network; None for each where that fails."""
-    first, before = models[0], [rng.bit_generator.state for _, rng in requests]
-    use_threads(1)
-    first._stands_for_others = True
-    try:
-        work: Callable[..., Sequence[Any]] = first._learn_stacked if method == "learn" else first._generate_stacked
-        return [(answer,) for answer in work(models, requests)]
-    except Exception as error:  # each then works alone, and says itself what is wrong
-        for (_, rng), state in zip(requests, before, strict=True):
-            rng.bit_generator.state = state
-        if not isinstance(error, LossError | ModelError):  # a `ModelError` is that of the model that makes the rows
-            _ALONE.add(type(first))
-            _LOG.info("%s works alone: %s: %s", type(first).__name__, type(error).__name__, error)
-        return [None] * len(models)
-    finally:
-        first._stands_for_others = False
-
-
-class _Part(NamedTuple):
-    """What rows of a minibatch have in common."""
-
-    own: bool
-    names: tuple[str, ...]
-    rows: int
-
-
-def _parts(
-    sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], tensors: Mapping[int, Rows]
-) -> dict[_Part, Rows]:
-    """The picked rows, those of the player and those of its neighbours apart, and those over other variables too."""
-    groups: dict[tuple[bool, tuple[str, ...]], list[Rows]] = {}
-    for source, pick in zip(sources, picks, strict=True):
-        rows = tensors[id(source.batch)]
-        if len(pick):
-            at = torch.from_numpy(pick).to(next(iter(rows.values())).device)
-            groups.setdefault((source.own, tuple(rows)), []).append({name: v[at] for name, v in rows.items()})
-    whole = {kind: joined(parts) for kind, parts in groups.items()}
-    return {_Part(own, names, length(rows)): rows for (own, names), rows in whole.items()}
 
 
 def _choose_device(name: str) -> torch.device:
@@ -548,3 +446,109 @@ def _choose_device(name: str) -> torch.device:
             f"device is {name!r}, which cannot be used here ({reason}); expected auto, cpu or cuda"
         ) from None
     return device
+
+
+# --- many models at once ----------------------------------------------------------------------------------------------
+
+_Requests: TypeAlias = Sequence[tuple[Any, np.random.Generator]]
+"""For each model the arguments of `learn` or `generate`."""
+
+
+class _Part(NamedTuple):
+    """What rows of a minibatch have in common."""
+
+    own: bool
+    names: tuple[str, ...]
+    rows: int
+
+
+def _run_stacked(method: str, models: Sequence[TorchModel[Any]], requests: _Requests) -> list[tuple[Any] | None]:
+    """What models of one kind return, computed as one network; None for each where that fails."""
+    first, before = models[0], [rng.bit_generator.state for _, rng in requests]
+    use_threads(1)
+    first._stands_for_others = True
+    try:
+        return _learn_stacked(models, requests) if method == "learn" else _generate_stacked(models, requests)
+    except Exception as error:  # each then works alone, and says itself what is wrong
+        for (_, rng), state in zip(requests, before, strict=True):
+            rng.bit_generator.state = state
+        if not isinstance(error, LossError | ModelError):  # a `ModelError` is that of the model that makes the rows
+            _ALONE.add(type(first))
+            _LOG.info("%s works alone: %s: %s", type(first).__name__, type(error).__name__, error)
+        return [None] * len(models)
+    finally:
+        first._stands_for_others = False
+
+
+def _learn_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) -> list[tuple[Any] | None]:
+    """Gradient steps of all models on minibatches of their own.
+
+    Only tensors of one shape can be stacked. So each step is taken for groups of players whose minibatches hold as
+    many rows over the same variables, of their own and of others.
+    """
+    first, trainers = models[0], [model._trainer for model in models]
+    steps = first._next_steps
+    streams = [torch_stream(rng, first.device) for _, rng in requests]
+    picks = [list(minibatches(sources, first.batch, steps, rng)) for sources, rng in requests]
+    batches = {id(source.batch): source.batch for sources, _ in requests for source in sources}
+    tensors = {key: to_tensors(first.space, batch, first.device) for key, batch in batches.items()}
+    stack = Stack([model.network for model in models], [trainer.optimizer for trainer in trainers], streams)
+    total = torch.zeros((), device=first.device)
+    for k in range(steps):
+        groups: dict[tuple[_Part, ...], dict[int, list[Rows]]] = {}
+        for player, (sources, _) in enumerate(requests):
+            parts = _parts(sources, picks[player][k], tensors)
+            groups.setdefault(tuple(parts), {})[player] = list(parts.values())
+        for kinds, parts_of in groups.items():
+            players = list(parts_of)
+            rows = [_stacked(part) for part in zip(*parts_of.values(), strict=True)]
+            loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
+            loss.backward()  # type: ignore[no-untyped-call]
+            total += loss.detach()
+            stack.step([trainers[p].rate_at(trainers[p].steps + k) for p in players], players)
+    if not (bool(total.isfinite()) and stack.is_finite()):
+        raise first._trainer.lost("the loss of a player is not finite", steps)
+    stack.write()
+    for trainer in trainers:
+        trainer.steps += steps
+    return [(None,)] * len(models)
+
+
+def _parts(
+    sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], tensors: Mapping[int, Rows]
+) -> dict[_Part, Rows]:
+    """The picked rows, those of the player and those of its neighbours apart, and those over other variables too."""
+    groups: dict[tuple[bool, tuple[str, ...]], list[Rows]] = {}
+    for source, pick in zip(sources, picks, strict=True):
+        rows = tensors[id(source.batch)]
+        if len(pick):
+            at = torch.from_numpy(pick).to(next(iter(rows.values())).device)
+            groups.setdefault((source.own, tuple(rows)), []).append({name: v[at] for name, v in rows.items()})
+    whole = {kind: joined(parts) for kind, parts in groups.items()}
+    return {_Part(own, names, length(rows)): rows for (own, names), rows in whole.items()}
+
+
+def _stacked(groups: Sequence[Rows]) -> Rows:
+    """Rows of one shape from each player, as tensors `[players, n, …]`."""
+    return {name: torch.stack([rows[name] for rows in groups]) for name in groups[0]}
+
+
+def _loss(model: TorchModel[Any], kinds: Sequence[_Part], rows: Sequence[Rows], stream: TorchStream) -> Tensor:
+    """The loss of one minibatch, whose rows come by kinds."""
+    minibatch = [
+        SourceRows(Source(model.space.empty(), kind.rows / model.batch, kind.own), part, kind.rows, private=False)
+        for kind, part in zip(kinds, rows, strict=True)
+    ]
+    losses = [term for each in model.losses(minibatch, stream) for term in each.sums(model.batch, model.chunk)]
+    return torch.stack(losses).sum()
+
+
+def _generate_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) -> list[tuple[Any] | None]:
+    """The rows of each model; None for each unless all are asked for the same number above 0."""
+    first, n = models[0], requests[0][0]
+    if n == 0 or any(asked != n for asked, _ in requests):
+        return [None] * len(models)
+    stack = Stack([model.network for model in models], [], [torch_stream(rng, first.device) for _, rng in requests])
+    with torch.no_grad():
+        drawn = stack.compute(lambda rows, stream: first.draw(n, stream), [])
+    return [(to_batch(first.space, {name: rows[k] for name, rows in drawn.items()}),) for k in range(len(models))]

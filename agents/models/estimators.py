@@ -58,8 +58,7 @@ class _Refitted(ABC):
         Raises:
             ValueError: nothing was learned yet.
         """
-        if self._fitted is None:
-            raise not_learned("model")
+        self._require_fitted()
         return self._sample(n, rng) if n else self.space.empty()
 
     def state(self) -> State:
@@ -72,6 +71,10 @@ class _Refitted(ABC):
             self._fitted = self._training = None
         else:
             self._fit(copy.deepcopy(state["training"]), int(state["seed"]))
+
+    def _require_fitted(self) -> None:
+        if self._fitted is None:
+            raise not_learned("model")
 
     def _fit(self, training: Any, seed: int) -> None:
         self._fitted = self._fit_new(training, seed)
@@ -100,7 +103,8 @@ class EstimatorModel(_Refitted):
         self._estimator = estimator
 
     def log_density(self, batch: Batch) -> Array:
-        """log p of each row, in nats: `[n]`."""
+        """log p of each row, in nats: `[n]`. Raises `ValueError` before the first `learn`."""
+        self._require_fitted()
         density: Array = self._fitted.score_samples(to_matrix(self.space, batch))
         return density
 

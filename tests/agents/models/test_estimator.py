@@ -65,6 +65,11 @@ def test_nothing_is_generated_before_anything_was_learned() -> None:
         EstimatorModel(mixture(), PLANE).generate(3, np.random.default_rng(0))
 
 
+def test_there_is_no_density_before_anything_was_learned() -> None:
+    with pytest.raises(ValueError, match="this model has not learned yet"):
+        EstimatorModel(mixture(), PLANE).log_density(normal(PLANE, 3, 0))
+
+
 # --- what is learned and generated ---------------------------------------------------------------------------
 
 

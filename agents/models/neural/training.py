@@ -258,8 +258,6 @@ class TorchModel(ABC, Generic[Net]):
             self._learn_privately(self._private, sources, rng)
             return
         stream = torch_stream(rng, self.device)
-        if self._first is not None:
-            self._trainer.load(self._first)
         steps = self._next_steps
         if self._epochs is not None:
             steps = max(1, round(self._epochs * sum(len(s.batch) for s in sources if s.weight > 0) / self.batch))
@@ -269,7 +267,16 @@ class TorchModel(ABC, Generic[Net]):
             for each in self.losses(self._minibatch(sources, picks[k]), stream):
                 yield from each.sums(self.batch, self.chunk)
 
-        self._trainer.take(losses, steps)
+        if self._first is None:
+            self._trainer.take(losses, steps)
+            return
+        before = self._trainer.state()  # steps that fail go back to the first weights only
+        self._trainer.load(self._first)
+        try:
+            self._trainer.take(losses, steps)
+        except Exception:
+            self._trainer.load(before)
+            raise
 
     def get_parameters(self) -> dict[str, NDArray[Any]]:
         """The numbers that the network has learned, by which it scales rows too; without Adam's moments."""
@@ -354,7 +361,7 @@ class TorchModel(ABC, Generic[Net]):
     @property
     def _next_steps(self) -> int:
         """Gradient steps of the next call of `learn`."""
-        return self._steps if self._trainer.steps else self._warmup
+        return self._steps if self._trainer.steps and self._first is None else self._warmup
 
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Pays for the steps before it takes them; a step that fails is not refunded."""

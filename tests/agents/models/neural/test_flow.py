@@ -233,6 +233,15 @@ def test_a_first_call_that_fails_is_as_if_it_had_not_been() -> None:
         model.generate(1, np.random.default_rng(0))
 
 
+def test_a_model_that_learns_anew_keeps_what_it_knew_when_a_call_fails() -> None:
+    model = small(anew=True, scaling=(0.0, 1.0))
+    model.learn([Source(plane(two_heaps(100, 0)), 1.0)], np.random.default_rng(0))
+    before = repr(model.state())
+    with pytest.raises(LossError, match="the model is as it was before them"):
+        model.learn([Source(plane(np.full((10, 2), 1e30)), 1.0)], np.random.default_rng(0))
+    assert repr(model.state()) == before
+
+
 def _taught_state() -> Any:
     model = small()
     model.learn([Source(plane(two_heaps(100, 0)), 1.0)], np.random.default_rng(0))

@@ -9,11 +9,10 @@ import torch
 from torch import Tensor, nn
 
 from ....games import Space, SpaceError
-from ....games.privacy import PrivacyError
 from .pretrained import PretrainedError, loading
 from .steps import RowLosses
 from .tensors import Rows, chunk_sizes, draw_classes, is_image, joined, normal
-from .training import SourceRows, TorchModel, whole_rows
+from .training import SourceRows, TorchModel, refuse_privacy, whole_rows
 
 _EXTRA = "diffusion"
 
@@ -85,8 +84,7 @@ class DiffusionModel(TorchModel["_Denoiser"]):
             )
         self._image, self._class = images[0], classes[0] if classes else None
         self._inference_steps, self._pixels = inference_steps, (float(pixels[0]), float(pixels[1]))
-        if training.get("privacy") is not None:
-            raise PrivacyError("a diffusion model cannot learn with a budget of privacy; set privacy.epsilon to .inf")
+        refuse_privacy("a diffusion model", training.get("privacy"))
         self._scheduler, self._noise_scheduler = _schedulers(model, scheduler)
         shape = images[0].shape if len(images[0].shape) == 3 else (1, *images[0].shape)
         count = None if self._class is None else self._class.categories

@@ -17,14 +17,13 @@ from torch import Tensor, nn
 
 from ....games import Batch, Space, SpaceError
 from ....games.data.texts import decode_texts, encode_texts, load_python_texts, text_variable
-from ....games.privacy import PrivacyError
 from ....games.space import is_text
 from ....topology import require_name
 from ..protocol import Source
 from .pretrained import PretrainedError, loading, without_progress
 from .steps import MemoryLimitError, RowLosses, use_threads
 from .tensors import Rows, chunk_sizes, cut, to_float64
-from .training import SourceRows, TorchModel
+from .training import SourceRows, TorchModel, refuse_privacy
 
 _EXTRA = "language-models"
 
@@ -108,8 +107,7 @@ class LanguageModel(TorchModel[nn.Module]):
             )
         if not 0 < temperature < float("inf") or not 0 < top_p <= 1:
             raise ValueError(f"temperature is {temperature} and top_p {top_p}, expected above 0, and top_p at most 1")
-        if training.get("privacy") is not None:
-            raise PrivacyError("a language model cannot learn with a budget of privacy; set privacy.epsilon to .inf")
+        refuse_privacy("a language model", training.get("privacy"))
         if precision not in ("float32", "bfloat16"):
             raise ValueError(f"precision is {precision!r}, expected float32 or bfloat16")
         require_name("sampler", sampler, _SAMPLERS)

@@ -436,6 +436,12 @@ def require_label(label: str, minibatch: Sequence[SourceRows]) -> None:
         raise SpaceError(f"only the classifier learns, but no source holds the label {label!r}")
 
 
+def refuse_privacy(model: str, privacy: Privacy | None) -> None:
+    """Raises a `PrivacyError` for a finite budget. `model` is what the error calls the model, with its article."""
+    if privacy is not None and privacy.finite:
+        raise PrivacyError(f"{model} cannot learn with a budget of privacy; set privacy.epsilon to .inf")
+
+
 def _choose_device(name: str) -> torch.device:
     """The device of that name; `auto` takes a CUDA device where there is one, else the CPU.
 

@@ -9,7 +9,8 @@ import torch
 
 from nashgossip.agents import Source, check_model
 from nashgossip.agents.models.neural import DiffusionModel, MemoryLimitError, PretrainedError
-from nashgossip.games import Space, SpaceError, Variable
+from nashgossip.games import Privacy, Space, SpaceError, Variable
+from nashgossip.games.privacy import PrivacyError
 
 diffusers = pytest.importorskip("diffusers")
 
@@ -88,3 +89,9 @@ def test_memory_that_runs_out_names_what_to_reduce(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(model.network, "forward", exhausted)
     with pytest.raises(MemoryLimitError, match="reduce the model's option chunk"):
         model.generate(3, np.random.default_rng(0))
+
+
+def test_only_a_finite_budget_of_privacy_is_refused() -> None:
+    with pytest.raises(PrivacyError, match="a diffusion model cannot learn with a budget of privacy"):
+        DiffusionModel(Space((IMAGE,)), model=PLAIN, privacy=Privacy(epsilon=1.0))
+    assert DiffusionModel(Space((IMAGE,)), model=PLAIN, privacy=Privacy(epsilon=float("inf"))).accountant is None

@@ -10,8 +10,9 @@ from scipy.stats import chisquare
 
 from nashgossip.agents import Source, check_model
 from nashgossip.agents.models.neural import LanguageModel, MemoryLimitError, PretrainedError, train_language_model
-from nashgossip.games import Space, SpaceError, Variable
+from nashgossip.games import Privacy, Space, SpaceError, Variable
 from nashgossip.games.data.texts import decode_texts, encode_texts, text_variable
+from nashgossip.games.privacy import PrivacyError
 
 pytest.importorskip("transformers")
 
@@ -235,3 +236,9 @@ def test_parameters_in_half_precision_can_be_exchanged() -> None:
     first, second = (of_two_bytes(precision="bfloat16", seed=seed) for seed in (0, 1))
     second.set_parameters(first.get_parameters())
     assert all(map(torch.equal, first.network.parameters(), second.network.parameters()))
+
+
+def test_only_a_finite_budget_of_privacy_is_refused() -> None:
+    with pytest.raises(PrivacyError, match="a language model cannot learn with a budget of privacy"):
+        LanguageModel(over(4), model=GPT, privacy=Privacy(epsilon=1.0))
+    assert LanguageModel(over(4), model=GPT, privacy=Privacy(epsilon=float("inf"))).accountant is None

@@ -248,3 +248,20 @@ def test_other_encodings(tmp_path, name, encoding):
         "towns.net": '*Vertices 3\n1 "Köln"\n2 "Ulm"\n3 "Bünde"\n',
     }[name]
     assert list(read(tmp_path, name, text.encode(encoding))) == ["Köln", "Ulm", "Bünde"]
+
+
+@pytest.mark.parametrize(
+    ("other", "expected"),
+    [
+        ("", set()),
+        ('<edge source="b" target="c"/>', {("b", "c"), ("c", "b")}),
+        ('<edge source="a" target="b" directed="true"/>', {("a", "b")}),
+    ],
+)
+def test_a_one_way_edge_in_undirected_graphml_keeps_its_direction(tmp_path, other, expected):
+    text = (
+        '<graphml xmlns="http://graphml.graphdrawing.org/xmlns"><graph edgedefault="undirected">'
+        f'<node id="a"/><node id="b"/><node id="c"/><edge source="b" target="a" directed="true"/>{other}'
+        "</graph></graphml>"
+    )
+    assert set(hears(read(tmp_path, "net.graphml", text))) == {("b", "a"), *expected}

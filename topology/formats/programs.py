@@ -23,35 +23,34 @@ def read_graphml(where: str, data: bytes) -> FileGraph:
     """
     data = _in_utf8(data)
     drawn = b"yworks" in data and b"Arrows" in data
-    own = _OWN_WAY.search(data) is not None  # networkx refuses edges with a direction of their own
-    parsed = from_networkx(nx.read_graphml(io.BytesIO(_OWN_WAY.sub(rb"\1", data) if own else data)))
-    if not drawn and not own:
-        return parsed
-    ways = dict(_arrowheads(data, drawn=drawn))
-    if all(way == (False, True) for way in ways.values()):
-        return parsed
+    if not drawn and not _OWN_WAY.search(data):
+        return from_networkx(nx.read_graphml(io.BytesIO(data)))
+    root = ElementTree.fromstring(data)
+    graph, edges = next(_tagged(root.iter(), "graph")), list(_tagged(root.iter(), "edge"))
+    heads = {(edge.get("source"), edge.get("target")): _arrowheads(graph, edge, drawn=drawn) for edge in edges}
+    # networkx refuses edges with a direction of their own, and in an undirected graph forgets which end is the source
+    for edge in edges:
+        edge.attrib.pop("directed", None)
+    if any(at_source != at_target for at_source, at_target in heads.values()):
+        graph.set("edgedefault", "directed")
+    parsed = from_networkx(nx.read_graphml(io.BytesIO(ElementTree.tostring(root))))
     for k, (j, i, attrs, _) in enumerate(parsed.edges):
-        at_source, at_target = ways.get((j, i)) or ways.get((i, j)) or (False, True)
+        at_source, at_target = heads.get((j, i)) or heads.get((i, j)) or (False, True)
         parsed.edges[k] = (i, j, attrs, False) if at_source and not at_target else (j, i, attrs, at_source == at_target)
-    if drawn:
+    if drawn and set(heads.values()) - {(False, True)}:
         parsed.notes.append("lines without an arrowhead go both ways")
     return parsed
 
 
-_OWN_WAY = re.compile(rb"""(<edge\b[^>]*?)\sdirected\s*=\s*["'](?:true|false)["']""")
+_OWN_WAY = re.compile(rb"""<edge\b[^>]*?\sdirected\s*=\s*["'](?:true|false)["']""")
 
 
-def _arrowheads(data: bytes, *, drawn: bool) -> Iterable[tuple[tuple[str, str], tuple[bool, bool]]]:
-    """The ends of each edge, and whether there is an arrowhead at the first and at the second."""
-    root = ElementTree.fromstring(data)
-    graph = next(_tagged(root.iter(), "graph"))
-    for edge in _tagged(root.iter(), "edge"):
-        arrows = next(_tagged(edge.iter(), "Arrows"), None) if drawn else None
-        one_way = edge.get("directed", str(graph.get("edgedefault") == "directed")).lower() == "true"
-        heads = (False, one_way)
-        if arrows is not None:
-            heads = (arrows.get("source", "none") != "none", arrows.get("target", "none") != "none")
-        yield (edge.get("source", ""), edge.get("target", "")), heads
+def _arrowheads(graph: ElementTree.Element, edge: ElementTree.Element, *, drawn: bool) -> tuple[bool, bool]:
+    """Whether an edge has an arrowhead at its source, and at its target."""
+    arrows = next(_tagged(edge.iter(), "Arrows"), None) if drawn else None
+    if arrows is not None:
+        return arrows.get("source", "none") != "none", arrows.get("target", "none") != "none"
+    return False, edge.get("directed", str(graph.get("edgedefault") == "directed")).lower() == "true"
 
 
 def _tagged(elements: Iterable[ElementTree.Element], tag: str) -> Iterator[ElementTree.Element]:

@@ -94,3 +94,10 @@ def test_a_player_without_neighbours_plays_alone_if_asked_to(tmp_path: Path) -> 
         assert H.edges["a", "b"]["alpha"] > 0
     explicit = attach_alpha(G, scheme="explicit", alpha={("a", "b"): 1.0, ("b", "a"): 1.0}, isolated="alone")
     assert explicit.edges["c", "c"]["alpha"] == 1.0
+
+
+@pytest.mark.parametrize("comment", ['\n# a 5" disk', '\n% a 5" disk', ' # a 5" disk'])
+@pytest.mark.parametrize("mark", [" ", ","])
+def test_a_quotation_mark_in_a_comment_hides_no_edge(tmp_path: Path, mark: str, comment: str) -> None:
+    text = f"1{mark}2\n2{mark}3{comment}\n3{mark}4\n"
+    assert list(read(tmp_path, text, "net.txt").edges) == [(1, 2), (2, 3), (3, 4)]

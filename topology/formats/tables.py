@@ -79,10 +79,13 @@ def _lines(text: str) -> list[tuple[int, str]]:
     for k, line in enumerate(re.split(r"\r\n|\r|\n", text), 1):
         if in_quotes:  # a quoted cell runs on from the line before
             lines[-1] = (lines[-1][0], f"{lines[-1][1]} {line.strip(' ')}")
-        else:
+            in_quotes = line.count('"') % 2 == 0
+        elif not line.lstrip().startswith(("#", "%")):
+            in_quotes = line.count('"') % 2 == 1
+            if in_quotes and (before := _COMMENT.split(line)[0]).count('"') % 2 == 0:
+                line, in_quotes = before, False  # a quotation mark in the comment at its end opens no cell
             lines.append((k, line.strip(" ")))
-        in_quotes ^= line.count('"') % 2 == 1
-    return [(k, line) for k, line in lines if line.strip("\t;,| \"'") and line.lstrip()[0] not in "#%"]
+    return [(k, line) for k, line in lines if line.strip("\t;,| \"'")]
 
 
 def _with_attributes(where: str, lines: Sequence[tuple[int, str]]) -> FileGraph:

@@ -6,6 +6,7 @@ import os
 import zlib
 from collections import Counter
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from numbers import Integral, Real
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -132,7 +133,8 @@ def write_graph(G: AnyGraph, path: str | os.PathLike[str] | BinaryIO) -> None:
     except OSError as reason:
         raise GraphFileError(f"cannot write {where}: {reason.strerror}; check that its folder exists") from reason
     finally:
-        draft.unlink(missing_ok=True)
+        with suppress(OSError):  # there is no draft once it is renamed, nor where it could not be made
+            draft.unlink()
 
 
 _IDS = "players"

@@ -175,3 +175,9 @@ def test_a_failed_write_leaves_the_old_file(tmp_path):
 def test_a_suffix_may_have_capital_letters(tmp_path):
     (tmp_path / "NET.CSV.GZ").write_bytes(gzip.compress(b"from,to\na,b\nb,c\n"))
     assert set(read_graph(tmp_path / "NET.CSV.GZ")) == {"a", "b", "c"}
+
+
+def test_a_file_in_the_place_of_the_folder_is_a_graph_file_error(tmp_path):
+    (tmp_path / "notes").write_text("no folder")
+    with pytest.raises(GraphFileError, match="check that its folder exists"):
+        write_graph(nx.path_graph(2), tmp_path / "notes" / "g.graphml")

@@ -5,7 +5,7 @@ from typing import Literal, TypeAlias, overload
 
 import networkx as nx
 import numpy as np
-from numpy.typing import ArrayLike
+from numpy.typing import ArrayLike, NDArray
 from scipy import sparse as sp
 from scipy.sparse import csgraph
 from scipy.sparse import linalg as sla
@@ -32,12 +32,16 @@ _DENSE_SPECTRUM = 400
 """Players up to which LAPACK finds ρ where the power method is slow."""
 
 _SWEEPS = 1000
+"""Of an iteration for ρ, at most."""
 
 _WHOLE = 5000
 """Players up to which the whole of B is made."""
 
 _ROWS = 512
 """Rows of B, or of distances, that are held at a time."""
+
+
+# --- A, W and D -------------------------------------------------------------------------------------------------------
 
 
 @overload
@@ -95,7 +99,7 @@ def listening_matrix(G: DiGraph, *, sparse: bool = False) -> "Array | SparseMatr
            [0.75, 0.  ]])
     """
     if sparse:
-        return sparse_listening(edge_arrays(G))
+        return _sparse_listening(edge_arrays(G))
     W = mixing_matrix(G)
     np.fill_diagonal(W, 0.0)
     return W
@@ -115,7 +119,7 @@ def self_weights(G: DiGraph) -> Array:
     return edge_arrays(G).self_weights
 
 
-def sparse_listening(edges: EdgeArrays) -> SparseMatrix:
+def _sparse_listening(edges: EdgeArrays) -> SparseMatrix:
     """W as a `csr_array`, `[N, N]`, without stored zeros."""
     kept = (edges.listener != edges.speaker) & (edges.alpha > 0)
     return _csr(EdgeArrays(edges.listener[kept], edges.speaker[kept], edges.alpha[kept], edges.n_players))
@@ -124,6 +128,176 @@ def sparse_listening(edges: EdgeArrays) -> SparseMatrix:
 def _csr(edges: EdgeArrays) -> SparseMatrix:
     shape = (edges.n_players, edges.n_players)
     return sp.coo_array((edges.alpha, (edges.listener, edges.speaker)), shape=shape).tocsr()
+
+
+# --- whose data ends up in whose model --------------------------------------------------------------------------------
+
+
+def influence(
+    G: DiGraph, *, listeners: Iterable[Hashable] | None = None, sources: Iterable[Hashable] | None = None
+) -> Array:
+    """B = (I − W)⁻¹ D: B_ij is the share of the data of player j in the equilibrium model of player i.
+
+    B ≥ 0 and its rows sum to 1. Three readings: from i walk to j with probability α_ij and stop at the own
+    data of where you are with probability α_ii, then B_ij is the probability of stopping at j; with uniform
+    α_ii = a row i is the personalised PageRank of i with damping 1 − a; and B maps the first to the last
+    opinions of Friedkin and Johnsen's model with stubbornness α_ii.
+
+    Arguments:
+        G: graph of players that `validate` accepts.
+        listeners: players whose rows are wanted, all by default.
+        sources: players whose columns are wanted, all by default. One row or column of a large network costs
+            about as much as building its matrix.
+
+    Returns:
+        `[N, N]` in the order of `list(G)`, or the rows and columns asked for, in the order asked for.
+
+    Raises:
+        GraphError and its kin: as `validate`; a player asked for is not in G; all of B asked for N > 5000.
+
+    Source: Friedkin & Johnsen, *Social influence and opinions*, 1990; Page et al., *The PageRank citation
+    ranking*, 1999.
+
+    >>> import networkx as nx
+    >>> from nashgossip.topology import attach_alpha
+    >>> influence(attach_alpha(nx.path_graph(2), self_weight=0.5)).round(3)
+    array([[0.667, 0.333],
+           [0.333, 0.667]])
+    """
+    validate(G)
+    edges = edge_arrays(G)
+    W, d = _sparse_listening(edges), edges.self_weights
+    n = edges.n_players
+    rows = None if listeners is None else positions(G, listeners)
+    columns = None if sources is None else positions(G, sources)
+    if rows is None and columns is None and n > _WHOLE:
+        raise GraphError(
+            f"the influence matrix of {n} players takes {8 * n * n / 1e9:.1f} GB, expected at most {_WHOLE} "
+            "players; pass listeners= or sources=, or use topology.blend"
+        )
+    if rows is not None and (columns is None or len(rows) <= len(columns)):
+        B = solve_listening(W, _unit(n, rows), transpose=True).T * d
+        return B if columns is None else B[:, columns]
+    wanted = np.arange(n) if columns is None else columns
+    B = solve_listening(W, _unit(n, wanted) * d[wanted])
+    return B if rows is None else B[rows]
+
+
+def blend(G: DiGraph, values: ArrayLike) -> Array:
+    """B · values without forming B: each player's equilibrium mixture of the private values of all.
+
+    With values = μ̂, private mean parameters, it is the equilibrium μ* = (I − W)⁻¹ D μ̂; with private class
+    histograms, the histograms that the players of a rich model come to generate.
+
+    Arguments:
+        G: graph of players that `validate` accepts.
+        values: `[N]` or `[N, d]`, finite, players in the order of `list(G)`.
+
+    Returns:
+        The shape of `values`.
+
+    Raises:
+        GraphError and its kin: as `validate`; `values` is not finite or not one row a player.
+
+    >>> import networkx as nx
+    >>> from nashgossip.topology import attach_alpha
+    >>> blend(attach_alpha(nx.path_graph(2), self_weight=0.5), [0.0, 3.0]).round(3)
+    array([1., 2.])
+    """
+    validate(G)
+    edges = edge_arrays(G)
+    given = np.asarray(values, dtype=float)
+    finite = np.isfinite(given).all()
+    if given.ndim not in (1, 2) or given.shape[0] != edges.n_players or not finite:
+        raise GraphError(
+            f"values have shape {given.shape}{'' if finite else ' and are not all finite'}, expected finite "
+            f"[{edges.n_players}] or [{edges.n_players}, d], one row a player in the order of list(G)"
+        )
+    table = given.reshape(edges.n_players, -1)
+    return solve_listening(_sparse_listening(edges), table * edges.self_weights[:, None]).reshape(given.shape)
+
+
+def _unit(n: int, where: NDArray[np.intp]) -> Array:
+    """Columns of the identity matrix: `[n, len(where)]`."""
+    unit = np.zeros((n, len(where)))
+    unit[where, np.arange(len(where))] = 1.0
+    return unit
+
+
+def effective_sources(B: "DiGraph | ArrayLike") -> Array:
+    """The effective number of players whose data is in each model: exp(−Σ_j B_ij log B_ij).
+
+    1 for a player that follows one data set alone, N for one that blends all of them evenly.
+
+    Arguments:
+        B: rows of an influence matrix, `[k, N]`, or the graph of players itself; of a graph no more than 512
+            rows of B are held at a time.
+
+    Returns:
+        `[k]`, or `[N]` in the order of `list(G)`.
+
+    Raises:
+        GraphError and its kin: as `validate`; or rows that are not distributions over players.
+
+    Source: Hill, *Diversity and evenness: a unifying notation and its consequences*, 1973 (order 1).
+
+    >>> effective_sources([[0.5, 0.5], [1.0, 0.0]]).round(12)
+    array([2., 1.])
+    """
+    if isinstance(B, nx.Graph):
+        players = list(B)
+        starts = range(0, len(players), _ROWS) or range(1)
+        parts = (influence(B, listeners=players[k : k + _ROWS]) for k in starts)
+        return np.concatenate([_exp_entropy(part) for part in parts])
+    rows = np.asarray(B, dtype=float)
+    if rows.ndim != 2 or not ((rows >= 0).all() and np.allclose(rows.sum(axis=1), 1, rtol=0, atol=1e-6)):
+        raise GraphError(
+            f"expected rows of an influence matrix, [k, N], each >= 0 with sum 1, got shape {rows.shape}"
+            f"{'' if rows.ndim != 2 else ' with other rows'}; pass topology.influence(G)"
+        )
+    return _exp_entropy(rows)
+
+
+def _exp_entropy(rows: Array) -> Array:
+    logs = np.log(rows, out=np.zeros_like(rows), where=rows > 0)
+    result: Array = np.exp(-(rows * logs).sum(axis=1))
+    return result
+
+
+def homogenisation(G: DiGraph, means: ArrayLike) -> float:
+    """How far apart the players still are at equilibrium: the mean Euclidean distance of two of them.
+
+    Σ_{i<k} ‖μ*_i − μ*_k‖ / (N (N − 1) / 2), μ* = B μ̂. 0 if all end alike, or for a single player. Compare it
+    with the same figure of μ̂ itself. Takes O(N² d) time and O(N) memory.
+
+    Arguments:
+        G: graph of players that `validate` accepts.
+        means: `[N]` or `[N, d]`, private mean parameters μ̂ in the order of `list(G)`.
+
+    Returns:
+        The mean distance, in the unit of `means`.
+
+    Raises:
+        GraphError and its kin: as `blend`.
+
+    >>> import networkx as nx
+    >>> from nashgossip.topology import attach_alpha
+    >>> round(homogenisation(attach_alpha(nx.path_graph(2), self_weight=0.5), [0.0, 3.0]), 12)
+    1.0
+    """
+    models = blend(G, means)
+    n = len(models)
+    if n == 1:
+        return 0.0
+    points = models.reshape(n, -1)
+    total = 0.0
+    for k in range(0, n, _ROWS):
+        block = points[k : k + _ROWS]
+        total += float(pdist(block).sum()) + float(cdist(block, points[k + _ROWS :]).sum())
+    return total / (n * (n - 1) / 2)
+
+
+# --- solving (I − W) X = R --------------------------------------------------------------------------------------------
 
 
 def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> Array:
@@ -159,7 +333,7 @@ def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> 
         if steps <= _FEW_STEPS:
             for k in range(0, rhs.shape[1], _COLUMNS):
                 part = slice(k, k + _COLUMNS)
-                X[:, part] = _fixed_point(M, rhs[:, part], int(40 * steps), target[part], transpose)
+                X[:, part] = _iterated(M, rhs[:, part], int(40 * steps), target[part], transpose)
         else:
             for k in range(rhs.shape[1]):
                 X[:, k] = _krylov(M, rhs[:, k])
@@ -182,7 +356,7 @@ def _longest_walk(W: SparseMatrix) -> float | None:
     return float(h.max()) / least if least >= 0.5 and (h >= 0).all() else None
 
 
-def _fixed_point(M: SparseMatrix, R: Array, sweeps: int, target: Array, transpose: bool) -> Array:
+def _iterated(M: SparseMatrix, R: Array, sweeps: int, target: Array, transpose: bool) -> Array:
     X = R
     for _ in range(sweeps):
         X, previous = M @ X + R, X
@@ -218,6 +392,9 @@ def _clipped_like(rhs: Array, X: Array) -> Array:
     return np.maximum(X, 0.0) if (rhs >= 0).all() else X
 
 
+# --- the slowest mode: ρ(W) and its eigenvector -----------------------------------------------------------------------
+
+
 @takes_old(G="network")
 def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
     """ρ(W), the largest modulus of an eigenvalue of the listening matrix W = A − D.
@@ -246,7 +423,7 @@ def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
     >>> round(spectral_radius(attach_alpha(nx.star_graph(5), self_weight=0.3)), 12)
     0.7
     """
-    W = network if sp.issparse(network) else sparse_listening(edge_arrays(network))
+    W = network if sp.issparse(network) else _sparse_listening(edge_arrays(network))
     low, high = _bounds(W, np.ones(W.shape[0]))
     if high - low <= 1e-14:
         return float(high)
@@ -297,6 +474,7 @@ def _noda(W: SparseMatrix, x: Array) -> float:
 
 
 def _bounds(W: SparseMatrix, x: Array) -> tuple[float, float]:
+    """The Collatz-Wielandt bounds on ρ that an x > 0 gives."""
     ratios = np.asarray(W @ x) / x
     return float(ratios.min()), float(ratios.max())
 
@@ -341,166 +519,3 @@ def left_eigenvector(W: "Array | SparseMatrix", rho: float) -> Array | None:
         v = image + v / 2
         v /= np.linalg.norm(v)
     return None
-
-
-def influence(
-    G: DiGraph, *, listeners: Iterable[Hashable] | None = None, sources: Iterable[Hashable] | None = None
-) -> Array:
-    """B = (I − W)⁻¹ D: B_ij is the share of the data of player j in the equilibrium model of player i.
-
-    B ≥ 0 and its rows sum to 1. Three readings: from i walk to j with probability α_ij and stop at the own
-    data of where you are with probability α_ii, then B_ij is the probability of stopping at j; with uniform
-    α_ii = a row i is the personalised PageRank of i with damping 1 − a; and B maps the first to the last
-    opinions of Friedkin and Johnsen's model with stubbornness α_ii.
-
-    Arguments:
-        G: graph of players that `validate` accepts.
-        listeners: players whose rows are wanted, all by default.
-        sources: players whose columns are wanted, all by default. One row or column of a large network costs
-            about as much as building its matrix.
-
-    Returns:
-        `[N, N]` in the order of `list(G)`, or the rows and columns asked for, in the order asked for.
-
-    Raises:
-        GraphError and its kin: as `validate`; a player asked for is not in G; all of B asked for N > 5000.
-
-    Source: Friedkin & Johnsen, *Social influence and opinions*, 1990; Page et al., *The PageRank citation
-    ranking*, 1999.
-
-    >>> import networkx as nx
-    >>> from nashgossip.topology import attach_alpha
-    >>> influence(attach_alpha(nx.path_graph(2), self_weight=0.5)).round(3)
-    array([[0.667, 0.333],
-           [0.333, 0.667]])
-    """
-    validate(G)
-    edges = edge_arrays(G)
-    W, d = sparse_listening(edges), edges.self_weights
-    n = edges.n_players
-    rows = None if listeners is None else positions(G, listeners)
-    columns = None if sources is None else positions(G, sources)
-    if rows is None and columns is None and n > _WHOLE:
-        raise GraphError(
-            f"the influence matrix of {n} players takes {8 * n * n / 1e9:.1f} GB, expected at most {_WHOLE} "
-            "players; pass listeners= or sources=, or use topology.blend"
-        )
-    if rows is not None and (columns is None or len(rows) <= len(columns)):
-        B = solve_listening(W, _unit(n, rows), transpose=True).T * d
-        return B if columns is None else B[:, columns]
-    wanted = np.arange(n) if columns is None else columns
-    B = solve_listening(W, _unit(n, wanted) * d[wanted])
-    return B if rows is None else B[rows]
-
-
-def blend(G: DiGraph, values: ArrayLike) -> Array:
-    """B · values without forming B: each player's equilibrium mixture of the private values of all.
-
-    With values = μ̂, private mean parameters, it is the equilibrium μ* = (I − W)⁻¹ D μ̂; with private class
-    histograms, the histograms that the players of a rich model come to generate.
-
-    Arguments:
-        G: graph of players that `validate` accepts.
-        values: `[N]` or `[N, d]`, finite, players in the order of `list(G)`.
-
-    Returns:
-        The shape of `values`.
-
-    Raises:
-        GraphError and its kin: as `validate`; `values` is not finite or not one row a player.
-
-    >>> import networkx as nx
-    >>> from nashgossip.topology import attach_alpha
-    >>> blend(attach_alpha(nx.path_graph(2), self_weight=0.5), [0.0, 3.0]).round(3)
-    array([1., 2.])
-    """
-    validate(G)
-    edges = edge_arrays(G)
-    given = np.asarray(values, dtype=float)
-    finite = np.isfinite(given).all()
-    if given.ndim not in (1, 2) or given.shape[0] != edges.n_players or not finite:
-        raise GraphError(
-            f"values have shape {given.shape}{'' if finite else ' and are not all finite'}, expected finite "
-            f"[{edges.n_players}] or [{edges.n_players}, d], one row a player in the order of list(G)"
-        )
-    table = given.reshape(edges.n_players, -1)
-    return solve_listening(sparse_listening(edges), table * edges.self_weights[:, None]).reshape(given.shape)
-
-
-def _unit(n: int, where: "np.ndarray[tuple[int, ...], np.dtype[np.intp]]") -> Array:
-    unit = np.zeros((n, len(where)))
-    unit[where, np.arange(len(where))] = 1.0
-    return unit
-
-
-def effective_sources(B: "DiGraph | ArrayLike") -> Array:
-    """The effective number of players whose data is in each model: exp(−Σ_j B_ij log B_ij).
-
-    1 for a player that follows one data set alone, N for one that blends all of them evenly.
-
-    Arguments:
-        B: rows of an influence matrix, `[k, N]`, or the graph of players itself; of a graph no more than 512
-            rows of B are held at a time.
-
-    Returns:
-        `[k]`, or `[N]` in the order of `list(G)`.
-
-    Raises:
-        GraphError and its kin: as `validate`; or rows that are not distributions over players.
-
-    Source: Hill, *Diversity and evenness: a unifying notation and its consequences*, 1973 (order 1).
-
-    >>> effective_sources([[0.5, 0.5], [1.0, 0.0]]).round(12)
-    array([2., 1.])
-    """
-    if isinstance(B, nx.Graph):
-        players = list(B)
-        starts = range(0, len(players), _ROWS) or range(1)
-        parts = (influence(B, listeners=players[k : k + _ROWS]) for k in starts)
-        return np.concatenate([_exp_entropy(part) for part in parts])
-    rows = np.asarray(B, dtype=float)
-    if rows.ndim != 2 or not ((rows >= 0).all() and np.allclose(rows.sum(axis=1), 1, rtol=0, atol=1e-6)):
-        raise GraphError(
-            f"expected rows of an influence matrix, [k, N], each >= 0 with sum 1, got shape {rows.shape}"
-            f"{'' if rows.ndim != 2 else ' with other rows'}; pass topology.influence(G)"
-        )
-    return _exp_entropy(rows)
-
-
-def homogenisation(G: DiGraph, means: ArrayLike) -> float:
-    """How far apart the players still are at equilibrium: the mean Euclidean distance of two of them.
-
-    Σ_{i<k} ‖μ*_i − μ*_k‖ / (N (N − 1) / 2), μ* = B μ̂. 0 if all end alike, or for a single player. Compare it
-    with the same figure of μ̂ itself. Takes O(N² d) time and O(N) memory.
-
-    Arguments:
-        G: graph of players that `validate` accepts.
-        means: `[N]` or `[N, d]`, private mean parameters μ̂ in the order of `list(G)`.
-
-    Returns:
-        The mean distance, in the unit of `means`.
-
-    Raises:
-        GraphError and its kin: as `blend`.
-
-    >>> import networkx as nx
-    >>> from nashgossip.topology import attach_alpha
-    >>> round(homogenisation(attach_alpha(nx.path_graph(2), self_weight=0.5), [0.0, 3.0]), 12)
-    1.0
-    """
-    models = blend(G, means)
-    n = len(models)
-    if n == 1:
-        return 0.0
-    points = models.reshape(n, -1)
-    total = 0.0
-    for k in range(0, n, _ROWS):
-        block = points[k : k + _ROWS]
-        total += float(pdist(block).sum()) + float(cdist(block, points[k + _ROWS :]).sum())
-    return total / (n * (n - 1) / 2)
-
-
-def _exp_entropy(rows: Array) -> Array:
-    logs = np.log(rows, out=np.zeros_like(rows), where=rows > 0)
-    result: Array = np.exp(-(rows * logs).sum(axis=1))
-    return result

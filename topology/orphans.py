@@ -4,18 +4,15 @@ An *orphaned* set of players hears no outsider, and none of them has real data. 
 ever fewer of their first rows, until one is left. docs/theory.md has the proof.
 """
 
-from collections import deque
-from collections.abc import Hashable, Iterable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Hashable
 from dataclasses import dataclass
 from math import gcd
-from typing import Any, Literal
+from typing import Literal
 
-import numpy as np
-from numpy.typing import NDArray
-from scipy.sparse import csgraph
+import networkx as nx
 
-from .graph import DiGraph, edge_arrays
-from .matrices import sparse_listening
+from .graph import DiGraph, edge_arrays, reached_by_data
 
 
 @dataclass(frozen=True)
@@ -63,86 +60,50 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
     (((1, 2),), (1, 2, 3), (1, 2), 1, (0, 1), 3)
     """
     edges, players = edge_arrays(G), list(G)
-    hears, has_data = sparse_listening(edges), edges.self_weights > 0
-    _, group = csgraph.connected_components(hears, directed=True, connection="strong")
-    listener, speaker = hears.nonzero()
-    closed = np.ones(group.max() + 1, bool)
-    closed[group[listener[group[listener] != group[speaker]]]] = False
-    closed[group[has_data]] = False
-    order = np.argsort(group, kind="stable")
-    members = np.split(order, np.flatnonzero(np.diff(group[order])) + 1)
-    orphans = sorted((own.tolist() for own in members if closed[group[own[0]]]), key=min)
-    if not orphans:
+    has_data, reached = edges.self_weights > 0, reached_by_data(edges)
+    if reached.all():
         return Fates()
-    heard_by = hears.T.tocsr()
-    # a player hears one orphaned set alone exactly if the first and the last set that reach it are the same
-    first = _reached(heard_by, list(enumerate(orphans)))
-    last = _reached(heard_by, list(enumerate(orphans))[::-1])
-    without_data = _reached(heard_by, [(0, np.flatnonzero(has_data).tolist())]) < 0
-    uniform = _uniform_players(hears, heard_by, orphans, np.flatnonzero(without_data).tolist(), clock)
-    only = np.bincount(first[(first == last) & (first >= 0)], minlength=len(orphans))
-    best = int(only.argmax())
-    listeners = np.diff(heard_by.indptr)
-    helper = max(orphans[best], key=lambda k: (listeners[k], -k))
-    sound = np.flatnonzero((first < 0) & has_data)
+    carries = (edges.listener != edges.speaker) & (edges.alpha > 0)
+    hears: DiGraph = nx.empty_graph(len(players), nx.DiGraph)  # from listener to speaker, both by position
+    hears.add_edges_from(zip(edges.listener[carries].tolist(), edges.speaker[carries].tolist(), strict=True))
+    orphans = sorted(sorted(members) for members in nx.attracting_components(hears) if not reached[min(members)])
+    ones = [1] * len(orphans)
+    periods = [_period(hears, members[0]) for members in orphans] if clock == "rounds" else ones
+    sets_heard = _lines_heard(hears, orphans, ones)  # with one line each, lines stand for the orphaned sets
+    lines_heard = sets_heard if periods == ones else _lines_heard(hears, orphans, periods)
+    # real data in an orphaned set saves the players that hear no other such set
+    saved = Counter(number for lines in sets_heard.values() if len(lines) == 1 for number, _ in lines)
+    best = max(range(len(orphans)), key=lambda number: saved[number])
+    helper = max(orphans[best], key=lambda k: len(hears.pred[k]))
+    sound = [k for k in hears if has_data[k] and k not in sets_heard]
     return Fates(
-        orphans=tuple(tuple(players[k] for k in own) for own in orphans),
-        drifting=tuple(players[k] for k in np.flatnonzero(first >= 0)),
-        uniform=tuple(players[k] for k in uniform),
+        orphans=tuple(tuple(players[k] for k in members) for members in orphans),
+        drifting=tuple(players[k] for k in sorted(sets_heard)),
+        uniform=tuple(players[k] for k in sorted(lines_heard) if len(lines_heard[k]) == 1 and not reached[k]),
         helper=players[helper],
-        edge=(players[sound[0]], players[helper]) if len(sound) else None,
-        saved=int(only[best]),
+        edge=(players[sound[0]], players[helper]) if sound else None,
+        saved=saved[best],
     )
 
 
-def _columns(matrix: Any, row: int) -> Any:
-    """The columns in which a row of a `csr_array` has entries."""
-    return matrix.indices[matrix.indptr[row] : matrix.indptr[row + 1]]
+def _period(hears: DiGraph, member: int) -> int:
+    """The period of a member's orphaned set: the gcd of its cycle lengths, and so of depth differences along edges."""
+    depth = nx.single_source_shortest_path_length(hears, member)
+    return gcd(*(depth[i] + 1 - depth[j] for i in depth for j in hears.succ[i])) or 1
 
 
-def _reached(heard_by: Any, groups: Iterable[tuple[int, Sequence[int]]]) -> NDArray[np.int64]:
-    """The first of some groups from which a message comes to each player, at any remove: `[N]`, -1 for none."""
-    origin = np.full(heard_by.shape[0], -1)
-    for number, members in groups:
-        waiting = deque(k for k in members if origin[k] < 0)
-        origin[list(waiting)] = number
-        while waiting:
-            speaker = waiting.popleft()
-            new = _columns(heard_by, speaker)
-            new = new[origin[new] < 0]
-            origin[new] = number
-            waiting.extend(new.tolist())
-    return origin
+def _lines_heard(hears: DiGraph, orphans: list[list[int]], periods: list[int]) -> dict[int, set[tuple[int, int]]]:
+    """Drifting player → the lines of descent that it hears; at most two, which is enough to tell one from several.
 
-
-def _uniform_players(hears: Any, heard_by: Any, orphans: list[list[int]], among: list[int], clock: str) -> list[int]:
-    """The players that hear a single line of descent, `among` those that no real data reaches.
-
-    A line is a number of an orphaned set and a turn, which goes on by one with each player that hands it on.
+    A line is the number of an orphaned set and a turn, which goes on by one with each player that hands it on.
     """
-    periods = [1] * len(orphans)
-    lines: dict[int, set[tuple[int, int]]] = {k: set() for k in among}
-    for number, members in enumerate(orphans):
-        depth = {members[0]: 0}
-        waiting = deque(depth)
-        while waiting:
-            speaker = waiting.popleft()
-            for k in _columns(heard_by, speaker).tolist():
-                if k not in depth and k in lines:
-                    depth[k] = depth[speaker] + 1
-                    waiting.append(k)
-        if clock == "rounds":
-            # the period is the gcd of all cycle lengths, and so of the depth differences along the edges
-            heard = ((i, j) for i in members for j in _columns(hears, i).tolist())
-            periods[number] = gcd(*(depth[j] + 1 - depth[i] for i, j in heard)) or 1
-        for k in members:
-            lines[k] = {(number, depth[k] % periods[number])}
-    waiting = deque(k for members in orphans for k in members)
+    waiting = [(members[0], number, 0) for number, members in enumerate(orphans)]
+    lines = defaultdict(set, {player: {(number, turn)} for player, number, turn in waiting})
     while waiting:
-        speaker = waiting.popleft()
-        passed_on = {(number, (turn + 1) % periods[number]) for number, turn in lines[speaker]}
-        for k in _columns(heard_by, speaker).tolist():
-            if k in lines and not passed_on <= lines[k]:
-                lines[k] |= passed_on
-                waiting.append(k)
-    return [k for k in among if len(lines[k]) == 1]
+        speaker, number, turn = waiting.pop()
+        line = number, (turn + 1) % periods[number]
+        for listener in hears.pred[speaker]:
+            if len(lines[listener]) < 2 and line not in lines[listener]:
+                lines[listener].add(line)
+                waiting.append((listener, *line))
+    return lines

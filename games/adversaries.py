@@ -9,7 +9,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import require_name
-from .space import Batch, Space, Variable
+from .space import Batch, Space, Variable, require_count
+
+# --- attacks: what a hostile player says ------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -150,7 +152,8 @@ class Flooder:
     rows: int = 1
 
     def __post_init__(self) -> None:
-        _require_whole("flooder", messages=self.messages, rows=self.rows)
+        require_count("`messages` of a flooder is", self.messages, error=AttackError)
+        require_count("`rows` of a flooder is", self.rows, error=AttackError)
 
     def __call__(self, occasion: Occasion) -> Speech:
         """Many messages, or long ones."""
@@ -168,17 +171,11 @@ class Mute:
     after: int = 0
 
     def __post_init__(self) -> None:
-        _require_whole("mute", least=0, after=self.after)
+        require_count("`after` of a mute is", self.after, least=0, error=AttackError)
 
     def __call__(self, occasion: Occasion) -> Speech | None:
         """Nothing, once it is silent."""
         return occasion.honest() if occasion.move < self.after else None
-
-
-def _require_whole(attack: str, least: int = 1, **settings: Any) -> None:
-    for name, value in settings.items():
-        if not isinstance(value, int) or isinstance(value, bool) or value < least:
-            raise AttackError(f"`{name}` of a {attack} is {value!r}, expected a whole number of at least {least}")
 
 
 _LAST = 2**63 - 1
@@ -213,6 +210,9 @@ ATTACKS: Mapping[str, Callable[..., Attack]] = {
     "poisoner": Poisoner,
 }
 """What makes an attack from its options, by the names that experiment files use."""
+
+
+# --- defences: how a listener weighs whole messages -------------------------------------------------------------------
 
 
 class DefenceError(ValueError):
@@ -286,8 +286,7 @@ class Defence:
     def __post_init__(self) -> None:
         if self.clip is not None and not 0 < self.clip <= 1:
             raise DefenceError(f"clip is {self.clip}, expected a share above 0 and at most 1")
-        if not isinstance(self.rows, int) or self.rows < 2:
-            raise DefenceError(f"rows of a defence are {self.rows}, expected a whole number of at least 2")
+        require_count("rows of a defence are", self.rows, least=2, error=DefenceError)
 
     @property
     def compares(self) -> bool:
@@ -324,6 +323,9 @@ def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float
         cut[free] += given
         excess -= float(given.sum())
     return 0.0, cut
+
+
+# --- verifiers: which rows of a message a listener keeps --------------------------------------------------------------
 
 
 class Score(Protocol):

@@ -11,7 +11,7 @@ import numpy as np
 from .. import topology
 from .adversaries import FreeRider, Poisoner
 from .families.base import Array, BoundaryError, ExponentialFamily
-from .player_spec import GameError, Gossip, Memory, ModelTraits, PlayerSpec, Tabulated
+from .player_spec import GameError, Gossip, Memory, ModelTraits, PlayerSpec, Tabulated, row_spaces
 from .privacy import Privacy, PrivacyError, row_bound
 from .space import Space, SpaceError, Variable
 
@@ -20,28 +20,6 @@ if TYPE_CHECKING:
 
 _MOST_SHOWN, _MOST_NAMED = 20, 10
 """Players that a notebook shows, and names that stand in one cell."""
-
-ROWS_OF = "rows_of"
-"""Attribute of a node: the owner of the player's rows as the table names it, if that is not the player's name."""
-
-
-def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
-    """The title of a player in reports: its name in the graph, and that in the table its rows come from.
-
-    >>> import networkx as nx
-    >>> graph = nx.DiGraph()
-    >>> graph.add_node(0, rows_of="Bristol")
-    >>> graph.add_node("Leeds")
-    >>> title_of(graph, 0), title_of(graph, "Leeds")
-    ('0 Bristol', 'Leeds')
-    """
-    owner = graph.nodes[player].get(ROWS_OF)
-    return str(player) if owner is None else f"{player} {owner}"
-
-
-def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
-    """Name → title of each player, see `title_of`; nothing without a graph."""
-    return {} if graph is None else {str(player): title_of(graph, player) for player in graph}
 
 
 @dataclass(frozen=True, eq=False)
@@ -197,7 +175,7 @@ class Game:
                 "give it data or a self-weight of 0"
             )
         space = self.space(player)
-        for part in _variables(spec):
+        for part in row_spaces(spec):
             held = ", ".join(part.names)
             if not _is_part(part, space):
                 raise GameError(
@@ -211,7 +189,7 @@ class Game:
                     f"`complete`; give it a model with that ability, or rows with {lacking or 'its order of variables'}"
                 )
         if spec.family is not None and not spec.commons:
-            with _naming(player, BoundaryError):
+            with _naming_player(player, BoundaryError):
                 spec.family.require_interior(spec.private_mean())
 
     def _check_gossip(self, player: Hashable) -> None:
@@ -229,10 +207,8 @@ class Game:
             )
         if gossip.fan_out is None:
             return
-        sides = {"listeners": (gossip.pushes, self.graph.succ), "neighbours": (gossip.pulls, self.graph.pred)}
-        for name, (used, side) in sides.items():
-            degree = sum(other != player for other in side[player])
-            if used and gossip.fan_out > degree:
+        for name, degree in gossip_degrees(self.graph, player, gossip).items():
+            if gossip.fan_out > degree:
                 raise GameError(
                     f"player {player} has {degree} {name}, fewer than its gossip fan-out of {gossip.fan_out}; "
                     "make the fan-out smaller, or None for all"
@@ -263,11 +239,17 @@ class Game:
                 f"player {listener} compares what it hears with its own rows, but has none; give it rows, or leave "
                 "`screen` and `trust` out of its defence"
             )
-        if not any(name in own for own in _variables(spec) for name in space.names):
+        if not any(name in own for own in row_spaces(spec) for name in space.names):
             raise GameError(
                 f"player {listener} compares what it hears with its own rows, but what player {sender} sends "
                 f"({', '.join(space.names)}) is not among them; leave `screen` and `trust` out of its defence"
             )
+
+
+def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> dict[str, int]:
+    """Among how many others a fan-out chooses: `listeners` if the player pushes, `neighbours` if it pulls."""
+    sides = {"listeners": (gossip.pushes, graph.succ), "neighbours": (gossip.pulls, graph.pred)}
+    return {name: len(side[player].keys() - {player}) for name, (used, side) in sides.items() if used}
 
 
 def _in_words(variable: Variable) -> str:
@@ -302,7 +284,7 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
                 f"player {player} has privacy, but its verifier goes by real rows, and so tells of them what no budget "
                 "pays for; take a verifier of kind classifier or near, or leave privacy out"
             )
-        with _naming(player, PrivacyError):
+        with _naming_player(player, PrivacyError):
             traits = spec.traits
         if traits is not None:
             _require_accounting(player, traits, privacy)
@@ -313,7 +295,7 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
                 "it takes the least noise; leave it out"
             )
         assert spec.family is not None  # without a model there is one
-        with _naming(player, PrivacyError):
+        with _naming_player(player, PrivacyError):
             row_bound(spec.family, privacy)
         if privacy.seed in seeds:
             raise PrivacyError(
@@ -339,7 +321,7 @@ def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy)
 
 
 @contextmanager
-def _naming(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
+def _naming_player(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
     """Puts the player's name before the message of an error of this kind."""
     try:
         yield
@@ -347,16 +329,38 @@ def _naming(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
         raise kind(f"player {player}: {error}") from None
 
 
-def _variables(spec: PlayerSpec) -> list[Space]:
-    """What a player's rows hold: those of each part, and those held out."""
-    if spec.summary is not None:
-        return list(spec.summary.variables)
-    return [rows.space for rows in (*spec.parts, *([spec.holdout] if spec.holdout is not None else []))]
-
-
 def _is_part(part: Space, whole: Space) -> bool:
     """Whether every variable of `part` is one of `whole`."""
     return all(v.name in whole and whole[v.name] == v for v in part)
+
+
+# --- titles of players ------------------------------------------------------------------------------------------------
+
+
+ROWS_OF = "rows_of"
+"""Attribute of a node: the owner of the player's rows as the table names it, if that is not the player's name."""
+
+
+def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
+    """The title of a player in reports: its name in the graph, and that in the table its rows come from.
+
+    >>> import networkx as nx
+    >>> graph = nx.DiGraph()
+    >>> graph.add_node(0, rows_of="Bristol")
+    >>> graph.add_node("Leeds")
+    >>> title_of(graph, 0), title_of(graph, "Leeds")
+    ('0 Bristol', 'Leeds')
+    """
+    owner = graph.nodes[player].get(ROWS_OF)
+    return str(player) if owner is None else f"{player} {owner}"
+
+
+def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
+    """Name → title of each player, see `title_of`; nothing without a graph."""
+    return {} if graph is None else {str(player): title_of(graph, player) for player in graph}
+
+
+# --- the weights that players learn with ------------------------------------------------------------------------------
 
 
 def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tuple[float, dict[Hashable, float]]:

@@ -12,8 +12,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology import GraphSequence
+from ..topology.graph import isolated_players, keep_company
 from ..topology.old_names import old_member
-from .game import Game
+from .game import Game, gossip_degrees
 from .theory.equilibrium import ClosedForm
 from .theory.prediction import Prediction, Schedule, predict
 from .theory.tables import TableClosedForm, closed_form_or_none
@@ -189,19 +190,13 @@ def present_game(game: Game, graph: "nx.DiGraph[Any]", absent: frozenset[Hashabl
     """
     if not absent:
         return Game(graph, game.specs, anchored=game.anchored)
-    rest: nx.DiGraph[Any] = nx.DiGraph()
-    rest.graph.update(graph.graph)
-    rest.add_nodes_from((p, attributes) for p, attributes in graph.nodes(data=True) if p not in absent)
-    rest.add_edges_from((j, i, a) for j, i, a in graph.edges(data=True) if j not in absent and i not in absent)
-    alone = [p for p in rest if not (rest.succ[p].keys() | rest.pred[p].keys()) - {p}]
-    for player in alone if len(rest) > 1 else ():
-        rest.add_edge(next(p for p in rest if p != player), player, alpha=0.0)
+    rest: nx.DiGraph[Any] = nx.DiGraph(graph)
+    rest.remove_nodes_from(absent)
+    if len(rest) > 1:
+        keep_company(rest, isolated_players(rest))
     specs = {player: game.specs[player] for player in rest}
     for player, spec in specs.items():
-        gossip = spec.gossip
-        if gossip.fan_out is not None:
-            sides = [rest.succ] * gossip.pushes + [rest.pred] * gossip.pulls
-            degree = min(len(side[player].keys() - {player}) for side in sides)
-            if gossip.fan_out > degree:
-                specs[player] = replace(spec, gossip=replace(gossip, fan_out=degree or None))
+        degree = min(gossip_degrees(rest, player, spec.gossip).values())
+        if spec.gossip.fan_out is not None and spec.gossip.fan_out > degree:
+            specs[player] = replace(spec, gossip=replace(spec.gossip, fan_out=degree or None))
     return Game(rest, specs, anchored=game.anchored)

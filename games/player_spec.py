@@ -15,7 +15,21 @@ from .data.columns import Column
 from .families.base import Array, ExponentialFamily
 from .families.discrete import MOST_CELLS
 from .privacy import Privacy, released_mean
-from .space import Batch, Space
+from .space import Batch, Space, require_count
+
+MAX_ROWS = 100_000
+"""The longest message that players accept, in rows."""
+
+
+class GameError(ValueError):
+    """The parts of a game do not fit together.
+
+    Not `AlphaError` and its kin, which are about the graph alone, and not `BatchError`, about rows alone.
+    """
+
+
+# --- whom a player tells and asks, and what it keeps ------------------------------------------------------------------
+
 
 Order: TypeAlias = Callable[[int, int, int, np.random.Generator], Sequence[int]]
 """(n, count, turn, rng) → which `count` of n players have their turn, by position. `turn` counts, modulo n, how many
@@ -56,8 +70,8 @@ class Memory:
         if self.window is not None and self.budget is not None:
             raise ValueError("a memory has a window and a budget, expected one of them")
         for name, value in vars(self).items():
-            if value is not None and (type(value) is not int or value < 1):
-                raise ValueError(f"{name} of a memory is {value!r}, expected a whole number of at least 1")
+            if value is not None:
+                require_count(f"{name} of a memory is", value)
 
     @staticmethod
     def of(given: "Memory | int | str") -> "Memory":
@@ -75,26 +89,6 @@ class Memory:
                 f"gossip memory is {given!r}, expected replace, accumulate, {{window: messages}} or {{budget: rows}}"
             )
         return Memory(window=given)
-
-
-@dataclass(frozen=True)
-class Stream:
-    """Real rows that are new in each move: drawn at random from all that a player has, which stand for their source.
-
-    Arguments:
-        rows: how many a move learns from.
-        shared: whether players with the same rows draw the same ones in the n-th move.
-
-    Raises:
-        ValueError: fewer rows than 1.
-    """
-
-    rows: int
-    shared: bool = False
-
-    def __post_init__(self) -> None:
-        if type(self.rows) is not int or self.rows < 1:
-            raise ValueError(f"rows of a stream are {self.rows!r}, expected a whole number of at least 1")
 
 
 @takes_old(keep="memory")
@@ -139,10 +133,9 @@ class Gossip:
         if self.style not in ("push", "pull", "push-pull"):
             raise ValueError(f"gossip style is {self.style!r}, expected push, pull or push-pull")
         named("gossip order", self.order, ORDERS)
-        for name in ("fan_out", "every"):
-            value = getattr(self, name)
-            if value is not None and (not isinstance(value, int) or value < 1):
-                raise ValueError(f"gossip {name} is {value}, expected a whole number of at least 1")
+        for name, value in {"fan_out": self.fan_out, "every": self.every}.items():
+            if value is not None:
+                require_count(f"gossip {name} is", value)
         if self.memory is not None:
             object.__setattr__(self, "memory", Memory.of(self.memory))
 
@@ -164,50 +157,7 @@ class Gossip:
         return self.style != "push"
 
 
-@dataclass(frozen=True, eq=False)
-class DataSummary:
-    """Stands for private rows in a `PlayerSpec`: all that the closed forms need of them, and no row.
-
-    Of very few rows it tells much: the mean statistics of a single row are the row.
-
-    Arguments:
-        rows: number of private rows, at least 1.
-        statistics: their mean statistics before smoothing, `[size]`; None for a black box.
-        class_shares: share of each class among them, `[k]`; None where they do not all hold `label`.
-        label: the variable that is their class; None where there is none.
-        variables: what the rows hold: one space for each batch of `PlayerSpec.parts`, and that of held-out rows.
-
-    Raises:
-        ValueError: no rows, or statistics or class shares that are no vectors of finite numbers.
-    """
-
-    rows: int
-    statistics: NDArray[np.float64] | None
-    class_shares: NDArray[np.float64] | None
-    label: str | None
-    variables: tuple[Space, ...]
-
-    def __post_init__(self) -> None:
-        if self.rows < 1 or not self.variables:
-            raise ValueError(
-                f"a summary of {self.rows} rows over {len(self.variables)} spaces, expected at least 1 of each; "
-                "a player without rows has no summary"
-            )
-        for name in ("statistics", "class_shares"):
-            value = getattr(self, name)
-            if value is not None and (np.ndim(value) != 1 or not np.isfinite(value).all()):
-                raise ValueError(f"{name} of a summary are {value}, expected a vector of finite numbers")
-
-
-MAX_ROWS = 100_000
-"""The longest message that players accept, in rows."""
-
-
-class GameError(ValueError):
-    """The parts of a game do not fit together.
-
-    Not `AlphaError` and its kin, which are about the graph alone, and not `BatchError`, about rows alone.
-    """
+# --- how it learns ----------------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
@@ -237,6 +187,25 @@ class StepSize:
     def at(self, move: int) -> float:
         """η at the given move, counted from 0."""
         return self.size if self.horizon is None else self.size * self.horizon / (self.horizon + move)
+
+
+@dataclass(frozen=True)
+class Stream:
+    """Real rows that are new in each move: drawn at random from all that a player has, which stand for their source.
+
+    Arguments:
+        rows: how many a move learns from.
+        shared: whether players with the same rows draw the same ones in the n-th move.
+
+    Raises:
+        ValueError: fewer rows than 1.
+    """
+
+    rows: int
+    shared: bool = False
+
+    def __post_init__(self) -> None:
+        require_count("rows of a stream are", self.rows)
 
 
 @runtime_checkable
@@ -320,6 +289,9 @@ class ModelFactory:
         return ModelFactory, (self.make,)  # players are built elsewhere without the traits
 
 
+# --- the player -------------------------------------------------------------------------------------------------------
+
+
 @dataclass(frozen=True, eq=False)
 class PlayerSpec:
     """What one player brings to the game.
@@ -373,7 +345,7 @@ class PlayerSpec:
     gossip: Gossip = field(default_factory=Gossip)
     class_shares: NDArray[np.float64] | None = None
     label: str | None = None
-    summary: DataSummary | None = None
+    summary: "DataSummary | None" = None
     conduct: Attack | None = None
     defence: Defence | Callable[..., Any] | None = None
     verifier: Verifier | None = None
@@ -388,7 +360,8 @@ class PlayerSpec:
 
     def __repr__(self) -> str:
         traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None  # builds none
-        model = traits.name if traits is not None else "a model" if self.family is None else self.family.name
+        known = traits or self.family
+        model = "a model" if known is None else known.name
         owner = "" if self.owner is None else f" of {self.owner}"
         return f"<PlayerSpec: {model} with {self.rows:,} private rows{owner}>"
 
@@ -399,8 +372,9 @@ class PlayerSpec:
             object.__setattr__(self, "verifier", None)
         if self.model is not None and not isinstance(self.model, ModelFactory):
             object.__setattr__(self, "model", ModelFactory(self.model))
+        has_budget = self.privacy is not None and self.privacy.finite
         if self.commons:  # it has no secrets, forgets nothing by default, and takes whole steps
-            if self.privacy is not None and self.privacy.finite:
+            if has_budget:
                 raise GameError(
                     "a commons gives its rows away, so that it cannot have a budget of privacy; leave one out"
                 )
@@ -409,8 +383,7 @@ class PlayerSpec:
             object.__setattr__(self, "step", StepSize())
         if self.family is None and self.model is None:
             raise GameError("a player needs a family or a model")
-        if not isinstance(self.samples, int) or self.samples < 1:
-            raise GameError(f"samples of a message are {self.samples}, expected a whole number of at least 1")
+        require_count("samples of a message are", self.samples, error=GameError)
         if isinstance(self.data, np.ndarray):
             if len(self.variables.names) != 1:
                 names = ", ".join(self.variables.names)
@@ -427,23 +400,20 @@ class PlayerSpec:
             )
         if not self.smoothing >= 0 or not np.isfinite(self.smoothing):
             raise GameError(f"smoothing is {self.smoothing}, expected a pseudo-count of at least 0")
-        if self.stream is not None and (self.smoothing or (self.privacy is not None and self.privacy.finite)):
+        if self.stream is not None and (self.smoothing or has_budget):
             raise GameError("a player with a stream of new rows has smoothing or a budget of privacy; leave one out")
         shares = self.class_shares
         if shares is not None and not (np.ndim(shares) == 1 and (shares >= 0).all() and abs(shares.sum() - 1) < 1e-6):
             raise GameError(f"class shares are {shares}, expected numbers of at least 0 that sum to 1")
         if self.summary is not None:
-            self._check_summary(self.summary)
-
-    def _check_summary(self, summary: DataSummary) -> None:
-        if self.data is not None or self.holdout is not None:
-            raise GameError("a player has rows and a summary of rows, expected one of them; leave the summary out")
-        shape = None if summary.statistics is None else summary.statistics.shape
-        if self.family is not None and shape != (self.family.size,):
-            raise GameError(
-                f"the summary of a player of the {self.family.name} family has statistics of shape {shape}, expected "
-                f"{(self.family.size,)}; make it by without_rows"
-            )
+            if self.data is not None or self.holdout is not None:
+                raise GameError("a player has rows and a summary of rows, expected one of them; leave the summary out")
+            shape = None if self.summary.statistics is None else self.summary.statistics.shape
+            if self.family is not None and shape != (self.family.size,):
+                raise GameError(
+                    f"the summary of a player of the {self.family.name} family has statistics of shape {shape}, "
+                    f"expected {(self.family.size,)}; make it by without_rows"
+                )
 
     @property
     def traits(self) -> ModelTraits | None:
@@ -521,21 +491,42 @@ class PlayerSpec:
         return None
 
 
-def label_of(space: Space) -> str | None:
-    """The name of the space's only scalar categorical variable; None if there is none or more than one."""
-    return space.labels[0] if len(space.labels) == 1 else None
+# --- a player without its rows ----------------------------------------------------------------------------------------
 
 
-def class_histogram(batch: Batch, label: str) -> Array:
-    """The share of each class among the rows: `[k]`, all 0 for no rows."""
-    counts = np.bincount(batch[label].reshape(-1), minlength=batch.space[label].categories or 0)
-    return np.asarray(counts / max(len(batch), 1))
+@dataclass(frozen=True, eq=False)
+class DataSummary:
+    """Stands for private rows in a `PlayerSpec`: all that the closed forms need of them, and no row.
 
+    Of very few rows it tells much: the mean statistics of a single row are the row.
 
-def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
-    """The share of each class among the rows of several batches, at least one row in all: `[k]`."""
-    counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
-    return np.asarray(counts / sum(map(len, parts)))
+    Arguments:
+        rows: number of private rows, at least 1.
+        statistics: their mean statistics before smoothing, `[size]`; None for a black box.
+        class_shares: share of each class among them, `[k]`; None where they do not all hold `label`.
+        label: the variable that is their class; None where there is none.
+        variables: what the rows hold: one space for each batch of `PlayerSpec.parts`, and that of held-out rows.
+
+    Raises:
+        ValueError: no rows, or statistics or class shares that are no vectors of finite numbers.
+    """
+
+    rows: int
+    statistics: NDArray[np.float64] | None
+    class_shares: NDArray[np.float64] | None
+    label: str | None
+    variables: tuple[Space, ...]
+
+    def __post_init__(self) -> None:
+        if self.rows < 1 or not self.variables:
+            raise ValueError(
+                f"a summary of {self.rows} rows over {len(self.variables)} spaces, expected at least 1 of each; "
+                "a player without rows has no summary"
+            )
+        for name in ("statistics", "class_shares"):
+            value = getattr(self, name)
+            if value is not None and (np.ndim(value) != 1 or not np.isfinite(value).all()):
+                raise ValueError(f"{name} of a summary are {value}, expected a vector of finite numbers")
 
 
 def without_rows(spec: PlayerSpec) -> PlayerSpec:
@@ -569,6 +560,30 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
         statistics=None if spec.family is None else spec.mean_statistics(),
         class_shares=class_shares_among(spec.parts, str(label)) if labelled and not secret else None,
         label=label,
-        variables=spaces if spec.holdout is None else (*spaces, spec.holdout.space),
+        variables=row_spaces(spec),
     )
     return replace(lean, summary=summary)
+
+
+def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
+    """The variables that a player's rows hold: those of each part, and those of held-out rows."""
+    if spec.summary is not None:
+        return spec.summary.variables
+    return tuple(rows.space for rows in (*spec.parts, spec.holdout) if rows is not None)
+
+
+def label_of(space: Space) -> str | None:
+    """The name of the space's only scalar categorical variable; None if there is none or more than one."""
+    return space.labels[0] if len(space.labels) == 1 else None
+
+
+def class_histogram(batch: Batch, label: str) -> Array:
+    """The share of each class among the rows: `[k]`, all 0 for no rows."""
+    counts = np.bincount(batch[label].reshape(-1), minlength=batch.space[label].categories or 0)
+    return np.asarray(counts / max(len(batch), 1))
+
+
+def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
+    """The share of each class among the rows of several batches, at least one row in all: `[k]`."""
+    counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
+    return np.asarray(counts / sum(map(len, parts)))

@@ -25,6 +25,9 @@ _DTYPES: dict[str, np.dtype[Any]] = {
 
 _LARGEST = int(np.iinfo(np.int64).max)
 
+TEXT_BYTES = 256
+"""Categories of a text, whose letters are bytes."""
+
 
 class SpaceError(ValueError):
     """Two definitions of variables do not fit together.
@@ -43,6 +46,9 @@ class BatchError(ValueError):
     def __init__(self, reason: str, text: str) -> None:
         super().__init__(text)
         self.reason = reason
+
+
+# --- variables and spaces ---------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
@@ -255,6 +261,9 @@ class Space:
         return self.batch({v.name: np.empty((0, *v.shape), v.dtype) for v in self.variables})
 
 
+# --- batches ----------------------------------------------------------------------------------------------------------
+
+
 @dataclass(frozen=True, eq=False, init=False)
 class Batch:
     """Rows over a space, checked and read-only. Made by `Space.batch`, never directly.
@@ -301,10 +310,8 @@ class Batch:
             and all(np.array_equal(self[n], other[n]) for n in self.arrays)
         )
 
-    __hash__ = None  # type: ignore[assignment]
-
     def __reduce__(self) -> tuple[Any, ...]:
-        return _rebuild, (self.space, dict(self.arrays))
+        return Space.batch, (self.space, dict(self.arrays))  # checked again where it arrives
 
     @property
     def nbytes(self) -> int:
@@ -399,16 +406,6 @@ class Batch:
         return batches[0]._derive(space, {n: np.concatenate([b[n] for b in batches]) for n in space.names})
 
 
-def describe_variables(space: Space, most: int = 6) -> str:
-    """The names of variables in a few words, with the shapes of those that hold several values a row.
-
-    >>> describe_variables(Space((Variable("x", "binary", (8, 8)), Variable("c", "categorical", categories=3))))
-    'x (8×8), c'
-    """
-    named = [f"{v.name} ({'×'.join(map(str, v.shape))})" if v.shape else v.name for v in space.variables[:most]]
-    return ", ".join(named) + (f" and {len(space.variables) - most} more" if len(space.variables) > most else "")
-
-
 class Promise(ABC):
     """Rows that are still to be made. Batches wait for them, and let go of the promise when it is kept."""
 
@@ -446,8 +443,17 @@ def _batch(
     return batch
 
 
-def _rebuild(space: Space, arrays: dict[str, NDArray[Any]]) -> Batch:
-    return space.batch(arrays)
+# --- checks and conversions -------------------------------------------------------------------------------------------
+
+
+def describe_variables(space: Space, most: int = 6) -> str:
+    """The names of variables in a few words, with the shapes of those that hold several values a row.
+
+    >>> describe_variables(Space((Variable("x", "binary", (8, 8)), Variable("c", "categorical", categories=3))))
+    'x (8×8), c'
+    """
+    named = [f"{v.name} ({'×'.join(map(str, v.shape))})" if v.shape else v.name for v in space.variables[:most]]
+    return ", ".join(named) + (f" and {len(space.variables) - most} more" if len(space.variables) > most else "")
 
 
 def require_real(space: Space, model: str) -> None:
@@ -499,10 +505,12 @@ def from_matrix(space: Space, matrix: NDArray[np.float64]) -> Batch:
     return space.batch({v.name: part.reshape(len(matrix), *v.shape) for v, part in zip(space, parts, strict=True)})
 
 
-TEXT_BYTES = 256
-"""Categories of a text, whose letters are bytes."""
-
-
 def is_text(variable: Variable) -> bool:
     """Whether rows hold texts in this variable, as `data.texts.text_variable` makes them."""
     return variable.kind == "categorical" and len(variable.shape) == 1 and variable.categories == TEXT_BYTES
+
+
+def require_count(subject: str, value: object, *, least: int = 1, error: type[ValueError] = ValueError) -> None:
+    """Raises `error` unless a setting is a whole number ≥ `least`. Its message begins with `subject`, verb included."""
+    if not isinstance(value, int) or isinstance(value, bool) or value < least:
+        raise error(f"{subject} {value!r}, expected a whole number of at least {least}")

@@ -42,6 +42,9 @@ _TRIES = 100
 """For each swap of edges: some pairs cannot be swapped."""
 
 
+# --- sequences of graphs ----------------------------------------------------------------------------------------------
+
+
 class SequenceError(ValueError):
     """Times, players, rates or shares from which no sequence of graphs can be made.
 
@@ -158,6 +161,46 @@ class GraphSequence:
         return list(self.graphs[0])
 
 
+def _require_players(first: DiGraph, G: DiGraph, time: float) -> None:
+    """Refuses a graph with other players than the one at time 0, or in another order."""
+    missing = [player for player in first if player not in G]
+    added = [player for player in G if player not in first]
+    if missing or added:
+        what = [f"lacks {name_some(missing)}"] * bool(missing) + [f"adds {name_some(added)}"] * bool(added)
+        raise SequenceError(
+            f"graph from time {time:g} {' and '.join(what)}, expected the players of the graph at time 0; a player "
+            "that is away keeps edges of alpha 0"
+        )
+    moved = [player for player, other in zip(G, first, strict=True) if player != other]
+    if moved:
+        raise SequenceError(
+            f"graph from time {time:g} has players {name_some(moved)} in another order than the graph at time 0, "
+            "expected the same; add the nodes in one order before the edges"
+        )
+
+
+def _takes_part(G: DiGraph, player: Hashable) -> bool:
+    """Whether a player hears another, or is heard by one, with α > 0."""
+    edges = (*G.in_edges(player, data="alpha"), *G.out_edges(player, data="alpha"))
+    return any(alpha > 0 for j, i, alpha in edges if j != i)
+
+
+def _nonnegative(value: float, name: str) -> float:
+    """`value` as a float, if it is a finite number ≥ 0."""
+    if not is_nonnegative(value):
+        raise SequenceError(f"{name} is {value!r:.60}, expected a finite number >= 0")
+    return float(value)
+
+
+@contextmanager
+def _in_force_from(time: float) -> Iterator[None]:
+    """Puts the time of a graph before the message of a `GraphError`."""
+    try:
+        yield
+    except GraphError as error:
+        raise type(error)(f"graph from time {time:g}: {error}", error.players) from error
+
+
 @takes_old("topology.released.sequence", "sizes")
 def sequence(
     pieces: Iterable[tuple[float, AnyGraph]],
@@ -232,6 +275,17 @@ def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
     mean: DiGraph = nx.DiGraph(_without_edges(sequence.graphs[0]))
     mean.add_weighted_edges_from(((j, i, alpha) for (j, i), alpha in total.items()), weight="alpha")
     return mean
+
+
+def _without_edges(G: AnyGraph) -> AnyGraph:
+    """The players of G in a plain graph; `nx.create_empty_copy` would call the constructor of a user's subclass."""
+    H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
+    H.graph.update(G.graph)
+    H.add_nodes_from(G.nodes(data=True))
+    return H
+
+
+# --- links that fail and recover --------------------------------------------------------------------------------------
 
 
 def failing_edges(
@@ -350,6 +404,9 @@ def _reweighed(G: DiGraph, edges: EdgeArrays, live: NDArray[np.bool_], rule: str
     return H
 
 
+# --- players that join and leave --------------------------------------------------------------------------------------
+
+
 def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") -> GraphSequence:
     """The graphs of players that join and leave: G, without the absent ones.
 
@@ -452,14 +509,16 @@ def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str
     heard = np.bincount(edges.listener, weights=edges.alpha * (others & ~gone[edges.speaker]), minlength=len(G))
     falls_back = lost > 0 if rule == "self" else heard == 0
     if stuck := list(compress(G, ~gone & (edges.self_weights == 0) & falls_back)):
-        absent = compress(G, gone)
         raise UnanchoredError(
-            f"graph from time {time:g}: while {name_some(absent)} is absent, rule {rule!r} leaves player "
+            f"graph from time {time:g}: while {name_some(compress(G, gone))} is absent, rule {rule!r} leaves player "
             f"{name_some(stuck)} its own data, of which it has none (alpha_jj = 0); give it a self-weight, or let a "
             "player that it hears stay" + (", or take rule 'proportional'" if rule == "self" else ""),
             stuck,
         )
     return _reweighed(G, edges, live, rule)
+
+
+# --- edges that move --------------------------------------------------------------------------------------------------
 
 
 @takes_old("topology.released.rewired", "times", "method", "sizes")
@@ -513,14 +572,6 @@ def rewired(
     return sequence([(time, next(graphs)) for time in times], self_weight=self_weight, scheme=scheme)
 
 
-def _without_edges(G: AnyGraph) -> AnyGraph:
-    """The players of G in a plain graph; `nx.create_empty_copy` would call the constructor of a user's subclass."""
-    H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
-    H.graph.update(G.graph)
-    H.add_nodes_from(G.nodes(data=True))
-    return H
-
-
 def _swapping(G: AnyGraph, fraction: float, rng: np.random.Generator) -> Iterator[AnyGraph]:
     """G without self-loops and edge attributes, then endlessly the graph before with a fraction of edges swapped."""
     position = {player: k for k, player in enumerate(G)}
@@ -541,41 +592,3 @@ def _swapping(G: AnyGraph, fraction: float, rng: np.random.Generator) -> Iterato
                     f"cannot swap {fraction:.0%} of {len(edges)} edges of {len(G)} players: {reason}; lower fraction, "
                     "or take a graph that leaves room for other edges"
                 ) from reason
-
-
-def _nonnegative(value: float, name: str) -> float:
-    """`value` as a float, if it is a finite number ≥ 0."""
-    if not is_nonnegative(value):
-        raise SequenceError(f"{name} is {value!r:.60}, expected a finite number >= 0")
-    return float(value)
-
-
-@contextmanager
-def _in_force_from(time: float) -> Iterator[None]:
-    try:
-        yield
-    except GraphError as error:
-        raise type(error)(f"graph from time {time:g}: {error}", error.players) from error
-
-
-def _takes_part(G: DiGraph, player: Hashable) -> bool:
-    edges = (*G.in_edges(player, data="alpha"), *G.out_edges(player, data="alpha"))
-    return any(alpha > 0 for j, i, alpha in edges if j != i)
-
-
-def _require_players(first: DiGraph, G: DiGraph, time: float) -> None:
-    """Refuses a graph with other players than the one at time 0, or in another order."""
-    missing = [player for player in first if player not in G]
-    added = [player for player in G if player not in first]
-    if missing or added:
-        what = [f"lacks {name_some(missing)}"] * bool(missing) + [f"adds {name_some(added)}"] * bool(added)
-        raise SequenceError(
-            f"graph from time {time:g} {' and '.join(what)}, expected the players of the graph at time 0; a player "
-            "that is away keeps edges of alpha 0"
-        )
-    moved = [player for player, other in zip(G, first, strict=True) if player != other]
-    if moved:
-        raise SequenceError(
-            f"graph from time {time:g} has players {name_some(moved)} in another order than the graph at time 0, "
-            "expected the same; add the nodes in one order before the edges"
-        )

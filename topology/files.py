@@ -7,6 +7,7 @@ import zlib
 from collections import Counter
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from numbers import Integral, Real
 from pathlib import Path
 from typing import Any, BinaryIO
@@ -17,7 +18,7 @@ import networkx as nx
 from .encodings import encoding_of
 from .formats.assembly import FileGraph, assembled, shown_names
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
-from .formats.tables import read_adjacency_list, read_table
+from .formats.tables import read_adjacency_list, read_edge_table
 from .graph import AnyGraph, GraphFileError, name_some
 
 _MOST_BYTES = 1 << 30
@@ -61,8 +62,9 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
             if encoding is None:
                 raise GraphFileError(f"{where} is no text in an encoding that is known here; save the file as UTF-8")
             content = content.decode(encoding).removeprefix("\ufeff")
-        # a table alone must know the direction to be read: it decides whether its numbers can be α
-        parsed = read_table(str(where), content, directed) if kind == "edge list" else read(str(where), content)
+        if read is read_edge_table:  # the direction decides whether its numbers can be α
+            read = partial(read_edge_table, directed=directed)
+        parsed = read(str(where), content)
         if not parsed.players:
             raise GraphFileError(f"{where} holds no player, expected at least one; check that it was written in full")
         keeps_ids = parsed.attributes.pop(_IDS, None)
@@ -81,7 +83,7 @@ _FORMATS: Mapping[str, tuple[str, Callable[[str, Any], FileGraph]]] = {
     ".gml": ("GML", read_gml),
     ".net": ("Pajek file", read_pajek),
     ".json": ("node-link JSON", read_json),
-    **dict.fromkeys((".csv", ".tsv", ".edgelist", ".edges", ".txt"), ("edge list", read_table)),
+    **dict.fromkeys((".csv", ".tsv", ".edgelist", ".edges", ".txt"), ("edge list", read_edge_table)),
     ".adjlist": ("adjacency list", read_adjacency_list),
 }
 """Suffix → the name of the format, and its reader."""

@@ -1,8 +1,12 @@
-"""A graph of players: α on its edges, its arrays, whether it can be played on, and the errors if not."""
+"""The graph of players with α on its edges: its arrays, its checks and errors, and how α is made and mended.
+
+An edge (j, i) with the attribute `alpha` means that i learns from j with weight α_ij. The self-loop (i, i) carries
+α_ii, the weight of the player's own data. Nothing here needs SciPy.
+"""
 
 import math
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import compress
 from numbers import Real
@@ -14,7 +18,20 @@ from numpy.typing import NDArray
 
 from .names import named
 
-_SHOWN = 10
+Array: TypeAlias = NDArray[np.float64]
+DiGraph: TypeAlias = "nx.DiGraph[Any]"
+AnyGraph: TypeAlias = "nx.Graph[Any]"
+_Edge: TypeAlias = tuple[Any, Any]
+"""(j, i): i learns from j."""
+
+Scheme: TypeAlias = Callable[[DiGraph], Mapping[_Edge, float]]
+"""`scheme(G)` says how much each edge of G counts, ≥ 0; G has no self-loops. See `attach_alpha`."""
+
+_TOLERANCE = 1e-9
+"""Of the sum of the α into a player."""
+
+
+# --- errors, and players named in their messages ----------------------------------------------------------------------
 
 
 class GraphError(ValueError):
@@ -92,7 +109,7 @@ def name_some(names: Iterable[object]) -> str:
     >>> name_some(range(12))
     '0, 1, 2, 3, 4, 5, 6, 7, 8, 9 and 2 more'
     """
-    return first_names([repr(name) for name in names], _SHOWN)
+    return first_names([repr(name) for name in names], 10)
 
 
 def names_of(players: Iterable[Hashable]) -> str:
@@ -106,9 +123,12 @@ def first_names(names: Sequence[str], most: int) -> str:
     return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")
 
 
-Array: TypeAlias = NDArray[np.float64]
-DiGraph: TypeAlias = "nx.DiGraph[Any]"
-AnyGraph: TypeAlias = "nx.Graph[Any]"
+def _counted(noun: str, names: Collection[object]) -> str:
+    """`player 3`, or `players 3, 'b'`."""
+    return f"{noun}{'' if len(names) == 1 else 's'} {name_some(names)}"
+
+
+# --- edges as arrays --------------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,6 +193,27 @@ def edge_arrays(G: DiGraph) -> EdgeArrays:
     return EdgeArrays(np.array(listeners, dtype=np.intp), np.array(speakers, dtype=np.intp), alpha, len(number))
 
 
+def _wrong_alpha(G: DiGraph) -> AlphaError:
+    bad = {(j, i): data.get("alpha") for j, i, data in G.edges(data=True) if not is_nonnegative(data.get("alpha"))}
+    where = f"alpha on {_counted('edge', bad)}"
+    if all(value is None for value in bad.values()):
+        what = f"{where} is missing, expected a finite number >= 0; call topology.attach_alpha(G)"
+    else:
+        what = (
+            f"{where} is {name_some(bad.values())}, expected a finite number >= 0, no text and no truth values; set "
+            "G.edges[j, i]['alpha'] or rebuild with topology.attach_alpha(G)"
+        )
+    return AlphaError(what, bad)
+
+
+def is_nonnegative(value: object) -> bool:
+    """Whether a value is a finite number ≥ 0; truth values are not."""
+    try:
+        return isinstance(value, Real) and not isinstance(value, bool) and 0 <= float(value) < math.inf
+    except OverflowError:
+        return False
+
+
 def positions(G: DiGraph, players: Iterable[Hashable]) -> NDArray[np.intp]:
     """Where the players stand in `list(G)`: `[k]`."""
     wanted = list(players)
@@ -186,45 +227,7 @@ def positions(G: DiGraph, players: Iterable[Hashable]) -> NDArray[np.intp]:
     return np.array([number[player] for player in wanted], dtype=np.intp)
 
 
-def _require_directed(G: object) -> None:
-    if not isinstance(G, nx.Graph):
-        raise GraphError(f"expected a networkx.DiGraph, got {type(G).__name__}; see topology.generate_graph")
-    if G.is_multigraph():
-        raise GraphError(
-            f"expected a simple networkx.DiGraph, got a {type(G).__name__} with parallel edges; collapse "
-            "them with networkx.DiGraph(G)"
-        )
-    if not G.is_directed():
-        raise GraphError(
-            f"expected a networkx.DiGraph, got an undirected {type(G).__name__}; call "
-            "topology.attach_alpha(G), which directs every edge both ways"
-        )
-    if not len(G):
-        raise GraphError("expected at least one player, got an empty graph; add nodes first")
-
-
-def is_nonnegative(value: object) -> bool:
-    """Whether a value is a finite number ≥ 0; truth values are not."""
-    try:
-        return isinstance(value, Real) and not isinstance(value, bool) and 0 <= float(value) < math.inf
-    except OverflowError:
-        return False
-
-
-def _wrong_alpha(G: DiGraph) -> AlphaError:
-    bad = {(j, i): data.get("alpha") for j, i, data in G.edges(data=True) if not is_nonnegative(data.get("alpha"))}
-    where = f"alpha on edge{'s' if len(bad) > 1 else ''} {name_some(bad)}"
-    if all(value is None for value in bad.values()):
-        what = f"{where} is missing, expected a finite number >= 0; call topology.attach_alpha(G)"
-    else:
-        what = (
-            f"{where} is {name_some(bad.values())}, expected a finite number >= 0, no text and no truth values; set "
-            "G.edges[j, i]['alpha'] or rebuild with topology.attach_alpha(G)"
-        )
-    return AlphaError(what, bad)
-
-
-_TOLERANCE = 1e-9
+# --- whether a graph can be played on ---------------------------------------------------------------------------------
 
 
 def validate(G: DiGraph, *, anchored: bool = True) -> None:
@@ -265,9 +268,8 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
     if anchored and not (reached := reached_by_data(edges)).all():
         lost = list(compress(G, ~reached))
         raise UnanchoredError(
-            f"no real data reaches player{'' if len(lost) == 1 else 's'} {name_some(lost)}, expected a "
-            "player with alpha_jj > 0 upstream of each along edges of positive alpha; give one of them a "
-            "self-weight, topology.attach_alpha(G, self_weight=...)",
+            f"no real data reaches {_counted('player', lost)}, expected a player with alpha_jj > 0 upstream of each "
+            "along edges of positive alpha; give one of them a self-weight, topology.attach_alpha(G, self_weight=...)",
             lost,
         )
 
@@ -278,12 +280,11 @@ def _require_row_sums(G: DiGraph, sums: Array) -> None:
     if not wrong.any():
         return
     culprits = list(compress(G, wrong))
-    if len(culprits) == 1:
-        what = f"alpha into player {culprits[0]!r} sums to {sums[wrong][0]:.10g}"
-    else:
-        listed = ", ".join(f"{total:.6g}" for total in sums[wrong][:10]) + (", ..." if len(culprits) > 10 else "")
-        what = f"alpha into players {name_some(culprits)} sums to {listed}"
-    raise RowSumError(f"{what}, expected 1; call topology.normalize(G)", culprits)
+    digits = 10 if len(culprits) == 1 else 6
+    totals = ", ".join(f"{total:.{digits}g}" for total in sums[wrong][:10]) + (", ..." if len(culprits) > 10 else "")
+    raise RowSumError(
+        f"alpha into {_counted('player', culprits)} sums to {totals}, expected 1; call topology.normalize(G)", culprits
+    )
 
 
 def isolated_players(G: AnyGraph) -> list[Any]:
@@ -292,10 +293,9 @@ def isolated_players(G: AnyGraph) -> list[Any]:
 
 
 def _isolated_error(alone: list[Any]) -> IsolatedPlayerError:
-    s, have = ("", "has") if len(alone) == 1 else ("s", "have")
     return IsolatedPlayerError(
-        f"player{s} {name_some(alone)} {have} no neighbour, expected at least one edge to or from another "
-        "player; connect, or remove with G.remove_nodes_from([...])",
+        f"{_counted('player', alone)} {'has' if len(alone) == 1 else 'have'} no neighbour, expected at least one edge "
+        "to or from another player; connect, or remove with G.remove_nodes_from([...])",
         alone,
     )
 
@@ -318,11 +318,33 @@ def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) ->
     return reached
 
 
-_Edge: TypeAlias = tuple[Any, Any]
-"""(j, i): i learns from j."""
+def _require_directed(G: object) -> None:
+    if not isinstance(G, nx.Graph):
+        raise GraphError(f"expected a networkx.DiGraph, got {type(G).__name__}; see topology.generate_graph")
+    if G.is_multigraph():
+        raise GraphError(
+            f"expected a simple networkx.DiGraph, got a {type(G).__name__} with parallel edges; collapse "
+            "them with networkx.DiGraph(G)"
+        )
+    if not G.is_directed():
+        raise GraphError(
+            f"expected a networkx.DiGraph, got an undirected {type(G).__name__}; call "
+            "topology.attach_alpha(G), which directs every edge both ways"
+        )
+    if not len(G):
+        raise GraphError("expected at least one player, got an empty graph; add nodes first")
 
-Scheme: TypeAlias = Callable[[DiGraph], Mapping[_Edge, float]]
-"""`scheme(G)` says how much each edge of G counts, ≥ 0; G has no self-loops. See `attach_alpha`."""
+
+def require_simple(G: AnyGraph) -> None:
+    """Raises `GraphError` unless G is a graph of networkx without parallel edges."""
+    if not isinstance(G, nx.Graph) or G.is_multigraph():
+        raise GraphError(
+            f"expected a networkx.Graph or DiGraph, got {type(G).__name__}; collapse parallel edges with "
+            "networkx.Graph(G)"
+        )
+
+
+# --- making α ---------------------------------------------------------------------------------------------------------
 
 
 def attach_alpha(
@@ -384,7 +406,9 @@ def attach_alpha(
     >>> [round(G.edges[j, 1]["alpha"], 2) for j in range(3)]
     [0.3, 0.4, 0.3]
     """
-    H = _directed_copy(G)
+    require_simple(G)
+    H: DiGraph = nx.DiGraph(G)
+    _require_directed(H)  # refuses an empty graph
     alone = isolated_players(H) if len(H) > 1 else []
     if alone and isolated == "refuse":
         raise _isolated_error(alone)
@@ -399,8 +423,13 @@ def attach_alpha(
         a = _per_player(H, self_weight, "self_weight", high=1.0)
         H.remove_edges_from(list(nx.selfloop_edges(H)))
         _set_shares(H, a, _by_size(H, sizes) if scheme == "size" else weigh(H))
-    H.add_edges_from((next(j for j in H if j != i), i, {"alpha": 0.0}) for i in alone)
+    keep_company(H, alone)
     return H
+
+
+def keep_company(G: DiGraph, alone: Iterable[Hashable]) -> None:
+    """Gives each of some isolated players an edge of α = 0 from another, so that `validate` accepts it; in place."""
+    G.add_edges_from((next(j for j in G if j != i), i, {"alpha": 0.0}) for i in alone)
 
 
 def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, float]) -> None:
@@ -424,30 +453,20 @@ def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, floa
         H.add_edge(i, i, alpha=a[i] + (1 - a[i]) * own / total if heard else 1.0)
 
 
-def normalize(G: DiGraph) -> DiGraph:
-    """A copy of G with α_ij ← α_ij / Σ_k α_ik, so that the α into every player add up to 1.
-
-    Raises:
-        GraphError, AlphaError: as `validate`.
-        RowSumError: the α into a player sum to 0, so there is nothing to rescale.
-
-    >>> G = nx.DiGraph()
-    >>> G.add_weighted_edges_from([(0, 0, 3), (0, 1, 2), (1, 1, 2)], weight="alpha")
-    >>> list(normalize(G).edges(data="alpha"))
-    [(0, 0, 1.0), (0, 1, 0.5), (1, 1, 0.5)]
-    """
-    sums = edge_arrays(G).row_sums
-    if silent := list(compress(G, sums == 0)):
-        raise RowSumError(
-            f"alpha into player{'' if len(silent) == 1 else 's'} {name_some(silent)} sums to 0, expected a "
-            "positive sum to rescale; add a self-loop or an edge of alpha > 0",
-            silent,
-        )
-    H = _directed_copy(G)
-    total = dict(zip(G, sums.tolist(), strict=True))
-    for _, i, attributes in H.edges(data=True):
-        attributes["alpha"] = attributes["alpha"] / total[i]
-    return H
+def _per_player(H: DiGraph, given: float | Mapping[Any, float], name: str, *, high: float) -> dict[Any, float]:
+    """Player → number from 0 to `high`, of an argument that is one number for all or such a mapping."""
+    values = given if isinstance(given, Mapping) else dict.fromkeys(H, given)
+    missing = [i for i in H if i not in values]
+    if missing:
+        raise AlphaError(f"{name} is missing for player {name_some(missing)}, expected a number for each", missing)
+    unknown = [i for i in values if i not in H]
+    if unknown:
+        raise AlphaError(f"{name} names {name_some(unknown)}, expected players of the graph", unknown)
+    for i in H:
+        if not is_nonnegative(values[i]) or values[i] > high:
+            limits = "in [0, 1]" if high == 1 else ">= 0 and finite"
+            raise AlphaError(f"{name} of player {i!r} is {values[i]!r}, expected a number {limits}", [i])
+    return {i: float(values[i]) for i in H}
 
 
 def _uniform(H: DiGraph) -> Mapping[_Edge, float]:
@@ -512,35 +531,33 @@ SCHEMES: Mapping[str, Callable[..., Any]] = {
 """The schemes of `attach_alpha` by name."""
 
 
-def require_simple(G: AnyGraph) -> None:
-    """Raises `GraphError` unless G is a graph of networkx without parallel edges."""
-    if not isinstance(G, nx.Graph) or G.is_multigraph():
-        raise GraphError(
-            f"expected a networkx.Graph or DiGraph, got {type(G).__name__}; collapse parallel edges with "
-            "networkx.Graph(G)"
+def normalize(G: DiGraph) -> DiGraph:
+    """A copy of G with α_ij ← α_ij / Σ_k α_ik, so that the α into every player add up to 1.
+
+    Raises:
+        GraphError, AlphaError: as `validate`.
+        RowSumError: the α into a player sum to 0, so there is nothing to rescale.
+
+    >>> G = nx.DiGraph()
+    >>> G.add_weighted_edges_from([(0, 0, 3), (0, 1, 2), (1, 1, 2)], weight="alpha")
+    >>> list(normalize(G).edges(data="alpha"))
+    [(0, 0, 1.0), (0, 1, 0.5), (1, 1, 0.5)]
+    """
+    sums = edge_arrays(G).row_sums
+    if silent := list(compress(G, sums == 0)):
+        raise RowSumError(
+            f"alpha into {_counted('player', silent)} sums to 0, expected a positive sum to rescale; add a self-loop "
+            "or an edge of alpha > 0",
+            silent,
         )
+    H: DiGraph = nx.DiGraph(G)
+    total = dict(zip(G, sums.tolist(), strict=True))
+    for _, i, attributes in H.edges(data=True):
+        attributes["alpha"] = attributes["alpha"] / total[i]
+    return H
 
 
-def _directed_copy(G: AnyGraph) -> DiGraph:
-    require_simple(G)
-    if not len(G):
-        raise GraphError("expected at least one player, got an empty graph; add nodes first")
-    return nx.DiGraph(G)
-
-
-def _per_player(H: DiGraph, given: float | Mapping[Any, float], name: str, *, high: float) -> dict[Any, float]:
-    values = given if isinstance(given, Mapping) else dict.fromkeys(H, given)
-    missing = [i for i in H if i not in values]
-    if missing:
-        raise AlphaError(f"{name} is missing for player {name_some(missing)}, expected a number for each", missing)
-    unknown = [i for i in values if i not in H]
-    if unknown:
-        raise AlphaError(f"{name} names {name_some(unknown)}, expected players of the graph", unknown)
-    for i in H:
-        if not is_nonnegative(values[i]) or values[i] > high:
-            limits = "in [0, 1]" if high == 1 else ">= 0 and finite"
-            raise AlphaError(f"{name} of player {i!r} is {values[i]!r}, expected a number {limits}", [i])
-    return {i: float(values[i]) for i in H}
+# --- making up for edges that are lost --------------------------------------------------------------------------------
 
 
 RULES = ("proportional", "neighbours", "self")

@@ -79,6 +79,8 @@ def test_a_decreasing_step_falls_like_the_inverse_of_time(size: float, horizon: 
     [
         ({"family": None}, "a player needs a family or a model"),
         ({"samples": 0}, "samples of a message are 0, expected a whole number of at least 1"),
+        ({"samples": "9"}, "samples of a message are '9', expected a whole number"),
+        ({"samples": True}, "samples of a message are True, expected a whole number"),
         ({"smoothing": -1.0}, "smoothing is -1.0, expected a pseudo-count of at least 0"),
         ({"smoothing": np.inf}, "smoothing is inf, expected a pseudo-count of at least 0"),
         ({"smoothing": np.nan}, "smoothing is nan, expected a pseudo-count of at least 0"),

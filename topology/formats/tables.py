@@ -19,7 +19,7 @@ Row: TypeAlias = tuple[int, list[str]]
 _SEPARATORS = {"\t": "tabs", ";": "semicolons", "|": "bars", ",": "commas"}
 
 
-def read_table(where: str, text: str, directed: bool | None = None) -> FileGraph:
+def read_edge_table(where: str, text: str, directed: bool | None = None) -> FileGraph:
     """The graph in a table: from whom to whom, and perhaps numbers; or in a matrix, with names or without.
 
     Numbers without a name are α if they are shares that add up to 1 for most listeners, else weights. Those of one-way
@@ -62,6 +62,18 @@ def read_table(where: str, text: str, directed: bool | None = None) -> FileGraph
     if passed_over and not {"weight", "alpha"} & set(names):
         notes.append(f"none is called weight, and {name_some(passed_over)} says nothing of who listens to whom")
     return FileGraph({player: {} for j, i, *_ in edges for player in (j, i)}, edges, notes=notes, from_both_ends=True)
+
+
+def read_adjacency_list(where: str, text: str) -> FileGraph:
+    """The graph in a list of neighbours, a line a player."""
+    if "{" in text:
+        raise GraphFileError(f"{where} has attributes in braces, expected names only; call the file .edgelist")
+    rows, _ = _rows(_lines(text))
+    edges: list[Edge] = [(row[0], name, {}, True) for _, row in rows for name in row[1:] if name]
+    return FileGraph({name: {} for _, row in rows for name in row if name}, edges, from_both_ends=True)
+
+
+# --- from text to cells -----------------------------------------------------------------------------------------------
 
 
 def _name(cell: str) -> str:
@@ -150,6 +162,9 @@ def _require_pairs(where: str, rows: Sequence[Row]) -> None:
             raise GraphFileError(
                 f"line {k} of {where} is {' '.join(row)!r}, expected 'j i', 'j i alpha' or 'j i {{...}}': two players"
             )
+
+
+# --- what the columns mean --------------------------------------------------------------------------------------------
 
 
 _FROM = re.compile(
@@ -288,7 +303,7 @@ def _decimal_mark(cells: Sequence[str], separator: str) -> str | None:
 
 
 def _are_shares(edges: Sequence[Edge], *, one_way: bool) -> bool:
-    """Whether numbers without a name can be α, as `read_table` says."""
+    """Whether numbers without a name can be α, as `read_edge_table` says."""
     sums: Counter[str] = Counter()
     for j, i, data, _ in edges:
         for listener in {i} if one_way else {j, i}:
@@ -296,6 +311,9 @@ def _are_shares(edges: Sequence[Edge], *, one_way: bool) -> bool:
     whole = sum(abs(total - 1) < 1e-6 for total in sums.values())
     possible = all(0 <= data.get("", 0.0) <= 1 for _, _, data, _ in edges) and max(sums.values()) <= 1 + 1e-6
     return possible and (one_way or 2 * whole >= len(sums))
+
+
+# --- adjacency matrices -----------------------------------------------------------------------------------------------
 
 
 def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
@@ -364,12 +382,3 @@ def _is_square(rows: Sequence[Row]) -> bool:
     if any(not value.is_integer() for row in table for value in row[:2]):
         return n > 2 or _sum_to_one(table) or _sum_to_one(list(zip(*table, strict=True)))
     return n > 3 or (n == 3 and (not any(table[k][k] for k in range(n)) or {v for row in table for v in row} <= {0, 1}))
-
-
-def read_adjacency_list(where: str, text: str) -> FileGraph:
-    """The graph in a list of neighbours, a line a player."""
-    if "{" in text:
-        raise GraphFileError(f"{where} has attributes in braces, expected names only; call the file .edgelist")
-    rows, _ = _rows(_lines(text))
-    edges: list[Edge] = [(row[0], name, {}, True) for _, row in rows for name in row[1:] if name]
-    return FileGraph({name: {} for _, row in rows for name in row if name}, edges, from_both_ends=True)

@@ -175,5 +175,4 @@ def clipped_mean(family: ExponentialFamily, batch: Batch, clip: float) -> Array:
         away /= peak  # so that no norm is infinite
         norms = np.linalg.norm(away, axis=1)
         total += away.T @ (clip / np.maximum(norms, clip / peak[:, 0]))
-    mean: Array = family.reference + total / len(batch)
-    return mean
+    return family.reference + total / len(batch)

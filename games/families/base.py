@@ -165,8 +165,7 @@ class ExponentialFamily(ABC):
 
         The same as one more anchored player of weight λ/(rows + λ) inside α_ii.
         """
-        smoothed: Array = (rows * mu + pseudo_count * self.reference) / (rows + pseudo_count)
-        return smoothed
+        return (rows * mu + pseudo_count * self.reference) / (rows + pseudo_count)
 
     def require_interior(self, mu: Array) -> Array:
         """`mu` itself, if it is in the interior of the mean-parameter set.
@@ -182,20 +181,40 @@ class ExponentialFamily(ABC):
         return mu
 
 
-class IndependentValues(ExponentialFamily):
-    """Base of the families whose statistics are the independent values themselves: φ(x) = x, μ = E x.
+class SingleVariable(ExponentialFamily):
+    """Base of the families over one variable.
 
     Arguments:
         name: of the family.
         variable: its variable, or the name of one.
-        shape: shape of a row, where only the name is given.
+        shape, details: of the variable, where only its name is given; as those of `Variable`.
+
+    Raises:
+        SpaceError: a variable of another kind than the family's.
+    """
+
+    def __init__(self, name: str, variable: str | Variable, shape: tuple[int, ...] = (), **details: Any) -> None:
+        if isinstance(variable, str):
+            variable = Variable(variable, self.kind, shape, low=self.low, **details)
+        if variable.kind != self.kind:
+            raise SpaceError(f"variable {variable.name!r} is {variable.kind}, expected {self.kind}")
+        self.name, self._variable, self.space = name, variable, Space((variable,))
+
+    def _rows(self, x: NDArray[Any]) -> dict[str, NDArray[Any]]:
+        """Values `[..., n, values of a row]` as rows of the variable."""
+        return {self._variable.name: x.reshape(*x.shape[:-1], *self._variable.shape)}
+
+
+class IndependentValues(SingleVariable):
+    """Base of the families whose statistics are the independent values themselves: φ(x) = x, μ = E x.
+
+    Arguments:
+        name, variable, shape: as those of `SingleVariable`.
         reference: the mean of each value under the reference member.
     """
 
     def __init__(self, name: str, variable: str | Variable, shape: tuple[int, ...], reference: float) -> None:
-        self.name = name
-        self._variable = as_variable(variable, self.kind, shape, low=self.low)
-        self.space = Space((self._variable,))
+        super().__init__(name, variable, shape)
         self.size = self._variable.size
         self.reference = np.full(self.size, reference)
 
@@ -207,23 +226,6 @@ class IndependentValues(ExponentialFamily):
 
     def covariance(self, mu: Array) -> Array:
         return self.variance(mu)[..., None] * np.eye(self.size)
-
-    def _rows(self, x: NDArray[Any]) -> dict[str, NDArray[Any]]:
-        """Values `[..., n, size]` as rows of the variable."""
-        return {self._variable.name: x.reshape(*x.shape[:-1], *self._variable.shape)}
-
-
-def as_variable(variable: str | Variable, kind: Kind, shape: tuple[int, ...] = (), **details: Any) -> Variable:
-    """The variable itself, or one of this name, kind and shape.
-
-    Raises:
-        SpaceError: a variable of another kind.
-    """
-    if isinstance(variable, str):
-        return Variable(variable, kind, shape, **details)
-    if variable.kind != kind:
-        raise SpaceError(f"variable {variable.name!r} is {variable.kind}, expected {kind}")
-    return variable
 
 
 def box_bound(low: Array | float, high: Array | float, point: Array) -> float:

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..space import Batch, Space, SpaceError, Variable
-from .base import Array, ExponentialFamily, IndependentValues, as_variable, box_bound, relative_entropy
+from .base import Array, IndependentValues, SingleVariable, box_bound, relative_entropy
 
 
 def _trials(n: int | NDArray[np.int64], mu: Array) -> tuple[NDArray[np.int64], Array]:
@@ -35,12 +35,10 @@ class Bernoulli(IndependentValues):
 
     def natural(self, mu: Array) -> Array:
         with np.errstate(divide="ignore"):
-            theta: Array = np.log(mu) - np.log1p(-mu)
-        return theta
+            return np.log(mu) - np.log1p(-mu)
 
     def mean(self, theta: Array) -> Array:
-        mu: Array = np.exp(-np.logaddexp(0.0, -theta))
-        return mu
+        return np.exp(-np.logaddexp(0.0, -theta))
 
     def log_partition(self, theta: Array) -> Array:
         value: Array = np.logaddexp(0.0, theta).sum(axis=-1)
@@ -74,7 +72,7 @@ class Bernoulli(IndependentValues):
 
 
 @final
-class Categorical(ExponentialFamily):
+class Categorical(SingleVariable):
     """One of k categories: φ(x) the k indicators, μ = P(x = ·), θ = log μ, A(θ) = log Σ e^θ.
 
     The representation is overcomplete (Σ μ = 1), so that μ is the vector of all k probabilities; θ is the member of its
@@ -88,32 +86,27 @@ class Categorical(ExponentialFamily):
     drawn_at_once = True
 
     def __init__(self, categories: int | None = None, *, variable: str | Variable = "x") -> None:
-        self.name = "categorical"
-        variable = as_variable(variable, self.kind, categories=categories)
-        if variable.shape or categories not in (None, variable.categories):
-            raise SpaceError(f"a categorical family needs one value of {categories} categories, got {variable}")
-        self.space = Space((variable,))
-        self.size = variable.categories or 1
+        super().__init__("categorical", variable, categories=categories)
+        if self._variable.shape or categories not in (None, self._variable.categories):
+            raise SpaceError(f"a categorical family needs one value of {categories} categories, got {self._variable}")
+        self.size = self._variable.categories or 1
         self.reference = np.full(self.size, 1.0 / self.size)
-        self._variable = variable.name
 
     def statistics(self, batch: Batch) -> Array:
-        return np.asarray(batch[self._variable][:, None] == np.arange(self.size), np.float64)
+        return np.asarray(batch[self._variable.name][:, None] == np.arange(self.size), np.float64)
 
     def group_means(self, batch: Batch, groups: int) -> Array:
-        values = batch[self._variable].reshape(groups, -1)
+        values = batch[self._variable.name].reshape(groups, -1)
         cells = values + self.size * np.arange(groups)[:, None]
         counts = np.bincount(cells.reshape(-1), minlength=groups * self.size)
         return np.asarray(counts.reshape(groups, self.size) / values.shape[1], np.float64)
 
     def natural(self, mu: Array) -> Array:
         with np.errstate(divide="ignore"):
-            theta: Array = np.log(mu)
-        return theta
+            return np.log(mu)
 
     def mean(self, theta: Array) -> Array:
-        mu: Array = np.exp(theta - self.log_partition(theta)[..., None])
-        return mu
+        return np.exp(theta - self.log_partition(theta)[..., None])
 
     def log_partition(self, theta: Array) -> Array:
         value: Array = np.logaddexp.reduce(theta, axis=-1)
@@ -142,7 +135,7 @@ class Categorical(ExponentialFamily):
         return onto_simplex(mu)
 
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
-        return {self._variable: draw_categories(mu, n, rng)}
+        return {self._variable.name: draw_categories(mu, n, rng)}
 
     def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
         _, scale = _trials(n, mu)
@@ -161,12 +154,10 @@ class Poisson(IndependentValues):
 
     def natural(self, mu: Array) -> Array:
         with np.errstate(divide="ignore"):
-            theta: Array = np.log(mu)
-        return theta
+            return np.log(mu)
 
     def mean(self, theta: Array) -> Array:
-        mu: Array = np.exp(theta)
-        return mu
+        return np.exp(theta)
 
     def log_partition(self, theta: Array) -> Array:
         value: Array = np.exp(theta).sum(axis=-1)
@@ -221,8 +212,10 @@ def onto_simplex(values: Array) -> Array:
     ordered = -np.sort(-values, axis=-1)
     excess = (np.cumsum(ordered, axis=-1) - 1.0) / np.arange(1, values.shape[-1] + 1)
     kept = (ordered > excess).sum(axis=-1, keepdims=True)
-    nearest: Array = np.maximum(values - np.take_along_axis(excess, kept - 1, axis=-1), 0.0)
-    return nearest
+    return np.maximum(values - np.take_along_axis(excess, kept - 1, axis=-1), 0.0)
+
+
+# --- joint tables -----------------------------------------------------------------------------------------------------
 
 
 MOST_CELLS = 2**18
@@ -276,7 +269,7 @@ class Cells:
 
     def codes(self, batch: Batch) -> NDArray[np.intp]:
         """The cell of each row, `[n]`."""
-        return _numbered(batch.matrix(self.space.names).T.astype(np.intp), self._sizes)
+        return _cell_codes(batch.matrix(self.space.names).T.astype(np.intp), self._sizes)
 
     def rows(self, codes: NDArray[np.intp]) -> Batch:
         """The rows that lie in these cells."""
@@ -292,7 +285,7 @@ class Cells:
     def part(self, space: Space) -> NDArray[np.intp]:
         """Which cell of `space`, a part of these variables, every cell belongs to: `[count]`."""
         wanted = [axis for name in space.names for axis in self._axes[name]]
-        return _numbered(self._numbers[wanted], [self._sizes[axis] for axis in wanted])
+        return _cell_codes(self._numbers[wanted], [self._sizes[axis] for axis in wanted])
 
     @cached_property
     def _axes(self) -> dict[str, list[int]]:
@@ -304,7 +297,7 @@ class Cells:
         return np.stack(np.unravel_index(np.arange(self.count), self._sizes))
 
 
-def _numbered(numbers: NDArray[np.intp], sizes: Sequence[int]) -> NDArray[np.intp]:
+def _cell_codes(numbers: NDArray[np.intp], sizes: Sequence[int]) -> NDArray[np.intp]:
     """Cells from the numbers along each axis, `[axes, n]`."""
     return np.asarray(np.ravel_multi_index(tuple(numbers), tuple(sizes)), np.intp)
 

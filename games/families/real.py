@@ -5,8 +5,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..space import Batch, Space, SpaceError, Variable
-from .base import Array, ExponentialFamily, IndependentValues, as_variable, box_bound, mean_of_groups
+from ..space import Batch, SpaceError, Variable
+from .base import Array, IndependentValues, SingleVariable, box_bound, mean_of_groups
 
 
 def _counts(n: int | NDArray[np.int64]) -> Array:
@@ -80,7 +80,60 @@ class Gaussian(IndependentValues):
 
 
 @final
-class GaussianDiagonal(ExponentialFamily):
+class Exponential(IndependentValues):
+    """Independent exponential values, x ≥ 0: φ(x) = x, μ = E x, θ = −1/μ, A(θ) = −Σ log(−θ)."""
+
+    kind = "real"
+    low = 0.0
+
+    def __init__(self, shape: tuple[int, ...] = (), *, variable: str | Variable = "x") -> None:
+        super().__init__("exponential", variable, shape, 1.0)
+        if self._variable.bounds[0] < 0:
+            raise SpaceError(f"an exponential family needs a variable with low ≥ 0, got {self._variable}")
+
+    def natural(self, mu: Array) -> Array:
+        with np.errstate(divide="ignore"):
+            return -1.0 / mu
+
+    def mean(self, theta: Array) -> Array:
+        return -1.0 / theta
+
+    def log_partition(self, theta: Array) -> Array:
+        value: Array = -np.log(-theta).sum(axis=-1)
+        return value
+
+    def log_base(self, batch: Batch) -> Array:
+        return np.zeros(len(batch))
+
+    def kl(self, mu: Array, other: Array) -> Array:
+        inside = self.interior(other)
+        ratio = mu / np.where(inside[..., None], other, self.reference)
+        with np.errstate(divide="ignore"):
+            value = (ratio - 1.0 - np.log(ratio)).sum(axis=-1)
+        return np.where(inside, value, np.inf)
+
+    def variance(self, mu: Array) -> Array:
+        return mu**2
+
+    def interior(self, mu: Array) -> NDArray[np.bool_]:
+        return np.asarray(((mu > 0) & np.isfinite(mu)).all(axis=-1))
+
+    def bound(self, point: Array) -> float:
+        return box_bound(*self._variable.bounds, point)
+
+    def project(self, mu: Array) -> Array:
+        return np.maximum(mu, 0.0)
+
+    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
+        return self._rows(mu[..., None, :] * rng.standard_exponential((*mu.shape[:-1], n, self.size)))
+
+    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
+        count = _counts(n)
+        return mu * rng.standard_gamma(np.broadcast_to(count, mu.shape)) / np.maximum(count, 1)
+
+
+@final
+class GaussianDiagonal(SingleVariable):
     """Independent normal values of unknown mean m and variance v: φ(x) = (x, x²), μ = (m, m² + v).
 
     θ = (m/v, −1/2v), A(θ) = Σ m²/2v + ½ log v, h = (2π)^(−k/2) for k values.
@@ -90,9 +143,7 @@ class GaussianDiagonal(ExponentialFamily):
     drawn_at_once = True
 
     def __init__(self, shape: tuple[int, ...] = (), *, variable: str | Variable = "x") -> None:
-        self.name = "gaussian-diagonal"
-        self._variable = as_variable(variable, self.kind, shape)
-        self.space = Space((self._variable,))
+        super().__init__("gaussian-diagonal", variable, shape)
         self._k = self._variable.size
         self.size = 2 * self._k
         self.reference = np.repeat([0.0, 1.0], self._k)
@@ -165,8 +216,7 @@ class GaussianDiagonal(ExponentialFamily):
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
         m, v = self._moments(mu[..., None, :])
         noise = rng.standard_normal((*mu.shape[:-1], n, self._k))
-        x = m + np.sqrt(np.maximum(v, 0.0)) * noise
-        return {self._variable.name: x.reshape(*x.shape[:-1], *self._variable.shape)}
+        return self._rows(m + np.sqrt(np.maximum(v, 0.0)) * noise)
 
     def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
         m, v = self._moments(mu)
@@ -177,60 +227,6 @@ class GaussianDiagonal(ExponentialFamily):
         return np.where(_counts(n) > 0, np.concatenate([first, first**2 + scatter], axis=-1), 0.0)
 
 
-@final
-class Exponential(IndependentValues):
-    """Independent exponential values, x ≥ 0: φ(x) = x, μ = E x, θ = −1/μ, A(θ) = −Σ log(−θ)."""
-
-    kind = "real"
-    low = 0.0
-
-    def __init__(self, shape: tuple[int, ...] = (), *, variable: str | Variable = "x") -> None:
-        super().__init__("exponential", variable, shape, 1.0)
-        if self._variable.bounds[0] < 0:
-            raise SpaceError(f"an exponential family needs a variable with low ≥ 0, got {self._variable}")
-
-    def natural(self, mu: Array) -> Array:
-        with np.errstate(divide="ignore"):
-            return -1.0 / mu
-
-    def mean(self, theta: Array) -> Array:
-        return -1.0 / theta
-
-    def log_partition(self, theta: Array) -> Array:
-        value: Array = -np.log(-theta).sum(axis=-1)
-        return value
-
-    def log_base(self, batch: Batch) -> Array:
-        return np.zeros(len(batch))
-
-    def kl(self, mu: Array, other: Array) -> Array:
-        inside = self.interior(other)
-        ratio = mu / np.where(inside[..., None], other, self.reference)
-        with np.errstate(divide="ignore"):
-            value = (ratio - 1.0 - np.log(ratio)).sum(axis=-1)
-        return np.where(inside, value, np.inf)
-
-    def variance(self, mu: Array) -> Array:
-        return mu**2
-
-    def interior(self, mu: Array) -> NDArray[np.bool_]:
-        return np.asarray(((mu > 0) & np.isfinite(mu)).all(axis=-1))
-
-    def bound(self, point: Array) -> float:
-        return box_bound(*self._variable.bounds, point)
-
-    def project(self, mu: Array) -> Array:
-        return np.maximum(mu, 0.0)
-
-    def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
-        return self._rows(mu[..., None, :] * rng.standard_exponential((*mu.shape[:-1], n, self.size)))
-
-    def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
-        count = _counts(n)
-        mean: Array = mu * rng.standard_gamma(np.broadcast_to(count, mu.shape)) / np.maximum(count, 1)
-        return mean
-
-
 def _farthest(low: float, high: float, p: float, q: float) -> float:
     """The largest (x − p)² + (x² − q)² of an x from `low` to `high`: at an end, or where the derivative is 0."""
     inner = np.clip(np.roots([4.0, 0.0, 2.0 - 4.0 * q, -2.0 * p]).real, low, high)
@@ -239,7 +235,7 @@ def _farthest(low: float, high: float, p: float, q: float) -> float:
 
 
 @final
-class GaussianFull(ExponentialFamily):
+class GaussianFull(SingleVariable):
     """A normal vector of unknown mean m and covariance Σ: φ(x) = (x, x_a x_b for a ≤ b), μ = (m, Σ + mmᵀ).
 
     θ = (Λm, −½Λ_aa, −Λ_ab for a < b) with Λ = Σ⁻¹, A(θ) = ½ mᵀΛm + ½ log det Σ, h = (2π)^(−k/2).
@@ -249,21 +245,15 @@ class GaussianFull(ExponentialFamily):
     drawn_at_once = True
 
     def __init__(self, dimension: int | None = None, *, variable: str | Variable = "x") -> None:
-        self.name = "gaussian-full"
-        variable = as_variable(variable, self.kind, (dimension or 1,))
-        if len(variable.shape) != 1 or dimension not in (None, variable.size):
+        super().__init__("gaussian-full", variable, (dimension or 1,))
+        name, shape, self._k = self._variable.name, self._variable.shape, self._variable.size
+        if len(shape) != 1 or dimension not in (None, self._k):
             wanted = "a vector" if dimension is None else f"a vector of {dimension} values"
-            raise SpaceError(
-                f"family {self.name!r} needs {wanted}, variable {variable.name!r} has shape {variable.shape}"
-            )
-        self.space = Space((variable,))
-        self._k = variable.size
+            raise SpaceError(f"family {self.name!r} needs {wanted}, variable {name!r} has shape {shape}")
         self._a, self._b = np.triu_indices(self._k)
         self._halves = np.where(self._a == self._b, -0.5, -1.0)  # θ of x_a x_b over Λ_ab
         self.size = self._k + len(self._a)
         self.reference = np.concatenate([np.zeros(self._k), (self._a == self._b).astype(float)])
-        self._variable = variable.name
-        self._ends = variable.bounds
 
     def _matrix(self, upper: Array) -> Array:
         full = np.zeros((*upper.shape[:-1], self._k, self._k))
@@ -280,7 +270,7 @@ class GaussianFull(ExponentialFamily):
         return np.concatenate([m, second[..., self._a, self._b]], axis=-1)
 
     def statistics(self, batch: Batch) -> Array:
-        x = batch[self._variable]
+        x = batch[self._variable.name]
         return np.concatenate([x, x[:, self._a] * x[:, self._b]], axis=-1)
 
     def group_means(self, batch: Batch, groups: int) -> Array:
@@ -352,7 +342,7 @@ class GaussianFull(ExponentialFamily):
         return np.asarray(finite & (smallest > 0))
 
     def bound(self, point: Array) -> float:
-        low, high = self._ends
+        low, high = self._variable.bounds
         if not (np.isfinite(low) and np.isfinite(high)):
             return float("inf")
         ends = [low * low, low * high, high * high]
@@ -372,7 +362,7 @@ class GaussianFull(ExponentialFamily):
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
         m, sigma = self._moments(mu[..., None, :])
         noise = rng.standard_normal((*mu.shape[:-1], n, self._k))
-        return {self._variable: m + np.einsum("...ab,...b->...a", _root(sigma), noise)}
+        return self._rows(m + np.einsum("...ab,...b->...a", _root(sigma), noise))
 
     def sample_mean(self, mu: Array, n: int | NDArray[np.int64], rng: np.random.Generator) -> Array:
         m, sigma = self._moments(mu)
@@ -401,5 +391,4 @@ def _wishart_root(freedom: NDArray[np.int64], k: int, rng: np.random.Generator) 
     degrees = np.maximum(freedom[..., None] - column, 0)
     lower = np.tril(rng.standard_normal((*freedom.shape, k, k)), -1)
     lower[..., column, column] = np.sqrt(2.0 * rng.standard_gamma(degrees / 2))
-    root: Array = np.where((column < np.maximum(freedom, 0)[..., None])[..., None, :], lower, 0.0)
-    return root
+    return np.where((column < np.maximum(freedom, 0)[..., None])[..., None, :], lower, 0.0)

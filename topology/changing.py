@@ -229,18 +229,13 @@ def sequence(
         times.append(_nonnegative(time, "a time of the sequence"))
         with _in_force_from(times[-1]):
             weighted = attach_alpha(G, self_weight, scheme)
-        graphs.append(_ordered(weighted, graphs[0]) if graphs else weighted)
+        if graphs:
+            ordered: DiGraph = nx.DiGraph()
+            ordered.add_nodes_from(player for player in graphs[0] if player in weighted)
+            ordered.update(weighted)  # players that the first graph lacks come last, and are refused below
+            weighted = ordered
+        graphs.append(weighted)
     return GraphSequence(tuple(times), tuple(graphs))
-
-
-def _ordered(G: DiGraph, first: DiGraph) -> DiGraph:
-    """G with the players that `first` has too in the order of `first`, the others behind them."""
-    H: DiGraph = nx.DiGraph()
-    H.graph.update(G.graph)
-    H.add_nodes_from((player, G.nodes[player]) for player in first if player in G)
-    H.add_nodes_from(G.nodes(data=True))
-    H.add_edges_from(G.edges(data=True))
-    return H
 
 
 def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:

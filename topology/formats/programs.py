@@ -15,8 +15,6 @@ from ..encodings import encoding_of
 from ..graph import GraphFileError
 from .assembly import Edge, FileGraph, as_number, from_networkx
 
-# --- GraphML ----------------------------------------------------------------------------------------------------------
-
 
 def read_graphml(where: str, data: bytes) -> FileGraph:
     """The graph in GraphML. Of a drawing of yEd the arrowheads hold: lines without any go both ways.
@@ -79,9 +77,6 @@ def _in_utf8(data: bytes) -> bytes:
     return _DECLARED.sub(b"", data.decode(encoding).encode())
 
 
-# --- GEXF -------------------------------------------------------------------------------------------------------------
-
-
 _TYPES: Mapping[str, Callable[[str], Any]] = {
     "integer": int,
     "long": int,
@@ -122,9 +117,6 @@ def read_gexf(where: str, data: bytes) -> FileGraph:
         for _, _, attrs, _ in parsed.edges:
             attrs.setdefault("weight", 1.0)  # Gephi leaves out weights of 1
     return parsed
-
-
-# --- node-link JSON ---------------------------------------------------------------------------------------------------
 
 
 def read_json(where: str, text: str) -> FileGraph:
@@ -170,9 +162,6 @@ def _flat(parts: Any) -> list[dict[str, Any]]:
 
 def _hashable(name: Any) -> Any:
     return tuple(map(_hashable, name)) if isinstance(name, list) else name
-
-
-# --- GML --------------------------------------------------------------------------------------------------------------
 
 
 _TOKEN = re.compile(r'^[ \t]*\#.*$|"([^"]*)"|([\[\]])|([^\s\[\]"]+)', re.MULTILINE)
@@ -242,9 +231,6 @@ def _mapping(value: Any) -> dict[str, Any]:
     if not isinstance(value, list):
         return {}
     return {key: _mapping(inner) if isinstance(inner, list) else inner for key, inner in value}
-
-
-# --- Pajek ------------------------------------------------------------------------------------------------------------
 
 
 _VERTEX = re.compile(r'\s*(\d+)(?:\s+(?:"((?:[^"\\]|\\.)*)"|(\S+)))?')

@@ -30,7 +30,7 @@ from ...games.space import is_text
 from ...topology import require_name
 from .experiment import Experiment, ExperimentError, experiment_of
 from .graph import bare_graph, by_player
-from .needs import require_game, require_source, require_unused
+from .needs import NO_DATA_SET, require_game, require_source, require_unused
 
 T = TypeVar("T")
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
@@ -116,7 +116,7 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
     section = experiment.data
     require_source(section.source)
     if section.source == "synthetic":
-        raise ExperimentError("data.source is 'synthetic', which makes rows for a family; name a data set or take npz")
+        raise ExperimentError(NO_DATA_SET)
     with naming_options("data.options"):
         if section.source in _LOADERS:
             source, arguments = _file_options(experiment, options)
@@ -249,11 +249,16 @@ def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) ->
         )
 
 
+def family_of_synthetic(experiment: Experiment) -> ExponentialFamily:
+    """The family that synthetic rows are drawn from."""
+    model = experiment.model
+    with naming_options("model.options"):
+        return synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options)
+
+
 def synthetic_shards(experiment: Experiment, n_players: int, wanted: Sequence[int]) -> dict[int, FamilyShard]:
     """The exponential family, and each player's rows drawn from it; refuses more rows than memory holds."""
-    section, model = experiment.data, experiment.model
-    with naming_options("model.options"):
-        family = synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options)
+    section, family = experiment.data, family_of_synthetic(experiment)
     if section.rows > _MOST_ROWS:
         raise ExperimentError(
             f"data.rows is {section.rows:,}, expected at most {_MOST_ROWS:,} where rows are made; lower it, or take "

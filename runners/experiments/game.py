@@ -19,7 +19,6 @@ from ...agents import GenerativeModel, HasClasses, Source
 from ...agents.models.accounting import PrivacyPlan
 from ...games import Batch, Dataset, Defence, FleetGame, Game, PlayerSpec, Privacy
 from ...games.adversaries import ATTACKS, SCORES, Attack, ByJudge, Screen, Trust, Verifier
-from ...games.families.registry import synthetic_family
 from ...games.fleet.game import ARRAY_GRAPHS, array_graph, synthetic_fleet
 from ...games.game import ROWS_OF
 from ...games.player_spec import ModelFactory, class_histogram, without_rows
@@ -30,6 +29,7 @@ from .data import (
     DATA,
     Part,
     PrivateRows,
+    family_of_synthetic,
     family_shards,
     groups_of,
     parts_of,
@@ -108,7 +108,7 @@ def _array_game(experiment: Experiment) -> FleetGame:
     graph_rng = np.random.default_rng(experiment.topology.seed)
     shares = array_graph(experiment.topology.generator or "", graph_rng, **experiment.topology.arguments)
     return synthetic_fleet(
-        synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options),
+        family_of_synthetic(experiment),
         shares,
         spawned_rng(experiment, DATA),
         self_weight=float(alpha.self_weight),

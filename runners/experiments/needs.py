@@ -14,6 +14,9 @@ from .experiment import USED_BY, Experiment, ExperimentError, given
 OWN_FILES = ("images", "npz", "table", "text")
 """Sources of data that are files of the user's."""
 
+NO_DATA_SET = "data.source is 'synthetic', which makes rows for a family; name a data set or take npz"
+"""The error message for whatever needs a data set: black boxes, judges and tests."""
+
 
 def _ignored(beside: str, name: str = "{name}") -> str:
     """The error message for a setting that would be ignored."""
@@ -110,6 +113,7 @@ _GAME = (
         _ignored("data.source {e.data.source}"),
     ),
     _Clash("data.test_share", lambda e: e.data.test is not None, _ignored("data.test")),
+    _Clash("model.kind", lambda e: e.data.source == "synthetic", NO_DATA_SET),
 )
 """Clashes that are checked before a game is built."""
 

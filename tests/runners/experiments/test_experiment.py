@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from nashgossip.runners import Experiment, ExperimentError, build_game, experiment_names, load_experiment, play
+from nashgossip.runners.experiments.data import view_data
 from nashgossip.runners.experiments.experiment import dump_experiment, override
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError, trust
@@ -310,3 +311,16 @@ def test_a_graph_of_arrays_passes_over_no_setting() -> None:
     assert set(family.variance(family.reference)) == {4.0}
     with pytest.raises(ExperimentError, match="option 'edges' means nothing with a graph of arrays"):
         build_game(load_experiment("fleet", [small, "alpha.edges=[[0, 1, 0.5]]"]))
+
+
+@pytest.mark.parametrize(("name", "make"), [("ring", view_data), ("ring", build_game), ("fleet", build_game)])
+def test_black_boxes_have_no_synthetic_data(name: str, make: Any) -> None:
+    with pytest.raises(ExperimentError, match="data.source is 'synthetic', which makes rows for a family; name a data"):
+        make(load_experiment(name, ["model={kind: naive-bayes}"]))
+
+
+@pytest.mark.parametrize("name", ["ring", "fleet"])
+def test_a_wrong_option_of_a_synthetic_family_is_named_with_its_section(name: str) -> None:
+    small = "topology.arguments.n=20"
+    with pytest.raises(ExperimentError, match="model.options has a value that cannot be taken"):
+        build_game(load_experiment(name, [small, "model.options.classes=2"]))

@@ -30,7 +30,7 @@ from ...games.space import is_text
 from ...topology import require_name
 from .experiment import Experiment, ExperimentError, experiment_of
 from .graph import bare_graph, by_player
-from .needs import NO_DATA_SET, require_game, require_source, require_unused
+from .needs import NO_DATA_SET, require_game, require_unused
 
 T = TypeVar("T")
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
@@ -114,7 +114,6 @@ def _load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> li
 def load_data(experiment: Experiment, **options: Any) -> Dataset:
     """The data set of an experiment, with `data.noise` added; `options` override `data.options`."""
     section = experiment.data
-    require_source(section.source)
     if section.source == "synthetic":
         raise ExperimentError(NO_DATA_SET)
     with naming_options("data.options"):

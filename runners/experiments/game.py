@@ -92,26 +92,13 @@ def _game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]
 def _array_game(experiment: Experiment) -> FleetGame:
     """A game without an object for any player; the rows of the private data are not made either."""
     play, model, data, alpha = experiment.play, experiment.model, experiment.data, experiment.alpha
-    wanted = {
-        "play.runner": (play.runner, "fleet"),
-        "data.source": (data.source, "synthetic"),
-        "alpha.scheme": (alpha.scheme or "uniform", "uniform"),
-    }
-    for key, (value, expected) in wanted.items():
-        if value != expected:
-            raise ExperimentError(
-                f"{key} is {value!r}, but generator {experiment.topology.generator!r} makes arrays, for which it must "
-                f"be {expected!r}; take a generator of networkx for anything else"
-            )
-    if not isinstance(alpha.self_weight, float | int):
-        raise ExperimentError("alpha.self_weight must be one number for all players of a graph of arrays")
     graph_rng = np.random.default_rng(experiment.topology.seed)
     shares = array_graph(experiment.topology.generator or "", graph_rng, **experiment.topology.arguments)
     return synthetic_fleet(
         family_of_synthetic(experiment),
         shares,
         spawned_rng(experiment, DATA),
-        self_weight=float(alpha.self_weight),
+        self_weight=cast("float", alpha.self_weight),
         samples=play.samples,
         rows=max(1, round(data.rows * (1 - data.holdout))),
         spread=data.spread,
@@ -405,7 +392,6 @@ def _distilled(
     Source: Hinton, Vinyals & Dean, *Distilling the Knowledge in a Neural Network*, 2015, with hard labels.
     """
     label = next(iter(datasets.values())).label
-    require_unused("data.distil", experiment.data, ("missing", "players"))
     whole = [rows for rows in data if isinstance(rows, Batch)]
     if label is None or any(label not in rows.space for rows in whole):
         raise ExperimentError("data.distil needs models with a label; set model.options.label")
@@ -436,11 +422,6 @@ def _attacks(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashab
     section = experiment.conduct
     named_players = by_player(section.players, players, "conduct.players")
     attacks = {player: _attack(options, f"conduct.players.{player}") for player, options in named_players.items()}
-    if (section.share > 0) != bool(section.behaviour):
-        raise ExperimentError(
-            f"conduct.share is {section.share:g} and conduct.behaviour {section.behaviour or 'missing'}; give both, "
-            "such as share: 0.2 and behaviour: {kind: poisoner}, or neither"
-        )
     if section.behaviour:
         attack = _attack(section.behaviour, "conduct.behaviour")
         others = [player for player in players if player not in attacks]

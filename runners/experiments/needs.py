@@ -1,4 +1,7 @@
-"""The table of settings that exclude each other, or have no effect together."""
+"""The table of settings that exclude each other, or have no effect together.
+
+A clash that depends on the data, the graph or a single player is found where that is known, with `require_unused`.
+"""
 
 import json
 from collections.abc import Callable, Sequence
@@ -18,9 +21,70 @@ NO_DATA_SET = "data.source is 'synthetic', which makes rows for a family; name a
 """The error message for whatever needs a data set: black boxes, judges and tests."""
 
 
-def _ignored(beside: str, name: str = "{name}") -> str:
-    """The error message for a setting that would be ignored."""
-    return f"option '{name}' means nothing with {beside}; leave it out"
+def require_game(experiment: Experiment) -> None:
+    """Refuses settings that mean nothing for the game of an experiment, or exclude each other.
+
+    Raises:
+        ExperimentError: it names the setting, what stands in its way, and what to do.
+        UnknownNameError: no source of data has this name.
+    """
+    if ":" not in experiment.data.source:  # first: a misspelt source would show up as a clash
+        require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
+    _refuse(experiment, _GAME)
+
+
+def require_budgets(experiment: Experiment) -> None:
+    """Raises ExperimentError for settings that no privacy budget covers; call it if a player has one."""
+    _refuse(experiment, _BUDGET)
+
+
+def require_play(experiment: Experiment) -> None:
+    """Refuses settings that the runner of an experiment cannot play, or would pass over.
+
+    Raises:
+        ExperimentError: it names the key, its value, and what to set.
+    """
+    _refuse(experiment, _PLAY)
+    runner = experiment.play.runner
+    for place, runners in USED_BY.items():
+        if runner in runners:
+            continue
+        name, _, only = place.partition(".")
+        section = getattr(experiment, name)
+        for key, value in given(section).items():
+            if only in ("", key):
+                shown = "set" if is_dataclass(value) else f"{value!r:.60}"
+                unset = "{}" if is_dataclass(value) else json.dumps(getattr(type(section)(), key))
+                raise ExperimentError(
+                    f"{name}.{key} is {shown}, which the runner {runner!r} does not use; set {name}.{key}={unset}, or "
+                    f"play.runner={' or '.join(runners)}"
+                )
+
+
+def require_fleet(experiment: Experiment) -> None:
+    """Raises ExperimentError for all settings of `network` and `gossip` that the runner `fleet` cannot play."""
+    network = experiment.network
+    refused = [f"network.{key}" for key in given(network) if key not in ("latency", "loss", "compute")]
+    refused += [f"gossip.{key}" for key in given(experiment.gossip) if key not in ("fan_out", "fresh")]
+    if network.latency.kind != "constant":
+        refused.append("network.latency.kind")
+    if experiment.play.mode == "asynchronous" and network.compute.kind not in ("constant", "exponential"):
+        refused.append("network.compute.kind")
+    if refused:
+        raise ExperimentError(
+            f"the fleet cannot play {', '.join(refused)}; it knows rounds and Poisson clocks with constant latency, "
+            "loss, gossip.fan_out and gossip.fresh; leave these out, or take runner virtual"
+        )
+
+
+def require_unused(beside: str, section: Any, names: Sequence[str]) -> None:
+    """Raises ExperimentError if one of these keys of a section is set: it has no effect `beside` something else."""
+    for name in given(section):
+        if name in names:
+            raise ExperimentError(_ignored(beside, name))
+
+
+# --- the table -------------------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
@@ -39,6 +103,30 @@ class _Clash:
     error: str
 
 
+def _refuse(experiment: Experiment, clashes: Sequence[_Clash]) -> None:
+    for clash in clashes:
+        if not clash.when(experiment):
+            continue
+        for key in clash.keys.split():
+            section, _, name = key.rpartition(".")
+            values = given(getattr(experiment, section) if section else experiment)
+            if name in values:
+                raise ExperimentError(clash.error.format(key=key, name=name, value=values[name], e=experiment))
+
+
+def _ignored(beside: str, name: str = "{name}") -> str:
+    """The error message for a setting that would be ignored."""
+    return f"option '{name}' means nothing with {beside}; leave it out"
+
+
+def _arrays_need(key: str, expected: str) -> str:
+    """The error message for a setting that has one possible value with a graph of arrays."""
+    return (
+        f"{key} is {{e.{key}!r}}, but generator {{e.topology.generator!r}} makes arrays, for which it must be "
+        f"{expected!r}; take a generator of networkx for anything else"
+    )
+
+
 def _arrays(e: Experiment) -> bool:
     return e.topology.generator in ARRAY_GRAPHS
 
@@ -50,6 +138,12 @@ def _has_family(e: Experiment) -> bool:
 def _synthetic(e: Experiment) -> bool:
     return _has_family(e) and e.data.source == "synthetic"
 
+
+def _weighs_any_graph(e: Experiment) -> bool:
+    return e.alpha.scheme in (None, "uniform", "metropolis", "degree") and not isinstance(e.alpha.self_weight, dict)
+
+
+_GIVE_BOTH = "give both, such as share: 0.2 and behaviour: {{kind: poisoner}}, or neither"
 
 _GAME = (
     _Clash(
@@ -113,6 +207,29 @@ _GAME = (
         _ignored("data.source {e.data.source}"),
     ),
     _Clash("data.test_share", lambda e: e.data.test is not None, _ignored("data.test")),
+    _Clash("data.players data.missing", lambda e: e.data.distil, _ignored("data.distil")),
+    _Clash(
+        "topology.generator", lambda e: _arrays(e) and e.play.runner != "fleet", _arrays_need("play.runner", "fleet")
+    ),
+    _Clash("data.source", _arrays, _arrays_need("data.source", "synthetic")),
+    _Clash(
+        "alpha.scheme", lambda e: _arrays(e) and e.alpha.scheme != "uniform", _arrays_need("alpha.scheme", "uniform")
+    ),
+    _Clash(
+        "alpha.self_weight",
+        lambda e: _arrays(e) and isinstance(e.alpha.self_weight, dict),
+        "alpha.self_weight must be one number for all players of a graph of arrays",
+    ),
+    _Clash(
+        "conduct.share",
+        lambda e: not e.conduct.behaviour,
+        "conduct.share is {value:g} and conduct.behaviour missing; " + _GIVE_BOTH,
+    ),
+    _Clash(
+        "conduct.behaviour",
+        lambda e: e.conduct.share == 0,
+        "conduct.share is 0 and conduct.behaviour {value}; " + _GIVE_BOTH,
+    ),
     _Clash("model.kind", lambda e: e.data.source == "synthetic", NO_DATA_SET),
 )
 """Clashes that are checked before a game is built."""
@@ -144,10 +261,24 @@ _BUDGET = (
 _PLAY = (
     _Clash(
         "changes.kind",
-        lambda e: (
-            e.play.runner not in ("fleet", "virtual") and (e.changes.kind, e.play.runner) != ("membership", "ray")
-        ),
+        lambda e: e.play.runner != "virtual" and (e.changes.kind, e.play.runner) != ("membership", "ray"),
         "changes.kind is {value!r}, which runner {e.play.runner!r} does not play; take runner virtual",
+    ),
+    _Clash(
+        "changes.kind",
+        lambda e: e.changes.kind == "files" and not e.changes.files,
+        "changes.kind is files: give changes.files, [[time, graph file], …]",
+    ),
+    _Clash(
+        "changes.kind",
+        lambda e: e.changes.kind == "membership" and not e.changes.events,
+        "changes.kind is membership: give changes.events, [[time, player, join or leave], …]",
+    ),
+    _Clash(
+        "changes.kind",
+        lambda e: e.changes.kind == "rewiring" and not _weighs_any_graph(e),
+        "changes.kind rewiring weighs each graph anew: it needs one alpha.self_weight, and a scheme that goes by the "
+        "graph",
     ),
     _Clash(
         "commons conduct data.stream defence gossip verifier",
@@ -181,63 +312,3 @@ _PLAY = (
     ),
 )
 """Clashes that are checked before play."""
-
-
-def require_game(experiment: Experiment) -> None:
-    """Refuses settings that mean nothing for the game of an experiment, or exclude each other.
-
-    Raises:
-        ExperimentError: it names the setting, what stands in its way, and what to do.
-    """
-    require_source(experiment.data.source)  # first: a misspelt source would show up as a clash
-    _refuse(experiment, _GAME)
-
-
-def require_budgets(experiment: Experiment) -> None:
-    """Raises ExperimentError for settings that no privacy budget covers; call it if a player has one."""
-    _refuse(experiment, _BUDGET)
-
-
-def require_source(name: str) -> None:
-    """Raises UnknownNameError unless a source of data has this name, or it is one of a module."""
-    if ":" not in name:
-        require_name("data source", name, ["synthetic", *OWN_FILES, *DATA_SETS])
-
-
-def require_play(experiment: Experiment) -> None:
-    """Refuses settings that the runner of an experiment cannot play, or would pass over.
-
-    Raises:
-        ExperimentError: it names the key, its value, and what to set.
-    """
-    _refuse(experiment, _PLAY)
-    runner = experiment.play.runner
-    for place, runners in USED_BY.items():
-        section, _, only = place.partition(".")
-        for key, value in given(getattr(experiment, section)).items():
-            if runner not in runners and only in ("", key):
-                shown = "set" if is_dataclass(value) else f"{value!r:.60}"
-                default = type(getattr(experiment, section)).model_fields[key].get_default(call_default_factory=True)
-                unset = "{}" if is_dataclass(value) else json.dumps(default)
-                raise ExperimentError(
-                    f"{section}.{key} is {shown}, which the runner {runner!r} does not use; set "
-                    f"{section}.{key}={unset}, or play.runner={' or '.join(runners)}"
-                )
-
-
-def _refuse(experiment: Experiment, clashes: Sequence[_Clash]) -> None:
-    for clash in clashes:
-        if not clash.when(experiment):
-            continue
-        for key in clash.keys.split():
-            section, _, name = key.rpartition(".")
-            values = given(getattr(experiment, section) if section else experiment)
-            if name in values:
-                raise ExperimentError(clash.error.format(key=key, name=name, value=values[name], e=experiment))
-
-
-def require_unused(beside: str, section: Any, names: Sequence[str]) -> None:
-    """Refuses settings that have no effect, where that depends on the data, the graph or a player."""
-    for name in given(section):
-        if name in names:
-            raise ExperimentError(_ignored(beside, name))

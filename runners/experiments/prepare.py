@@ -25,7 +25,7 @@ from .experiment import Experiment, ExperimentError, given
 from .game import SpecReader, build_game, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .graph import bare_graph, by_player, players_named
 from .models import judge_of, model_variables
-from .needs import require_game, require_play
+from .needs import require_fleet, require_game, require_play
 
 _REFERENCES = 1006
 """Key of the random stream that chooses test rows and reference rows."""
@@ -129,8 +129,7 @@ def _engine_options(plan: Experiment, game: Game | FleetGame) -> dict[str, Any]:
         fleet = fleet_options(plan)
         require_listeners(game if isinstance(game, FleetGame) else FleetGame.of(game), fleet["schedule"])
         return fleet
-    if isinstance(game, FleetGame):
-        raise ValueError(f"generator {plan.topology.generator} makes arrays, which only the runner fleet plays")
+    assert isinstance(game, Game)  # `require_game` leaves arrays to the fleet
     if settings.runner == "rounds" or (settings.runner == "ray" and settings.mode == "synchronous"):
         require_whole(every=settings.every or 1)
     if settings.runner == "rounds":
@@ -163,23 +162,11 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
     """The keyword arguments of the engine `fleet`.
 
     `play.mode` chooses rounds or Poisson clocks; a constant `network.latency` in moves, `network.loss`, and
-    `gossip.fan_out` and `gossip.fresh` are played. Anything else of network, gossip or changing graphs is refused.
+    `gossip.fan_out` and `gossip.fresh` are played. Anything else of network or gossip is refused.
     """
+    require_fleet(plan)
     network, gossip = plan.network, plan.gossip
-    refused = [f"network.{key}" for key in given(network) if key not in ("latency", "loss", "compute")]
-    refused += [f"gossip.{key}" for key in given(gossip) if key not in ("fan_out", "fresh")]
-    if network.latency.kind != "constant":
-        refused.append("network.latency.kind")
-    if plan.changes.kind != "none":
-        refused.append("changes")
     clock: Literal["rounds", "poisson"] = "rounds" if plan.play.mode == "synchronous" else "poisson"
-    if clock == "poisson" and network.compute.kind not in ("constant", "exponential"):
-        refused.append("network.compute.kind")
-    if refused:
-        raise ExperimentError(
-            f"the fleet cannot play {', '.join(refused)}; it knows rounds and Poisson clocks with constant latency, "
-            "loss, gossip.fan_out and gossip.fresh; leave these out, or take runner virtual"
-        )
     delay = network.latency.mean / network.compute.mean
     return {
         "every": plan.play.every or 1.0,
@@ -232,13 +219,9 @@ def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequ
     if section.kind == "none":
         return None
     if section.kind == "files":
-        if not section.files:
-            raise ExperimentError("changes.kind is files: give changes.files, [[time, graph file], …]")
         directed = experiment.topology.directed
         return sequence([(time, read_graph(file, directed=directed)) for time, file in section.files])
     if section.kind == "membership":
-        if not section.events:
-            raise ExperimentError("changes.kind is membership: give changes.events, [[time, player, join or leave], …]")
         for time, name, _ in section.events:
             if time >= until:
                 raise ExperimentError(
@@ -253,11 +236,6 @@ def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequ
             repair_rate=section.repair_rate,
             until=until,
             seed=section.seed,
-        )
-    if alpha.scheme not in (None, "uniform", "metropolis", "degree") or isinstance(alpha.self_weight, dict):
-        raise ExperimentError(
-            "changes.kind rewiring weighs each graph anew: "
-            "it needs one alpha.self_weight, and a scheme that goes by the graph"
         )
     return rewired(
         bare_graph(experiment.topology),

@@ -52,6 +52,7 @@ def changes_of(folder: Path, *settings: str, until: float = 20.0) -> GraphSequen
     plan = experiment(folder, *settings)
     game = build_game(plan)
     assert isinstance(game, Game)
+    require_play(plan)
     return build_changes(plan, game, until)
 
 

@@ -9,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from enum import IntEnum, unique
 from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
@@ -36,12 +37,6 @@ T = TypeVar("T")
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
 FamilyShard: TypeAlias = tuple[ExponentialFamily, Shard]
 
-DATA, _SPLIT, _NOISE, _MISSING, _TESTS = 1001, 1002, 1003, 1007, 1008
-"""Keys of the random streams for synthetic rows, splits, noise, missing values and test rows."""
-
-_MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000
-"""Limits of synthetic data: rows of one player, values of all players. A game of arrays only counts its rows."""
-
 _LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "npz": (load_npz, "file label classes binarize"),
     "table": (load_table, "file label player kinds columns drop decimal day_first header encoding sheet"),
@@ -49,6 +44,54 @@ _LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "text": (load_texts, "file label player hub column by length long encoding"),
 }
 """Source that is a user's file → its loader, and the loader's options."""
+
+
+@unique
+class Purpose(IntEnum):
+    """The first spawn key of each random stream that is drawn from before play. Results depend on these numbers."""
+
+    SYNTHETIC = 1001
+    SPLIT = 1002
+    NOISE = 1003
+    WEIGHTS = 1004
+    TEACHING = 1005
+    REFERENCES = 1006
+    MISSING = 1007
+    TESTS = 1008
+    CANARIES = 1021
+    PRIVACY = 1031
+
+
+def spawned_rng(experiment: Experiment, purpose: Purpose, *key: int) -> np.random.Generator:
+    """The random stream for a purpose, spawned from the seed of an experiment; `key` tells several apart."""
+    return np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=(purpose, *key)))
+
+
+@contextmanager
+def naming_options(where: str) -> Iterator[None]:
+    """Names the section `where` whose options are at fault, for errors that do not say so themselves.
+
+    Raises:
+        ExperimentError: in place of what was raised over the type of a value or its size. Errors of the package's own
+            go through, and so do those of the machine: `OSError`, `MemoryError`, `RuntimeError`.
+
+    >>> with naming_options("data.options"):
+    ...     [1.0] * "2"
+    Traceback (most recent call last):
+    nashgossip.runners.experiments.experiment.ExperimentError: data.options has a value that cannot be taken (TypeError: can't multiply sequence by non-int of type 'str'); see docs/experiment-keys.md for what it may be
+    """  # noqa: E501
+    try:
+        yield
+    except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
+        if isinstance(error, ValueError) and type(error) is not ValueError:
+            raise
+        raise ExperimentError(
+            f"{where} has a value that cannot be taken ({type(error).__name__}: {error!s:.200}); "
+            "see docs/experiment-keys.md for what it may be"
+        ) from error
+
+
+# --- data sets, and each player's part -------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False)
@@ -73,7 +116,7 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
     for number, dataset in zip(needed, _load_groups(experiment, list(needed.values())), strict=True):
         _, members = groups[number]
         private, _ = _split_off_tests(experiment, dataset)
-        rng = spawned_rng(experiment, _SPLIT, number) if number else spawned_rng(experiment, _SPLIT)
+        rng = spawned_rng(experiment, Purpose.SPLIT, number) if number else spawned_rng(experiment, Purpose.SPLIT)
         if private.owners is not None:
             require_unused("data.player", section, ("split",))
             shards = split_by_owner(private, [str(players[k]) for k in members], rng, holdout_fraction=section.holdout)
@@ -130,12 +173,6 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
     return _noisy(experiment, dataset, options)
 
 
-def lexicon_of(experiment: Experiment) -> Lexicon:
-    """The word lists of an experiment with `data.source: words`."""
-    options = experiment.data.options
-    return Lexicon.read(options["languages"], **{k: v for k, v in options.items() if k in ("length", "top")})
-
-
 def _is_table(experiment: Experiment, options: Mapping[str, Any]) -> bool:
     """Whether the file of an experiment, or of some of its players, is a table."""
     section = experiment.data
@@ -156,21 +193,6 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
     return source, arguments
 
 
-def data_notes(experiment: Experiment) -> tuple[str, ...]:
-    """Notes on how a user's file was read; empty for other data, and with `data.where: players`."""
-    if experiment.data.source not in _LOADERS or experiment.data.where != "driver":
-        return ()
-    players = [str(player) for player in bare_graph(experiment.topology)]
-    groups = groups_of(experiment, players)
-    notes: list[str] = []
-    for dataset, (_, members) in zip(_load_groups(experiment, [own for own, _ in groups]), groups, strict=True):
-        notes += [*dataset.notes, *owner_notes(dataset, [players[k] for k in members])]
-        if dataset.label is not None and not dataset.classed.all():
-            count = int((~dataset.classed).sum())
-            notes.append(f"{count:,} rows have no {dataset.label}: players learn from them, and no class owns them")
-    return tuple(dict.fromkeys(notes))
-
-
 def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
     """Real values with independent normal noise, and without bounds, so that they have a density.
 
@@ -180,31 +202,31 @@ def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) ->
     if sigma == 0:
         return dataset
     loading = hashlib.sha256(repr(sorted(options.items())).encode()).digest()[:4] if options else b""
-    rng = spawned_rng(experiment, _NOISE, *loading)
-    space = Space(tuple(replace(v, low=None, high=None) if v.kind == "real" else v for v in dataset.batch.space))
+    rng = spawned_rng(experiment, Purpose.NOISE, *loading)
+    space = unbounded(dataset.batch.space)
     arrays = dict(dataset.batch.arrays)
     for name in (v.name for v in space if v.kind == "real"):
         arrays[name] = arrays[name] + sigma * rng.standard_normal(arrays[name].shape)
     return replace(dataset, batch=space.batch(arrays))
 
 
-def spawned_rng(experiment: Experiment, *key: int) -> np.random.Generator:
-    """The random stream with this key, spawned from the seed of an experiment."""
-    return np.random.default_rng(np.random.SeedSequence(experiment.seed, spawn_key=key))
+def unbounded(space: Space) -> Space:
+    """The same variables, the real ones without bounds: so black boxes have them."""
+    return Space(tuple(replace(v, low=None, high=None) if v.kind == "real" else v for v in space))
+
+
+def lexicon_of(experiment: Experiment) -> Lexicon:
+    """The word lists of an experiment with `data.source: words`."""
+    options = experiment.data.options
+    return Lexicon.read(options["languages"], **{k: v for k, v in options.items() if k in ("length", "top")})
+
+
+# --- rows for tests --------------------------------------------------------------------------------------------------
 
 
 def rows_to_deal(experiment: Experiment) -> Dataset:
     """All rows that are dealt out to players: the data set less what is set aside for tests."""
     return _split_off_tests(experiment, load_data(experiment))[0]
-
-
-def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:
-    """The rows that are dealt out, and those for tests: `test_share` of each class."""
-    share = experiment.data.test_share
-    if share == 0:
-        return dataset, dataset
-    kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, _TESTS), dataset.strata)
-    return dataset.select(kept), dataset.select(tests)
 
 
 def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Dataset] | None:
@@ -231,6 +253,15 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Data
     return [test_sets[k] for k in range(len(players))]
 
 
+def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:
+    """The rows that are dealt out, and those for tests: `test_share` of each class."""
+    share = experiment.data.test_share
+    if share == 0:
+        return dataset, dataset
+    kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, Purpose.TESTS), dataset.strata)
+    return dataset.select(kept), dataset.select(tests)
+
+
 def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) -> None:
     """Refuses tests on the rows that are dealt out: `part: test` beside all parts, or nothing that chooses rows."""
     if test is None:
@@ -248,30 +279,11 @@ def _require_other_rows(private: dict[str, Any], test: dict[str, Any] | None) ->
         )
 
 
-def family_of_synthetic(experiment: Experiment) -> ExponentialFamily:
-    """The family that synthetic rows are drawn from."""
-    model = experiment.model
-    with naming_options("model.options"):
-        return synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options)
+# --- rows of exponential families ------------------------------------------------------------------------------------
 
 
-def synthetic_shards(experiment: Experiment, n_players: int, wanted: Sequence[int]) -> dict[int, FamilyShard]:
-    """The exponential family, and each player's rows drawn from it; refuses more rows than memory holds."""
-    section, family = experiment.data, family_of_synthetic(experiment)
-    if section.rows > _MOST_ROWS:
-        raise ExperimentError(
-            f"data.rows is {section.rows:,}, expected at most {_MOST_ROWS:,} where rows are made; lower it, or take "
-            "runner fleet with a generator of arrays"
-        )
-    values = n_players * section.rows * sum(v.size for v in family.space)
-    if values > _MOST_VALUES:
-        raise ExperimentError(
-            f"the private rows of all players are {values:.3g} values, expected at most {_MOST_VALUES:.3g}; lower "
-            "data.rows, model.dimension or the number of players, or take runner fleet with a generator of arrays"
-        )
-    batches = synthetic_data(family, n_players, section.rows, spawned_rng(experiment, DATA), spread=section.spread)
-    cut = max(1, round(section.rows * (1 - section.holdout)))  # independent rows need no shuffling
-    return {k: (family, Shard(batches[k].select(slice(0, cut)), batches[k].select(slice(cut, None)))) for k in wanted}
+_MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000
+"""Limits of synthetic data: rows of one player, values of all players. A game of arrays only counts its rows."""
 
 
 def family_shards(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, FamilyShard]:
@@ -303,6 +315,36 @@ def family_shards(experiment: Experiment, players: Sequence[Hashable], wanted: S
         train, holdout = (family.space.batch(rows.arrays) for rows in (shard.train, shard.holdout))
         shards[k] = family, replace(shard, train=train, holdout=holdout)
     return shards
+
+
+def synthetic_shards(experiment: Experiment, n_players: int, wanted: Sequence[int]) -> dict[int, FamilyShard]:
+    """The exponential family, and each player's rows drawn from it; refuses more rows than memory holds."""
+    section, family = experiment.data, family_of_synthetic(experiment)
+    if section.rows > _MOST_ROWS:
+        raise ExperimentError(
+            f"data.rows is {section.rows:,}, expected at most {_MOST_ROWS:,} where rows are made; lower it, or take "
+            "runner fleet with a generator of arrays"
+        )
+    values = n_players * section.rows * sum(v.size for v in family.space)
+    if values > _MOST_VALUES:
+        raise ExperimentError(
+            f"the private rows of all players are {values:.3g} values, expected at most {_MOST_VALUES:.3g}; lower "
+            "data.rows, model.dimension or the number of players, or take runner fleet with a generator of arrays"
+        )
+    rng = spawned_rng(experiment, Purpose.SYNTHETIC)
+    batches = synthetic_data(family, n_players, section.rows, rng, spread=section.spread)
+    cut = max(1, round(section.rows * (1 - section.holdout)))  # independent rows need no shuffling
+    return {k: (family, Shard(batches[k].select(slice(0, cut)), batches[k].select(slice(cut, None)))) for k in wanted}
+
+
+def family_of_synthetic(experiment: Experiment) -> ExponentialFamily:
+    """The family that synthetic rows are drawn from."""
+    model = experiment.model
+    with naming_options("model.options"):
+        return synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options)
+
+
+# --- rows of black boxes ---------------------------------------------------------------------------------------------
 
 
 def private_rows(
@@ -344,7 +386,8 @@ def private_rows(
         if missing or gaps is not None:
             _require_modelled(key, missing or (), players[k], over)
             shares = {name: share for name, share in (missing or {}).items() if name in over}
-            result.append((_with_missing(train, shares, key, spawned_rng(experiment, _MISSING, k), gaps), holdout))
+            rng = spawned_rng(experiment, Purpose.MISSING, k)
+            result.append((_with_missing(train, shares, key, rng, gaps), holdout))
         else:
             result.append((train, holdout))
     return result
@@ -414,32 +457,7 @@ def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tu
     return pools
 
 
-@contextmanager
-def naming_options(where: str) -> Iterator[None]:
-    """Names the section whose options are at fault, for errors that do not say so themselves.
-
-    Arguments:
-        where: the section, such as `data.options`.
-
-    Raises:
-        ExperimentError: in place of what was raised over the type of a value or its size. Errors of the package's own
-            go through, and so do those of the machine: `OSError`, `MemoryError`, `RuntimeError`.
-
-    >>> with naming_options("data.options"):
-    ...     [1.0] * "2"
-    Traceback (most recent call last):
-    nashgossip.runners.experiments.experiment.ExperimentError: data.options has a value that cannot be taken (TypeError: can't multiply sequence by non-int of type 'str'); see docs/experiment-keys.md for what it may be
-    """  # noqa: E501
-    try:
-        yield
-    except (ArithmeticError, AttributeError, LookupError, TypeError, ValueError) as error:
-        if isinstance(error, ValueError) and type(error) is not ValueError:
-            raise
-        raise ExperimentError(
-            f"{where} has a value that cannot be taken ({type(error).__name__}: {error!s:.200}); "
-            "see docs/experiment-keys.md for what it may be"
-        ) from error
-
+# --- how the data was understood -------------------------------------------------------------------------------------
 
 _MOST_NAMED = 12
 """Players whose rows are counted one by one in a line."""
@@ -510,23 +528,42 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
         file: a table, a file of arrays, or a folder of images or texts.
         settings: `key=value` of the section `data`, such as `data.label=illness`.
     """
-    path = Path(file)
-    if path.is_dir():
-        source = "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
-    else:
-        name = path.name.lower().removesuffix(".gz")
-        source = "npz" if name.endswith(".npz") else "table" if name.endswith(TABLE_SUFFIXES) else "text"
     content = {
         "name": "data",
         "topology": {"generator": "cycle_graph"},  # nothing is played, but an experiment has players and models
         "model": {"kind": "naive-bayes"},
-        "data": {"source": source, "file": file},
+        "data": {"source": _source_of(Path(file)), "file": file},
     }
     plan = experiment_of(content, file, settings)
     require_game(plan)
     dataset = load_data(plan)
     owners = Counter(() if dataset.owners is None else dataset.owners.tolist())
     return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0)
+
+
+def _source_of(path: Path) -> str:
+    """The `data.source` that reads a file or a folder."""
+    if path.is_dir():
+        return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
+    name = path.name.lower().removesuffix(".gz")
+    if name.endswith(TABLE_SUFFIXES):
+        return "table"
+    return "npz" if name.endswith(".npz") else "text"
+
+
+def data_notes(experiment: Experiment) -> tuple[str, ...]:
+    """Notes on how a user's file was read; empty for other data, and with `data.where: players`."""
+    if experiment.data.source not in _LOADERS or experiment.data.where != "driver":
+        return ()
+    players = [str(player) for player in bare_graph(experiment.topology)]
+    groups = groups_of(experiment, players)
+    notes: list[str] = []
+    for dataset, (_, members) in zip(_load_groups(experiment, [own for own, _ in groups]), groups, strict=True):
+        notes += [*dataset.notes, *owner_notes(dataset, [players[k] for k in members])]
+        if dataset.label is not None and not dataset.classed.all():
+            count = int((~dataset.classed).sum())
+            notes.append(f"{count:,} rows have no {dataset.label}: players learn from them, and no class owns them")
+    return tuple(dict.fromkeys(notes))
 
 
 def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
@@ -548,7 +585,8 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     if not notes or isinstance(game, FleetGame):
         return []
     plain = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
-    first = sorted(range(len(notes)), key=lambda k: notes[k] in plain)[: most - 1 if len(notes) < most else most - 2]
+    room = most - 1 if len(notes) < most else most - 2  # one line is for the rows, and one for "and more"
+    first = sorted(range(len(notes)), key=lambda k: notes[k] in plain)[:room]
     lines = [notes[k] if notes[k] not in plain else shorten(notes[k], _WIDE) for k in sorted(first)]
     if len(first) < len(notes):
         lines.append(f"and {len(notes) - len(first)} lines more: {more}")

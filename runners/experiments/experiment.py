@@ -34,6 +34,16 @@ from .files import (
 )
 
 
+class ExperimentError(ValueError):
+    """An invalid experiment file or `--set`.
+
+    Not `GameError`: each key is read here one by one, before there is a game.
+    """
+
+
+# --- sections and their keys -----------------------------------------------------------------------------------------
+
+
 class Section(BaseModel):
     """A section of an experiment file: unknown keys are refused, and nothing changes after it was read."""
 
@@ -374,27 +384,6 @@ class ObserveSection(Section):
     wandb: WandbSection = WandbSection()
 
 
-USED_BY = {
-    "network": ("fleet", "virtual"),
-    "cluster": ("ray",),
-    "play.mode": ("fleet", "ray", "rounds"),
-    "play.exchange": ("rounds",),
-    "play.rate": ("ray",),
-    "play.patience": ("ray",),
-    "play.workers": ("fleet", "ray", "rounds"),
-    "play.checkpoint_seconds": ("ray", "rounds", "virtual"),
-    "play.precision": ("fleet",),
-}
-"""Sections and keys that not every runner uses → the runners that do."""
-
-
-class ExperimentError(ValueError):
-    """An invalid experiment file or `--set`.
-
-    Not `GameError`: each key is read here one by one, before there is a game.
-    """
-
-
 class Experiment(Section):
     """A whole experiment."""
 
@@ -427,6 +416,32 @@ class Experiment(Section):
         data = value.get("data") if isinstance(value, dict) and "model" not in value else None
         own = isinstance(data, dict) and data.get("source") == "table"
         return {**value, "model": {"kind": "naive-bayes"}} if own else value
+
+
+USED_BY = {
+    "network": ("fleet", "virtual"),
+    "cluster": ("ray",),
+    "play.mode": ("fleet", "ray", "rounds"),
+    "play.exchange": ("rounds",),
+    "play.rate": ("ray",),
+    "play.patience": ("ray",),
+    "play.workers": ("fleet", "ray", "rounds"),
+    "play.checkpoint_seconds": ("ray", "rounds", "virtual"),
+    "play.precision": ("fleet",),
+}
+"""Sections and keys that not every runner uses → the runners that do."""
+
+
+def given(section: Any) -> dict[str, Any]:
+    """The keys of a section that do not hold their default, with their values."""
+    if isinstance(section, BaseModel):
+        defaults = {k: f.get_default(call_default_factory=True) for k, f in type(section).model_fields.items()}
+    else:
+        defaults = vars(type(section)())
+    return {key: getattr(section, key) for key, default in defaults.items() if getattr(section, key) != default}
+
+
+# --- loading and dumping ---------------------------------------------------------------------------------------------
 
 
 def experiment_names() -> dict[str, str]:
@@ -475,6 +490,42 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
     return experiment
 
 
+def parse_experiment(text: str, source: str = "the experiment", settings: list[str] | None = None) -> Experiment:
+    """The experiment that a text in YAML holds; see `experiment_of`."""
+    return experiment_of(_read_mapping(text, source), source, settings)
+
+
+def experiment_of(
+    content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
+) -> Experiment:
+    """The experiment of a mapping as YAML gives it, with settings applied. Errors name `source`, where it comes from.
+
+    Raises:
+        ExperimentError: a key or value is wrong; the nearest key is suggested.
+    """
+    format_1 = is_whole_of_format_1(content)
+    content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
+    applied = _with_settings(content, settings or [])
+    # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
+    runner = _runner(applied)
+    if runner != _runner(content) or format_1:
+        applied = _with_settings(used_by(content, runner, network=format_1), settings or [])
+    try:
+        return Experiment.model_validate(applied)
+    except ValidationError as error:
+        raise ExperimentError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
+
+
+def dump_experiment(experiment: Experiment) -> str:
+    """The experiment with every default written out, as YAML."""
+    return dump_yaml(experiment.model_dump(mode="json"))
+
+
+def file_name(where: RunPath) -> str:
+    """The default name of an experiment, made from the name of its file."""
+    return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
+
+
 def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
     """Pins a stored experiment to the columns that its run used: a later version might choose others."""
     data = content.get("data")
@@ -519,20 +570,6 @@ def _require_consent(plan: Experiment, source: str, settings: Sequence[str], *, 
         )
 
 
-def parse_experiment(text: str, source: str = "the experiment", settings: list[str] | None = None) -> Experiment:
-    """The experiment that a text in YAML holds, with settings applied.
-
-    Arguments:
-        text: what `dump_experiment` writes, or an experiment file holds.
-        source: where it comes from, for errors.
-        settings: `key=value` each; see `override`.
-
-    Raises:
-        ExperimentError: it is not YAML, or a key or value is wrong; the nearest key is suggested.
-    """
-    return experiment_of(_read_mapping(text, source), source, settings)
-
-
 def _read_mapping(text: str, source: str, *, stored: bool = False) -> dict[str, Any]:
     try:
         content = read_yaml(text, stored=stored)
@@ -542,26 +579,6 @@ def _read_mapping(text: str, source: str, *, stored: bool = False) -> dict[str, 
         what = "nothing" if content is None else type(content).__name__
         raise ExperimentError(f"{source} holds {what}, expected keys such as topology and model")
     return content
-
-
-def file_name(where: RunPath) -> str:
-    """The default name of an experiment, made from the name of its file."""
-    return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
-
-
-def experiment_of(
-    content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
-) -> Experiment:
-    """The experiment of a mapping as YAML gives it, which is not modified; else as `parse_experiment`."""
-    format_1, content = is_whole_of_format_1(content), renewed(_nested(content, source))
-    applied = _with_settings(content, settings or [])
-    # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
-    if (runner := _runner(applied)) != _runner(content) or format_1:
-        applied = _with_settings(used_by(content, runner, network=format_1), settings or [])
-    try:
-        return Experiment.model_validate(applied)
-    except ValidationError as error:
-        raise ExperimentError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
 
 
 def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
@@ -584,12 +601,9 @@ def _runner(content: dict[str, Any]) -> Any:
 
 
 def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
-    """The experiment without the keys that `runner` does not use.
+    """The mapping of an experiment without the keys that `runner` does not use.
 
-    Arguments:
-        content: as YAML gives it.
-        runner: that plays it, in place of its own.
-        network: whether an unused `network` is dropped too. Runs of format 1 passed over what their runner did not use.
+    An unused `network` stays, to be refused, unless `network` is true: runs of format 1 passed over it.
     """
     unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
     kept = {key: value for key, value in content.items() if key not in unused}
@@ -598,50 +612,7 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
     return kept
 
 
-def _with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
-    """A copy with the variants applied that `--set NAME=CHOICE` chooses, and then the other settings.
-
-    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. Groups are
-    applied in the order of the file, whatever the order of the choices. What is set besides comes later, and prevails.
-    A key such as `scale=paper` holds settings that apply only together with that choice.
-    `chosen` remembers the choices; it is not applied again when a file is loaded.
-    """
-    content = copy.deepcopy(content)
-    variants = content.get("variants") or {}
-    chosen: dict[str, str] = {}
-    rest = []
-    for setting in settings:
-        key, _, value = setting.partition("=")
-        if isinstance(variants, dict) and key.strip() in variants:
-            chosen[key.strip()] = value.strip()
-        else:
-            rest.append(setting)
-    for name in sorted(chosen, key=list(variants).index):
-        choice, choices = chosen[name], variants[name]
-        if not isinstance(choices, dict) or choice not in choices:
-            expected = ", ".join(choices) if isinstance(choices, dict) else "no choices"
-            raise ExperimentError(f"{name} is {choice!r}, expected one of: {expected}")
-        for key, value in (choices[choice] or {}).items():
-            other, equals, wanted = key.partition("=")
-            if not equals:
-                _put(content, key, value)
-            elif other not in variants:
-                raise ExperimentError(
-                    f"variant {name}={choice} asks for {key!r}, expected one of: {', '.join(variants)}"
-                )
-            elif {**(content.get("chosen") or {}), **chosen}.get(other) == wanted:
-                for inner, setting in value.items():
-                    _put(content, inner, setting)
-    if chosen:
-        content["chosen"] = {**(content.get("chosen") or {}), **chosen}
-    for setting in rest:
-        override(content, setting)
-    return content
-
-
-def dump_experiment(experiment: Experiment) -> str:
-    """The experiment with every default written out, as YAML."""
-    return dump_yaml(experiment.model_dump(mode="json"))
+# --- settings and variants -------------------------------------------------------------------------------------------
 
 
 def override(content: dict[str, Any], setting: str) -> None:
@@ -659,6 +630,53 @@ def override(content: dict[str, Any], setting: str) -> None:
         raise ExperimentError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
 
 
+def _with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
+    """A copy with the variants applied that `--set NAME=CHOICE` chooses, and then the other settings, which prevail."""
+    content = copy.deepcopy(content)
+    variants = content.get("variants")
+    chosen: dict[str, str] = {}
+    rest = []
+    for setting in settings:
+        key, _, value = setting.partition("=")
+        if isinstance(variants, dict) and key.strip() in variants:
+            chosen[key.strip()] = value.strip()
+        else:
+            rest.append(setting)
+    if chosen:
+        _choose(content, chosen)
+    for setting in rest:
+        override(content, setting)
+    return content
+
+
+def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
+    """Applies the chosen variants in place, in the order of the file.
+
+    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. A key such
+    as `scale=paper` in a group holds settings that apply only together with that choice. The section `chosen` remembers
+    the choices; it is not applied again when a file is loaded.
+    """
+    variants = content["variants"]
+    all_chosen = {**(content.get("chosen") or {}), **chosen}
+    for name in sorted(chosen, key=list(variants).index):
+        choice, choices = chosen[name], variants[name]
+        if not isinstance(choices, dict) or choice not in choices:
+            expected = ", ".join(choices) if isinstance(choices, dict) else "no choices"
+            raise ExperimentError(f"{name} is {choice!r}, expected one of: {expected}")
+        for key, value in (choices[choice] or {}).items():
+            other, equals, wanted = key.partition("=")
+            if not equals:
+                _put(content, key, value)
+            elif other not in variants:
+                raise ExperimentError(
+                    f"variant {name}={choice} asks for {key!r}, expected one of: {', '.join(variants)}"
+                )
+            elif all_chosen.get(other) == wanted:
+                for inner, setting in value.items():
+                    _put(content, inner, setting)
+    content["chosen"] = all_chosen
+
+
 def _put(content: dict[str, Any], key: str, value: Any) -> None:
     """Sets one dotted key in place; the sections on the way are made where they are missing."""
     ((key, value),) = renewed_settings({key: value}).items()
@@ -671,16 +689,8 @@ def _put(content: dict[str, Any], key: str, value: Any) -> None:
     place[last] = value
 
 
-def given(section: Any) -> dict[str, Any]:
-    """The keys of a section that do not hold their default, with their values."""
-    if isinstance(section, BaseModel):
-        defaults = {k: f.get_default(call_default_factory=True) for k, f in type(section).model_fields.items()}
-    else:
-        defaults = vars(type(section)())
-    return {key: getattr(section, key) for key, default in defaults.items() if getattr(section, key) != default}
-
-
 def _full_key(key: str) -> str:
+    """The dotted key that a key, or the last part of one, stands for."""
     keys = _keys(Experiment)
     if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
         return key
@@ -713,6 +723,7 @@ def _keys(section: Any, prefix: str = "") -> dict[str, bool]:
 
 
 def _explain(error: Any) -> str:
+    """One error of pydantic as a sentence that names the key."""
     key = ".".join(str(part) for part in error["loc"] if part not in ("float", "dict[str,float]"))
     if error["type"] in ("extra_forbidden", "unexpected_keyword_argument"):
         return _unknown_key(key)

@@ -11,6 +11,8 @@ from typing import Any
 
 import yaml
 
+# --- built-in files --------------------------------------------------------------------------------------------------
+
 _YAML = ".yaml"
 _KEY = "description: "
 
@@ -39,19 +41,13 @@ def built_in_text(folder: str, name: str) -> str:
     return resources.files("nashgossip.runners").joinpath(folder, "library", f"{name}{_YAML}").read_text("utf-8")
 
 
+# --- YAML of plain values --------------------------------------------------------------------------------------------
+
 _LONGEST, _MOST_VALUES, _LONGEST_NUMBER, _DEEPEST = 1 << 24, 1_000_000, 100, 100
 _TOO_DEEP = f"it is nested more than {_DEEPEST} deep; make it flatter"
 
 _TAG = "tag:yaml.org,2002:"
 _PLAIN = {f"{_TAG}{name}" for name in ("str", "int", "float", "bool", "null", "seq", "map", "merge")}
-
-
-class YamlError(ValueError):
-    """A text that is not YAML of plain values: it breaks the grammar, or holds what no setting can be.
-
-    Not `ExperimentError` or `StudyError`, which also say where the text comes from.
-    """
-
 
 _NAMES = re.compile(
     r"(.*\.)?(assignment|commons|edges|events|groups|listener|observed|player|sender)"
@@ -62,6 +58,21 @@ _NAMES = re.compile(
 
 _SWITCHES = re.compile(r"(.*\.)?(arguments|mlflow|observe|options|set|tensorboard|variants|vary|wandb)")
 """Keys of free sections, below which yes, no, on and off are true and false. Others know themselves what they take."""
+
+_INT = re.compile(r"[-+]?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:_\d{3})+|0x[0-9a-fA-F]+)")
+_FLOAT = re.compile(
+    r"[-+]?(?:(?:0|[1-9]\d*)(?:\.\d*)?(?:[eE][-+]?\d+)?|\.\d+(?:[eE][-+]?\d+)?|\.(?:inf|Inf|INF))|\.(?:nan|NaN|NAN)"
+)
+_NUMBER_OF_PLAYER = re.compile(r"0|-?[1-9]\d*")
+_SWITCH = re.compile(r"yes|Yes|no|No|on|On|off|Off")
+_RESOLVER = yaml.SafeLoader("")
+
+
+class YamlError(ValueError):
+    """A text that is not YAML of plain values: it breaks the grammar, or holds what no setting can be.
+
+    Not `ExperimentError` or `StudyError`, which also say where the text comes from.
+    """
 
 
 def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
@@ -105,13 +116,16 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
         raise YamlError(words) from None
 
 
-_INT = re.compile(r"[-+]?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:_\d{3})+|0x[0-9a-fA-F]+)")
-_FLOAT = re.compile(
-    r"[-+]?(?:(?:0|[1-9]\d*)(?:\.\d*)?(?:[eE][-+]?\d+)?|\.\d+(?:[eE][-+]?\d+)?|\.(?:inf|Inf|INF))|\.(?:nan|NaN|NAN)"
-)
-_NUMBER_OF_PLAYER = re.compile(r"0|-?[1-9]\d*")
-_SWITCH = re.compile(r"yes|Yes|no|No|on|On|off|Off")
-_RESOLVER = yaml.SafeLoader("")
+def dump_yaml(content: Any) -> str:
+    """The text in YAML that holds plain values, for readers by the rules of YAML 1.1 and of 1.2."""
+    return str(yaml.dump(content, Dumper=_Dumper, sort_keys=False, allow_unicode=True))
+
+
+class _Dumper(yaml.SafeDumper):
+    """Puts texts into quotes that are numbers by the rules of YAML 1.2 alone, such as 12e4."""
+
+
+_Dumper.add_implicit_resolver(f"{_TAG}float", _FLOAT, list("-+.0123456789"))
 
 
 def _resolve_tags(
@@ -153,19 +167,9 @@ def _scalar_type(word: str, *, naming: bool, switching: bool) -> str:
         return "int" if _NUMBER_OF_PLAYER.fullmatch(word) else "str"
     if word.lower() in ("true", "false") or (switching and _SWITCH.fullmatch(word)):
         return "bool"
-    return "int" if _INT.fullmatch(word) else "float" if _FLOAT.fullmatch(word) else "str"
-
-
-def dump_yaml(content: Any) -> str:
-    """The text in YAML that holds plain values, for readers by the rules of YAML 1.1 and of 1.2."""
-    return str(yaml.dump(content, Dumper=_Dumper, sort_keys=False, allow_unicode=True))
-
-
-class _Dumper(yaml.SafeDumper):
-    """Puts texts into quotes that are numbers by the rules of YAML 1.2 alone, such as 12e4."""
-
-
-_Dumper.add_implicit_resolver(f"{_TAG}float", _FLOAT, list("-+.0123456789"))
+    if _INT.fullmatch(word):
+        return "int"
+    return "float" if _FLOAT.fullmatch(word) else "str"
 
 
 def _count_values(node: yaml.Node, counts: dict[int, int | None], depth: int = 0) -> int:
@@ -198,6 +202,8 @@ def _require_plain(node: yaml.Node) -> None:
         except UnicodeEncodeError:
             raise YamlError(f"it holds {node.value!r:.40}, which is no text; leave surrogates out") from None
 
+
+# --- keys of earlier versions ----------------------------------------------------------------------------------------
 
 _NEW_KEYS = {
     "changes.file": "changes.files",
@@ -250,18 +256,7 @@ def renewed_settings(settings: Any, *, warn: bool = True) -> Any:
     """A mapping from dotted keys, or short ones, to values or lists of values."""
     if not isinstance(settings, dict):
         return settings
-    return _renewed({_full_key(str(key), value): value for key, value in settings.items()}, "", warn=warn)
-
-
-def _full_key(key: str, value: Any = None) -> str:
-    """The old key that a short one stands for; else the key itself.
-
-    Only one of today's keys ends in `keep`, and it is a share: whole numbers above 1 are of `gossip.keep`.
-    """
-    if key == "keep":
-        counts = value if isinstance(value, list) else [value]
-        return "gossip.keep" if any(type(count) is int and count > 1 for count in counts) else key
-    return next((old for old in _NEW_KEYS if key == old.rpartition(".")[2] and key != "file"), key)
+    return _renewed({_old_key(str(key), value): value for key, value in settings.items()}, "", warn=warn)
 
 
 def renewed_column(name: Any, varied: Container[str]) -> Any:
@@ -272,7 +267,7 @@ def renewed_column(name: Any, varied: Container[str]) -> Any:
     """
     if name in varied or not isinstance(name, str):
         return name
-    new = _NEW_KEYS.get("gossip.keep" if name == "keep" else _full_key(name))
+    new = _NEW_KEYS.get("gossip.keep" if name == "keep" else _old_key(name))
     return new if new in varied else name
 
 
@@ -280,6 +275,17 @@ def is_whole_of_format_1(content: Mapping[str, Any]) -> bool:
     """Whether a run or study of format 1 wrote an experiment: these write out every default, all old keys included."""
     sections = (key.split(".") for key in _NEW_KEYS)
     return all(isinstance(content.get(section), dict) and key in content[section] for section, key in sections)
+
+
+def _old_key(key: str, value: Any = None) -> str:
+    """The old key that a short one stands for; else the key itself.
+
+    Only one of today's keys ends in `keep`, and it is a share: whole numbers above 1 are of `gossip.keep`.
+    """
+    if key == "keep":
+        counts = value if isinstance(value, list) else [value]
+        return "gossip.keep" if any(type(count) is int and count > 1 for count in counts) else key
+    return next((old for old in _NEW_KEYS if key == old.rpartition(".")[2] and key != "file"), key)
 
 
 def _renewed(tree: Mapping[str, Any], prefix: str, *, warn: bool) -> dict[str, Any]:

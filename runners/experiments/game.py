@@ -2,7 +2,7 @@
 
 With `data.where: players` rows are read where the players run, and the process that starts the game holds none.
 
-`players` and `wanted` are as in `data`: all nodes of the graph, and the positions of those that are needed.
+`players` are all nodes of the graph, in its order. `wanted` has the positions of those that are needed, ascending.
 """
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -24,11 +24,12 @@ from ...games.game import ROWS_OF
 from ...games.player_spec import ModelFactory, class_histogram, without_rows
 from ...games.privacy import PrivacyError
 from ...topology import named, require_name, self_weights
+from ...topology.graph import first_names
 from ...topology.old_names import takes_old
 from .data import (
-    DATA,
     Part,
     PrivateRows,
+    Purpose,
     family_of_synthetic,
     family_shards,
     groups_of,
@@ -50,13 +51,7 @@ from .graph import bare_graph, by_player, graph_with_alpha, players_named
 from .models import black_box, judge_of
 from .needs import require_budgets, require_game, require_unused
 
-SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
-"""Reads an experiment's data in another process: YAML text, and players or None → specifications without rows.
-
-For None one process reads all data, and answers for all players in the order of the graph (`summaries`). Players that
-are named have data sets of their own, and each is asked where its own is (`summary_here`); the answers come in their
-order.
-"""
+T = TypeVar("T")
 
 
 def build_game(experiment: Experiment) -> Game | FleetGame:
@@ -97,8 +92,8 @@ def _array_game(experiment: Experiment) -> FleetGame:
     return synthetic_fleet(
         family_of_synthetic(experiment),
         shares,
-        spawned_rng(experiment, DATA),
-        self_weight=cast("float", alpha.self_weight),
+        spawned_rng(experiment, Purpose.SYNTHETIC),
+        self_weight=cast("float", alpha.self_weight),  # see `require_game`
         samples=play.samples,
         rows=max(1, round(data.rows * (1 - data.holdout))),
         spread=data.spread,
@@ -109,135 +104,7 @@ def _array_game(experiment: Experiment) -> FleetGame:
     )
 
 
-# --- rows that are read elsewhere ------------------------------------------------------------------------------------
-
-
-@takes_old(ask="read")
-def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
-    """The game of an experiment with `data.where: players`: what theory says of it is known here, its rows are not.
-
-    Arguments:
-        read: reads the data in other processes. Where `data.players` makes several data sets, each player is asked by
-            name; else one process is asked for all, as it takes the whole data set to deal it out.
-
-    Raises:
-        ExperimentError: it cannot be played without rows in the process that starts the game.
-        ValueError: what comes from reading, or from `games.Game`.
-    """
-    require_game(experiment)
-    players = list(bare_graph(experiment.topology))
-    several = len(groups_of(experiment, players)) > 1
-    return lean_game(experiment, read(dump_experiment(experiment), players if several else None))
-
-
-def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
-    """The game of an experiment, from specifications without rows.
-
-    Arguments:
-        specs: of all players, in the order of the graph, as `summaries` gives them.
-
-    Raises:
-        ExperimentError: there are not as many as players, or some hold rows.
-        ValueError: one of the errors of `topology` and `games`.
-    """
-    graph = bare_graph(experiment.topology)
-    if len(specs) != len(graph):
-        raise ExperimentError(f"summaries of {len(specs)} players came, expected one for each of {len(graph)}")
-    holding = [str(p) for p, s in zip(graph, specs, strict=True) if s.data is not None or s.holdout is not None]
-    if holding:
-        raise ExperimentError(f"rows of player {', '.join(holding[:10])} came, expected specifications without rows")
-    return _game_of(experiment, graph, dict(zip(graph, specs, strict=True)))
-
-
-def answer_here(experiment_yaml: str, players: list[Hashable] | None) -> list[PlayerSpec]:
-    """A `SpecReader` that reads in this process."""
-    if players is None:
-        return summaries(experiment_yaml)
-    return [summary_here(experiment_yaml, player) for player in players]
-
-
-def summaries(experiment_yaml: str) -> list[PlayerSpec]:
-    """The specifications of all players without rows, in graph order. Reads all data here, and keeps none.
-
-    Raises:
-        ValueError: one of the errors of experiments, loaders, splits and models.
-    """
-    plan, players, _ = _read_plan(experiment_yaml)
-    return [without_rows(spec) for spec in player_specs(plan, players).values()]
-
-
-def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
-    """The specification of one player without rows. Reads its data set here, and does not keep it.
-
-    Raises:
-        ValueError: as `summaries`, or no player has this name.
-    """
-    return without_rows(_read_spec(experiment_yaml, player, {}))
-
-
-def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
-    """Player → the function that reads its rows where it is built, for `agents.blueprints`."""
-    text = dump_experiment(experiment)
-    return lambda player: partial(spec_here, text, player)
-
-
-def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
-    """The specification of one player with its rows; identical in every process.
-
-    Only its own data set is opened. The parts of other players that share it are cached in this process; call
-    `forget_specs` when all are built. Of a data set that is one player's alone nothing is kept.
-
-    Arguments:
-        experiment_yaml: the experiment as `dump_experiment` writes it. Paths in it, that of a graph file too, hold for
-            the machine where this runs.
-        player: a node of the graph.
-
-    Raises:
-        ValueError: as `summaries`, or no player has this name.
-    """
-    with _READING:  # players of one process may be built in several threads
-        return _read_spec(experiment_yaml, player, _spec_cache(experiment_yaml))
-
-
-def forget_specs() -> None:
-    """Clears the rows that `spec_here` has cached in this process."""
-    _spec_cache.cache_clear()
-
-
-_READING = Lock()
-
-
-@lru_cache(maxsize=1)
-def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[list[int]]]:
-    """The parsed experiment, its players, and the positions of each group that shares a data set."""
-    plan = parse_experiment(experiment_yaml)
-    players = list(bare_graph(plan.topology))
-    return plan, players, [members for _, members in groups_of(plan, players)]
-
-
-def _read_spec(experiment_yaml: str, player: Hashable, cache: dict[Hashable, PlayerSpec]) -> PlayerSpec:
-    """The specification of one player. If it shares its data set, those of its whole group go into `cache`."""
-    plan, players, groups = _read_plan(experiment_yaml)
-    [node] = players_named([str(player)], players, "data.where")
-    if node in cache:
-        return cache[node]
-    position = players.index(node)
-    specs = player_specs(plan, players, next(members for members in groups if position in members))
-    if len(specs) > 1:
-        cache.update(specs)
-    return specs[node]
-
-
-@lru_cache(maxsize=1)
-def _spec_cache(experiment_yaml: str) -> dict[Hashable, PlayerSpec]:
-    """The cache of `spec_here`, for one experiment at a time."""
-    return {}
-
-
-T = TypeVar("T")
-
-_WEIGHTS, _TEACHING, _CANARIES, _NOISE = 1004, 1005, 1021, 1031
-"""Keys of the random streams for initial weights, distillation, canaries and privacy noise."""
+# --- the players -----------------------------------------------------------------------------------------------------
 
 
 def player_specs(
@@ -254,13 +121,9 @@ def player_specs(
     make = _black_box_specs if experiment.model.family is None else _family_specs
     specs = make(experiment, players, range(len(players)) if wanted is None else wanted)
     attacks = _attacks(experiment, players)
-    sections = by_player(experiment.verifier.players, players, "verifier.players")
-    verifiers = {player: _verifier(experiment, own, f"verifier.players.{player}") for player, own in sections.items()}
-    # The default verifier may train a judge, so it is made only if a player needs it.
-    verifier = None if len(verifiers) == len(players) else _verifier(experiment, experiment.verifier, "verifier")
-    defences = by_player(experiment.defence.players, players, "defence.players")
+    verifiers = _verifiers(experiment, players)
+    defences = _defences(experiment, players)
     commons = players_named(experiment.commons, players, "commons")
-    defence = _defence(experiment.defence, "defence")
     for player, spec in specs.items():
         specs[player] = replace(
             spec,
@@ -269,8 +132,8 @@ def player_specs(
             gossip=experiment.gossip,
             stream=experiment.data.stream if spec.rows else None,
             conduct=attacks.get(player),
-            defence=_defence(defences[player], f"defence.players.{player}") if player in defences else defence,
-            verifier=verifiers.get(player, verifier),
+            defence=defences[player],
+            verifier=verifiers[player],
             privacy=None if player in commons else budgets.get(player),
         )
         if player in commons:
@@ -371,7 +234,7 @@ def model_factories(
         own = overrides.get(players[k], {})
         if not isinstance(own.get("options", {}), dict):
             raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
-        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(_WEIGHTS, k)).generate_state(1)[0])
+        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, k)).generate_state(1)[0])
         kind = own.get("kind", model.kind)
         options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
         try:
@@ -403,7 +266,7 @@ def _distilled(
             raise ExperimentError(
                 f"data.distil needs models that tell classes, which that of player {players[k]} does not"
             )
-        rng = spawned_rng(experiment, _TEACHING, k)
+        rng = spawned_rng(experiment, Purpose.TEACHING, k)
         for _ in range(experiment.play.moves):
             teacher.learn([Source(rows, 1.0, own=True)], rng)
         teachers.append(cast("HasClasses", teacher))
@@ -438,6 +301,12 @@ def _attack(settings: Mapping[str, Any], key: str) -> Attack:
     return _build(make, {name: value for name, value in settings.items() if name != "kind"}, key)
 
 
+def _defences(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Any]:
+    own = by_player(experiment.defence.players, players, "defence.players")
+    defences = dict.fromkeys(players, _defence(experiment.defence, "defence"))
+    return defences | {player: _defence(section, f"defence.players.{player}") for player, section in own.items()}
+
+
 def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., Any] | None:
     if section.kind is not None:
         if ":" not in section.kind:
@@ -452,6 +321,14 @@ def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., An
         clip=section.clip,
         rows=section.rows,
     )
+
+
+def _verifiers(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Verifier | None]:
+    own = by_player(experiment.verifier.players, players, "verifier.players")
+    verifiers = {player: _verifier(experiment, own[player], f"verifier.players.{player}") for player in own}
+    if len(verifiers) == len(players):  # the default may train a judge, which no player needs
+        return verifiers
+    return dict.fromkeys(players, _verifier(experiment, experiment.verifier, "verifier")) | verifiers
 
 
 def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> Verifier | None:
@@ -502,16 +379,15 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
 
 def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
     """The same budgets with noise of other seeds; specifications without a budget as they are."""
-    return {
-        player: spec
-        if spec.privacy is None
-        else replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
-        for k, (player, spec) in enumerate(specs.items())
-    }
+    renewed = dict(specs)
+    for k, (player, spec) in enumerate(specs.items()):
+        if spec.privacy is not None:
+            renewed[player] = replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
+    return renewed
 
 
 def _noise_seed(seed: int, position: int) -> int:
-    return int(np.random.SeedSequence(seed, spawn_key=(_NOISE, position)).generate_state(1, np.uint64)[0])
+    return int(np.random.SeedSequence(seed, spawn_key=(Purpose.PRIVACY, position)).generate_state(1, np.uint64)[0])
 
 
 def private_learning(
@@ -568,7 +444,7 @@ def plant_canaries(
                 "expected one; set audit.canaries=0"
             )
         own = spec.parts[0]
-        canaries = _shuffled(own, count, spawned_rng(experiment, _CANARIES, order[player], 0))
+        canaries = _shuffled(own, count, spawned_rng(experiment, Purpose.CANARIES, order[player], 0))
         planted[player] = replace(spec, data=Batch.concatenate([own, canaries]))
     return planted
 
@@ -583,7 +459,7 @@ def canaries_of(experiment: Experiment, spec: PlayerSpec, index: int) -> tuple[B
     """
     rows, count = spec.parts[0], experiment.audit.canaries
     own, planted = rows.select(slice(-count)), rows.select(slice(-count, None))
-    return own, planted, _shuffled(own, DECOYS, spawned_rng(experiment, _CANARIES, index, 1))
+    return own, planted, _shuffled(own, DECOYS, spawned_rng(experiment, Purpose.CANARIES, index, 1))
 
 
 def _shuffled(own: Batch, n: int, rng: np.random.Generator) -> Batch:
@@ -594,3 +470,135 @@ def _shuffled(own: Batch, n: int, rng: np.random.Generator) -> Batch:
         drawn = np.take_along_axis(flat, rng.integers(len(own), size=(n, flat.shape[1])), axis=0)
         arrays[variable.name] = drawn.reshape(n, *variable.shape)
     return own.space.batch(arrays)
+
+
+# --- rows that are read elsewhere ------------------------------------------------------------------------------------
+
+SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
+"""Reads an experiment's data in another process: YAML text, and players or None → specifications without rows.
+
+For None one process reads all data, and answers for all players in the order of the graph (`summaries`). Players that
+are named have data sets of their own, and each is asked where its own is (`summary_here`); the answers come in their
+order.
+"""
+
+_READING = Lock()
+
+
+@takes_old(ask="read")
+def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
+    """The game of an experiment with `data.where: players`: what theory says of it is known here, its rows are not.
+
+    Arguments:
+        read: reads the data in other processes. Where `data.players` makes several data sets, each player is asked by
+            name; else one process is asked for all, as it takes the whole data set to deal it out.
+
+    Raises:
+        ExperimentError: it cannot be played without rows in the process that starts the game.
+        ValueError: what comes from reading, or from `games.Game`.
+    """
+    require_game(experiment)
+    players = list(bare_graph(experiment.topology))
+    several = len(groups_of(experiment, players)) > 1
+    return lean_game(experiment, read(dump_experiment(experiment), players if several else None))
+
+
+def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
+    """The game of an experiment, from specifications without rows.
+
+    Arguments:
+        specs: of all players, in the order of the graph, as `summaries` gives them.
+
+    Raises:
+        ExperimentError: there are not as many as players, or some hold rows.
+        ValueError: one of the errors of `topology` and `games`.
+    """
+    graph = bare_graph(experiment.topology)
+    if len(specs) != len(graph):
+        raise ExperimentError(f"summaries of {len(specs)} players came, expected one for each of {len(graph)}")
+    holding = [str(p) for p, s in zip(graph, specs, strict=True) if s.data is not None or s.holdout is not None]
+    if holding:
+        raise ExperimentError(f"rows of player {first_names(holding, 10)} came, expected specifications without rows")
+    return _game_of(experiment, graph, dict(zip(graph, specs, strict=True)))
+
+
+def answer_here(experiment_yaml: str, players: list[Hashable] | None) -> list[PlayerSpec]:
+    """A `SpecReader` that reads in this process."""
+    if players is None:
+        return summaries(experiment_yaml)
+    return [summary_here(experiment_yaml, player) for player in players]
+
+
+def summaries(experiment_yaml: str) -> list[PlayerSpec]:
+    """The specifications of all players without rows, in graph order. Reads all data here, and keeps none.
+
+    Raises:
+        ValueError: one of the errors of experiments, loaders, splits and models.
+    """
+    plan, players, _ = _read_plan(experiment_yaml)
+    return [without_rows(spec) for spec in player_specs(plan, players).values()]
+
+
+def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
+    """The specification of one player without rows. Reads its data set here, and does not keep it.
+
+    Raises:
+        ValueError: as `summaries`, or no player has this name.
+    """
+    return without_rows(_read_spec(experiment_yaml, player, {}))
+
+
+def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
+    """Player → the function that reads its rows where it is built, for `agents.blueprints`."""
+    text = dump_experiment(experiment)
+    return lambda player: partial(spec_here, text, player)
+
+
+def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
+    """The specification of one player with its rows; identical in every process.
+
+    Only its own data set is opened. The parts of other players that share it are cached in this process; call
+    `forget_specs` when all are built. Of a data set that is one player's alone nothing is kept.
+
+    Arguments:
+        experiment_yaml: the experiment as `dump_experiment` writes it. Paths in it, that of a graph file too, hold for
+            the machine where this runs.
+        player: a node of the graph.
+
+    Raises:
+        ValueError: as `summaries`, or no player has this name.
+    """
+    with _READING:  # players of one process may be built in several threads
+        return _read_spec(experiment_yaml, player, _spec_cache(experiment_yaml))
+
+
+def forget_specs() -> None:
+    """Clears the rows that `spec_here` has cached in this process."""
+    _spec_cache.cache_clear()
+
+
+@lru_cache(maxsize=1)
+def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[list[int]]]:
+    """The parsed experiment, its players, and the positions of each group that shares a data set."""
+    plan = parse_experiment(experiment_yaml)
+    players = list(bare_graph(plan.topology))
+    return plan, players, [members for _, members in groups_of(plan, players)]
+
+
+def _read_spec(experiment_yaml: str, player: Hashable, cache: dict[Hashable, PlayerSpec]) -> PlayerSpec:
+    """The specification of one player. If it shares its data set, those of its whole group go into `cache`."""
+    plan, players, groups = _read_plan(experiment_yaml)
+    [node] = players_named([str(player)], players, "data.where")
+    if node in cache:
+        return cache[node]
+    position = players.index(node)
+    specs = player_specs(plan, players, next(members for members in groups if position in members))
+    if len(specs) > 1:
+        cache.update(specs)
+    return specs[node]
+
+
+@lru_cache(maxsize=1)
+def _spec_cache(experiment_yaml: str) -> dict[Hashable, PlayerSpec]:
+    """The cache of `spec_here`, for one experiment at a time."""
+    return {}

@@ -1,8 +1,8 @@
-"""The black boxes that experiment files name: from the options of a player to a function that makes its model."""
+"""The black boxes and judges that experiment files name: from a player's options to the factory of its model."""
 
 import inspect
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
@@ -23,6 +23,7 @@ from ...games.player_spec import ModelFactory, ModelTraits
 from ...games.privacy import PrivacyError
 from ...games.space import is_text
 from ...topology import named, require_name
+from .data import unbounded
 from .experiment import ExperimentError
 
 
@@ -75,12 +76,15 @@ def black_box(
         arguments["step"] = _step_size(arguments["step"], kind)
     if chosen.seeded:
         arguments.setdefault("seed", seed)
-    names = arguments.pop("variables", None)
     wants_label = chosen.switched and bool(options.get("label"))
-    if names is None:
-        space = model_variables(dataset, label=wants_label or (chosen.labelled and dataset.label is not None))
+    names = arguments.pop("variables", None)
+    if names is not None:
+        _require_variables(dataset, names, kind, wants_label)
+    elif wants_label and dataset.label is None:
+        raise ExperimentError(f"the model has a label, but data set {dataset.name!r} has none; give data.label")
     else:
-        space = _named_variables(dataset, names, kind, wants_label)
+        names = [name for name in dataset.batch.space.names if name != dataset.label or wants_label or chosen.labelled]
+    space = Space(tuple(v for v in unbounded(dataset.batch.space) if v.name in names))
     if chosen.switched:
         arguments["label"] = dataset.label in space
     elif chosen.labelled and "label" in accepted:
@@ -112,21 +116,8 @@ def _with_classifier(generator: ModelFactory, classifier: ModelFactory) -> Gener
     return GeneratorWithClassifier(generator(), classifier())
 
 
-def model_variables(dataset: Dataset, *, label: bool) -> Space:
-    """The variables of a data set as black boxes have them: real ones without bounds, the label if it is wanted."""
-    if label and dataset.label is None:
-        raise ExperimentError(f"the model has a label, but data set {dataset.name!r} has none; give data.label")
-    return Space(
-        tuple(
-            replace(v, low=None, high=None) if v.kind == "real" else v
-            for v in dataset.batch.space
-            if label or v.name != dataset.label
-        )
-    )
-
-
-def _named_variables(dataset: Dataset, names: Any, kind: str, labelled: bool) -> Space:
-    """The variables of a data set that `variables` names, in the data set's order."""
+def _require_variables(dataset: Dataset, names: Any, kind: str, labelled: bool) -> None:
+    """Checks the option `variables` against the data set."""
     if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
         raise ExperimentError(f"`variables` of model {kind!r} is {names!r}, expected a list of names of variables")
     for name in names:
@@ -135,8 +126,6 @@ def _named_variables(dataset: Dataset, names: Any, kind: str, labelled: bool) ->
         raise ExperimentError(
             f"model {kind!r} has `label: true`, but its `variables` are {', '.join(names)}; add {dataset.label} to them"
         )
-    whole = model_variables(dataset, label=dataset.label is not None)
-    return Space(tuple(v for v in whole if v.name in names))
 
 
 def neural(name: str) -> Any:
@@ -250,7 +239,7 @@ def _hvae(
     return neural("HVAE")(images[0], latents, label=label_variable, architecture=layout, **options)
 
 
-def _conditionals(
+def _dependency_network(
     space: Space,
     *,
     latents: Mapping[str, int] | None = None,
@@ -288,7 +277,7 @@ _KINDS: dict[str, Any] = {
     "causal-lm": _Kind(partial(neural, "LanguageModel"), _language_model, seeded=True, name="LanguageModel"),
     "conditional-gaussian": _Kind(lambda: ConditionalGaussianModel, labelled=True),
     "dependency-network": _Kind(
-        partial(neural, "DependencyNetwork"), _conditionals, seeded=True, labelled=True, private=True
+        partial(neural, "DependencyNetwork"), _dependency_network, seeded=True, labelled=True, private=True
     ),
     "diffusion": _Kind(partial(neural, "DiffusionModel"), _diffusion, seeded=True, switched=True),
     "empirical": _Kind(lambda: EmpiricalModel, labelled=True),

@@ -22,12 +22,7 @@ NO_DATA_SET = "data.source is 'synthetic', which makes rows for a family; name a
 
 
 def require_game(experiment: Experiment) -> None:
-    """Refuses settings that mean nothing for the game of an experiment, or exclude each other.
-
-    Raises:
-        ExperimentError: it names the setting, what stands in its way, and what to do.
-        UnknownNameError: no source of data has this name.
-    """
+    """Raises ExperimentError for settings that mean nothing for the game of an experiment, or exclude each other."""
     if ":" not in experiment.data.source:  # first: a misspelt source would show up as a clash
         require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
     _refuse(experiment, _GAME)
@@ -39,11 +34,7 @@ def require_budgets(experiment: Experiment) -> None:
 
 
 def require_play(experiment: Experiment) -> None:
-    """Refuses settings that the runner of an experiment cannot play, or would pass over.
-
-    Raises:
-        ExperimentError: it names the key, its value, and what to set.
-    """
+    """Raises ExperimentError for settings that the runner of an experiment cannot play, or would pass over."""
     _refuse(experiment, _PLAY)
     runner = experiment.play.runner
     for place, runners in USED_BY.items():

@@ -3,7 +3,7 @@
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, fields, replace
-from typing import Any, Literal
+from typing import Any, Literal, cast
 
 import numpy as np
 
@@ -20,16 +20,16 @@ from ..engines.observation import Measurements, require_whole
 from ..evaluation.examiner import Examiner, References
 from ..playing import ENGINES, Playthrough
 from ..storage.paths import read_times
-from .data import by_variables, lexicon_of, load_data, load_tests, spawned_rng
+from .data import Purpose, by_variables, lexicon_of, load_data, load_tests, spawned_rng, unbounded
 from .experiment import Experiment, ExperimentError, given
 from .game import SpecReader, build_game, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .graph import bare_graph, by_player, players_named
-from .models import judge_of, model_variables
+from .models import judge_of
 from .needs import require_fleet, require_game, require_play
 
-_REFERENCES = 1006
-"""Key of the random stream that chooses test rows and reference rows."""
 _MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
+
+"""Test rows of a data set, and real rows that generated ones are compared with."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -159,11 +159,7 @@ def deployment_of(plan: Experiment) -> Deployment:
 
 
 def fleet_options(plan: Experiment) -> dict[str, Any]:
-    """The keyword arguments of the engine `fleet`.
-
-    `play.mode` chooses rounds or Poisson clocks; a constant `network.latency` in moves, `network.loss`, and
-    `gossip.fan_out` and `gossip.fresh` are played. Anything else of network or gossip is refused.
-    """
+    """The keyword arguments of the engine `fleet`; its delay is counted in moves."""
     require_fleet(plan)
     network, gossip = plan.network, plan.gossip
     clock: Literal["rounds", "poisson"] = "rounds" if plan.play.mode == "synchronous" else "poisson"
@@ -192,7 +188,7 @@ def build_network(experiment: Experiment, players: Sequence[Hashable]) -> Networ
     events = list(section.events)
     if section.events_file is not None:
         try:
-            events += [(time, player, what) for time, player, what in read_times(section.events_file, "player", "what")]
+            events += read_times(section.events_file, "player", "what")
         except ValueError as error:
             raise ExperimentError(str(error)) from None
     return Network(
@@ -243,7 +239,7 @@ def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequ
         every=section.every,
         until=until,
         seed=section.seed,
-        self_weight=alpha.self_weight,
+        self_weight=cast("float", alpha.self_weight),  # see `require_play`
         scheme=alpha.scheme or "uniform",
     )
 
@@ -267,8 +263,8 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
     """A sample of a test set; with `data.test_groups`, a batch for each value of that variable, which is hidden."""
     if not len(dataset):
         raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; set more aside")
-    chosen = np.sort(spawned_rng(experiment, _REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
-    rows = model_variables(dataset, label=dataset.label is not None).batch(dataset.batch.select(chosen).arrays)
+    chosen = np.sort(spawned_rng(experiment, Purpose.REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
+    rows = unbounded(dataset.batch.space).batch(dataset.batch.select(chosen).arrays)
     name = experiment.data.test_groups
     if name is None:
         return rows if dataset.gaps is None else by_variables(rows, ~dataset.gaps[chosen])
@@ -292,7 +288,7 @@ def build_examiner(experiment: Experiment, game: Game) -> Examiner:
     if experiment.data.source == "words":
         # The identifier learns from words drawn for it, not from the players' words.
         lexicon = lexicon_of(experiment)
-        drawn = lexicon.dataset(_MOST_REFERENCES, seed=_REFERENCES)
+        drawn = lexicon.dataset(_MOST_REFERENCES, seed=Purpose.REFERENCES.value)
         return Examiner(game, LanguageIdentifier.train(drawn.batch, str(drawn.label)), alphabets=lexicon.alphabets)
     dataset = load_data(experiment)
     space, labels = dataset.batch.space, dataset.labels
@@ -300,7 +296,7 @@ def build_examiner(experiment: Experiment, game: Game) -> Examiner:
     if words and labels is not None and not any(len(v.shape) == 2 or is_text(v) for v in space):
         return Examiner(game, LanguageIdentifier.train(dataset.batch, str(dataset.label)))
     judge, name = judge_of(dataset)
-    rng = spawned_rng(experiment, _REFERENCES)
+    rng = spawned_rng(experiment, Purpose.REFERENCES)
     classes = np.asarray(labels, np.int64)
     chosen = rng.permutation(len(classes))[:_MOST_REFERENCES]
     column = next((c for c in dataset.columns if c.variable == dataset.label), None)

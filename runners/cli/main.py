@@ -24,46 +24,15 @@ if TYPE_CHECKING:
     from ..experiments.prepare import Prepared
     from ..runs.run import Run
 
+INTERRUPTED = 130
+"""Exit status of a command that was told to stop."""
+
 app = typer.Typer(
     no_args_is_help=True,
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},
     help="Simulates generative models that learn from each other's synthetic data.",
 )
-
-
-def _built_in(*folders: str) -> Callable[[str], list[str]]:
-    """Shell completion of the names of built-in experiments, studies or both."""
-
-    def names(incomplete: str) -> list[str]:
-        return [name for folder in folders for name in built_in_list(folder) if name.startswith(incomplete)]
-
-    return names
-
-
-def _claims(incomplete: str) -> list[str]:
-    """Shell completion of the names of published claims."""
-    from ..studies.study import claim_names
-
-    return [name for name in claim_names() if name.startswith(incomplete)]
-
-
-def _say_version(asked: bool) -> None:
-    if asked:
-        from importlib.metadata import version
-
-        typer.echo(f"nashgossip {version('nashgossip')}")
-        raise typer.Exit
-
-
-@app.callback()
-def _common(
-    version: Annotated[
-        bool,
-        typer.Option("--version", callback=_say_version, is_eager=True, help="Print the version, and nothing else."),
-    ] = False,
-) -> None:
-    """Options that stand before the name of a command."""
 
 
 def main() -> None:
@@ -89,11 +58,41 @@ def main() -> None:
         os._exit(INTERRUPTED)
 
 
-INTERRUPTED = 130
-"""Exit status of a command that was told to stop."""
+def _say_version(asked: bool) -> None:
+    if asked:
+        from importlib.metadata import version
+
+        typer.echo(f"nashgossip {version('nashgossip')}")
+        raise typer.Exit
 
 
-# --- options that several commands take ------------------------------------------------------------------------------
+@app.callback()
+def _common(
+    version: Annotated[
+        bool,
+        typer.Option("--version", callback=_say_version, is_eager=True, help="Print the version, and nothing else."),
+    ] = False,
+) -> None:
+    """Options that stand before the name of a command."""
+
+
+# --- arguments and options that several commands take ----------------------------------------------------------------
+
+
+def _built_in(*folders: str) -> Callable[[str], list[str]]:
+    """Shell completion of the names of built-in experiments, studies or both."""
+
+    def names(incomplete: str) -> list[str]:
+        return [name for folder in folders for name in built_in_list(folder) if name.startswith(incomplete)]
+
+    return names
+
+
+def _claims(incomplete: str) -> list[str]:
+    """Shell completion of the names of published claims."""
+    from ..studies.study import claim_names
+
+    return [name for name in claim_names() if name.startswith(incomplete)]
 
 
 def _trusted(modules: list[str] | None) -> list[str] | None:
@@ -165,18 +164,12 @@ def run(
     modules: Trusted = None,
 ) -> None:
     """Play an experiment, and compare it with theory."""
-    from ..experiments.experiment import load_experiment
-    from ..experiments.prepare import prepare, reading
     from ..runs.session import new_run
-    from ..runs.trackers import require_observers
-    from ..storage.paths import run_path
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
             options = {"play.runner": runner, "seed": seed, "play.moves": moves, "cluster.address": address}
-            plan = load_experiment(experiment, _changes(settings, options))
-            require_observers(plan.observe, None if out is None else run_path(out))
-            ready = prepare(plan, stack.enter_context(reading(plan)))
+            ready = _prepared(stack, experiment, _changes(settings, options), out)
             directory = stack.enter_context(new_run(ready, out))
         _play(ready, directory, term)
 
@@ -200,10 +193,8 @@ def resume(
     It starts from its newest checkpoint, and ends as if nothing had happened. A run that has ended stays as it is,
     unless --moves asks for more.
     """
-    from ..experiments.experiment import ExperimentError, load_experiment
-    from ..experiments.prepare import prepare, reading
+    from ..experiments.experiment import ExperimentError
     from ..runs.run import read_run
-    from ..runs.trackers import require_observers
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
@@ -221,10 +212,41 @@ def resume(
                 term.answer(stored.summary or {})
                 return
             changes = _changes(settings, {"play.moves": moves, "cluster.address": address})
-            plan = load_experiment(stored.folder / "experiment.yaml", changes)
-            require_observers(plan.observe)
-            ready = prepare(plan, stack.enter_context(reading(plan)))
+            ready = _prepared(stack, stored.folder / "experiment.yaml", changes)
         _play(ready, stored, term, resumed=True, changed=moves is not None or bool(settings))
+
+
+@app.command()
+def conclude(directory: Directory, address: Address = None, as_json: AsJson = False, modules: Trusted = None) -> None:
+    """Write the summary and pictures that a run lacks, from its records.
+
+    They are missing if the disk was full, or the process was killed, after the last move.
+    """
+    from ..runs.progress import ProgressDisplay
+    from ..runs.run import read_run
+    from ..runs.session import Session
+
+    with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
+        with term.request():
+            stored = read_run(directory)
+            stack.enter_context(stored.writing())
+            changes = _changes(["observe={}"], {"cluster.address": address})  # no trackers
+            ready = _prepared(stack, stored.folder / "experiment.yaml", changes)
+            with ProgressDisplay(term.console) as progress:
+                outcome = Session(ready, stored, progress).conclude()
+        _show(outcome, ready, stored, term)
+
+
+def _prepared(stack: contextlib.ExitStack, source: Any, settings: list[str], out: str | None = None) -> "Prepared":
+    """Loads and prepares an experiment. `stack` keeps its cluster open; `out` is the directory of a new run."""
+    from ..experiments.experiment import load_experiment
+    from ..experiments.prepare import prepare, reading
+    from ..runs.trackers import require_observers
+    from ..storage.paths import run_path
+
+    plan = load_experiment(source, settings)
+    require_observers(plan.observe, None if out is None else run_path(out))
+    return prepare(plan, stack.enter_context(reading(plan)))
 
 
 def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool = False, changed: bool = False) -> None:
@@ -281,30 +303,6 @@ def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool 
             when, then = ("", how_to_resume()) if directory.has_records else (how_to_resume(), "")
             term.fail(f"the run failed{when}: {type(error).__name__}: {error}{then}", 1)
     _show(outcome, ready, directory, term)
-
-
-@app.command()
-def conclude(directory: Directory, address: Address = None, as_json: AsJson = False, modules: Trusted = None) -> None:
-    """Write the summary and pictures that a run lacks, from its records.
-
-    They are missing if the disk was full, or the process was killed, after the last move.
-    """
-    from ..experiments.experiment import load_experiment
-    from ..experiments.prepare import prepare, reading
-    from ..runs.progress import ProgressDisplay
-    from ..runs.run import read_run
-    from ..runs.session import Session
-
-    with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
-        with term.request():
-            stored = read_run(directory)
-            stack.enter_context(stored.writing())
-            changes = _changes(["observe={}"], {"cluster.address": address})  # no trackers
-            plan = load_experiment(stored.folder / "experiment.yaml", changes)
-            ready = prepare(plan, stack.enter_context(reading(plan)))
-            with ProgressDisplay(term.console) as progress:
-                outcome = Session(ready, stored, progress).conclude()
-        _show(outcome, ready, stored, term)
 
 
 def _show(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
@@ -385,7 +383,7 @@ def study(
         try:
             with term.request():
                 changes = [*(settings or []), *map(varying, vary or [])]
-                changes += [f"measure.{name}" + "={}" * ("=" not in name) for name in measure or []]
+                changes += [f"measure.{name}" if "=" in name else f"measure.{name}={{}}" for name in measure or []]
                 with ProgressDisplay(term.console) as progress:
                     result = play_study(
                         source, out=out, settings=changes, seed=seed, jobs=jobs, on_start=on_start, on_trial=on_trial
@@ -489,8 +487,8 @@ def report(
             is_study = (run_path(directory) / "study.yaml").is_file()
             if is_study and animate:
                 raise StudyError(f"{directory} is a study, but --animate is for a run; leave it out, or play a run")
-            write = write_study_report if is_study else figures.animate if animate else run_page.write_report
-            file = write(directory, out)
+            write_page = write_study_report if is_study else run_page.write_report
+            file = figures.animate(directory, out) if animate else write_page(directory, out)
             saved = [] if save is None else save_for_paper(directory, save)
         term.say(f"{'picture' if animate else 'report'}: {file}")
         if saved:
@@ -537,7 +535,10 @@ def watch(
     from ..reports.run_page import watch_run
 
     with terminal() as term, term.request():
-        on_start: Callable[[str], None] = lambda address: term.say(f"watch: {address}")  # noqa: E731
+
+        def on_start(address: str) -> None:
+            term.say(f"watch: {address}")
+
         watch_run(directory, host=host, port=port, hosts=allowed or (), until_end=until_end, on_start=on_start)
 
 
@@ -690,7 +691,8 @@ def topology(
                 for note in graph_notes(bare, plan.alpha, own=True):
                     term.say(note)
                 validate(graph, anchored=False)
-                figures, membership = {**graph_figures(graph, influenced=as_json), "changes": []}, list["Change"]()
+                figures = {**graph_figures(graph, influenced=as_json), "changes": []}
+                membership: list[Change] = []
             else:
                 plan = load_experiment(source, changes)
                 with reading(plan) as reader:

@@ -14,6 +14,7 @@ from ...agents.measures import MEASURES
 from ...games.phases import Change
 from ...games.theory import NoClosedFormError, expected_regrets
 from ...topology import UnanchoredError, effective_sources, influence, self_weights
+from ...topology.graph import first_names
 from ..engines.observation import LazySequence
 from ..evaluation.costs import privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS, Outcome, PlayerOutcome
@@ -26,39 +27,8 @@ from ..studies.study import finding_cells
 _SHOWN = 40
 """Players that a table has at most."""
 
-_CLASSES_SHOWN = 12
-
-_MOST_COLUMNS, _NAME_WIDE, _LONGEST = 100, 24, 400
-"""Columns of a user's table that are shown, the width of their names, and letters of a text."""
-
-_HEADS = {
-    "conduct": ("conduct", "how it breaks the rules"),
-    "error_ratio": ("ratio", "distance to the equilibrium, measured/predicted"),
-    "regret_estimate": ("regret >", "at least this much a clone gained by learning on (nats)"),
-    "epsilon": ("epsilon", "of differential privacy, spent"),
-    "accuracy": ("accuracy", "on test rows"),
-    "auc": ("AUC", "area under the ROC curve, on test rows"),
-    "regret": ("regret", "what it could still gain (nats)"),
-    "total_variation": ("TV", "total variation between measured and predicted shares"),
-    "held_out": ("held-out", "log-density of test rows (nats a row)"),
-    "frechet_all": ("FD", "Fréchet distance between generated and real rows"),
-}
-_HEADS |= {m.name: (m.name.replace("_", " "), m.title) for m in MEASURES if m.name not in _HEADS}
-"""Figures of players, the most telling first → heading and meaning. A table has as many as its width allows."""
-
-_LEFT = 17
-"""Room that names of classes leave for the first figures."""
-
-_SHARES = "per cent of each class in what it generates, measured/predicted"
-
-_MOST_POINTS = 60
-"""Points of a study that are shown."""
-
 _BORDER = 2
 """Blanks after a column."""
-
-_LAST = "rate_ratio"
-"""The last column that all trials have."""
 
 
 def run_summary(outcome: Outcome) -> Group:
@@ -112,11 +82,6 @@ def _expected_regret(outcome: Outcome) -> float | None:
     return None if regrets is None else float(regrets.mean())
 
 
-def _shrinks(rate: float | None) -> str:
-    """The percentage by which the distance shrinks in a move, given the slope of its logarithm."""
-    return "–" if rate is None else f"{100 * (1 - np.exp(rate)):.3g} %"
-
-
 def _warnings(outcome: Outcome) -> Iterator[str]:
     """The warnings of a run, the most serious first."""
     listed = () if isinstance(outcome.players, LazySequence) else outcome.players
@@ -132,6 +97,32 @@ def _warnings(outcome: Outcome) -> Iterator[str]:
         yield unpaid
     if rejected := sum(sum(p.rejected.values()) for p in listed):
         yield f"{rejected} messages were rejected; players.json names the reasons"
+
+
+# --- the players of a run --------------------------------------------------------------------------------------------
+
+_CLASSES_SHOWN = 12
+"""Classes up to which their shares are shown."""
+
+_HEADS = {
+    "conduct": ("conduct", "how it breaks the rules"),
+    "error_ratio": ("ratio", "distance to the equilibrium, measured/predicted"),
+    "regret_estimate": ("regret >", "at least this much a clone gained by learning on (nats)"),
+    "epsilon": ("epsilon", "of differential privacy, spent"),
+    "accuracy": ("accuracy", "on test rows"),
+    "auc": ("AUC", "area under the ROC curve, on test rows"),
+    "regret": ("regret", "what it could still gain (nats)"),
+    "total_variation": ("TV", "total variation between measured and predicted shares"),
+    "held_out": ("held-out", "log-density of test rows (nats a row)"),
+    "frechet_all": ("FD", "Fréchet distance between generated and real rows"),
+}
+_HEADS |= {m.name: (m.name.replace("_", " "), m.title) for m in MEASURES if m.name not in _HEADS}
+"""Figures of players, the most telling first → heading and meaning. A table has as many as its width allows."""
+
+_LEFT = 17
+"""Room that names of classes leave for the first figures."""
+
+_SHARES = "per cent of each class in what it generates, measured/predicted"
 
 
 def player_table(outcome: Outcome, width: int) -> Group:
@@ -163,16 +154,6 @@ def player_table(outcome: Outcome, width: int) -> Group:
     for line in zip(names, *figures.values(), *shares.values(), strict=True):
         table.add_row(*line)
     return Group(table, *meanings, *share_legend)
-
-
-def one_line(text: str, most: int = 40) -> str:
-    """A text of a user's file as a terminal can show it within a line: blanks for breaks, no control characters.
-
-    >>> one_line("Bristol\\n  North"), one_line("a" * 50, 5)
-    ('Bristol North', 'aaaa…')
-    """
-    plain = "".join(c for c in " ".join(text.split()) if c.isprintable())
-    return shorten(plain, most)
 
 
 def _width(columns: Mapping[str, Sequence[str]]) -> int:
@@ -225,6 +206,15 @@ def _ranges(classes: list[int]) -> str:
     return ",".join(str(a) if a == b else f"{a}-{b}" for a, b in runs)
 
 
+# --- studies ---------------------------------------------------------------------------------------------------------
+
+_MOST_POINTS = 60
+"""Points of a study that are shown."""
+
+_LAST = "rate_ratio"
+"""The last column that all trials have."""
+
+
 def study_table(study: Study, width: int) -> Table:
     """The points of a study, with as many columns as fit into a width without a broken word or number."""
     table, names = _bare_table(), _study_columns(study)
@@ -270,6 +260,12 @@ def _study_columns(study: Study) -> list[str]:
     return list(names.values())
 
 
+# --- data ------------------------------------------------------------------------------------------------------------
+
+_MOST_COLUMNS, _NAME_WIDE, _LONGEST = 100, 24, 400
+"""Columns of a user's table that are shown, the width of their names, and letters of a text."""
+
+
 def data_parts(data: DataView) -> Iterator[Table | str]:
     """How data was understood, as tables and lines."""
     for dataset in data.datasets:
@@ -289,6 +285,11 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
         yield rows_line(data.rows)
     if data.spare:
         yield f"{data.spare:,} rows are kept for tests, or belong to nobody"
+
+
+# --- predictions before play -----------------------------------------------------------------------------------------
+
+_SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson clocks)"}
 
 
 def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
@@ -334,22 +335,8 @@ def _collapse_lines(collapse: Mapping[str, Any]) -> Iterator[str]:
     yield f"real data for {collapse['helper']} would save {collapse['saved']} of {len(drifting)}{edge}"
 
 
-def _counted(count: int, thing: str) -> str:
-    return f"{count:,} {thing}{'' if count == 1 else 's'}"
-
-
-def _listed(players: Sequence[str], most: int = 8) -> str:
-    """Names of players, the first of many."""
-    named = ", ".join(players[:most]) + (f" and {len(players) - most} more" if len(players) > most else "")
-    return f"player{'' if len(players) == 1 else 's'} {named}"
-
-
-def _bare_table(*heads: str) -> Table:
-    """A table without lines, of which all columns but the first are numbers."""
-    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, _BORDER, 0, 0))
-    for head in heads:
-        table.add_column(head, justify="left" if head == heads[0] else "right")
-    return table
+def _listed(players: Sequence[str]) -> str:
+    return f"{'player' if len(players) == 1 else 'players'} {first_names(players, 8)}"
 
 
 def _changes_table(changes: Sequence[Change]) -> Table:
@@ -381,9 +368,6 @@ def _topology_table(graph: Any) -> Table:
     return table
 
 
-_SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson clocks)"}
-
-
 def _prediction_table(predicted: Mapping[str, Any]) -> Table:
     """One line for each schedule, as `evaluation.prediction` gives them: what it is, its speed, its floor."""
     table = _bare_table("played", "shrinks", "distance")
@@ -397,6 +381,36 @@ def _prediction_table(predicted: Mapping[str, Any]) -> Table:
             speed += f" ({_shrinks(start)} from this start)"
         table.add_row(own or _SCHEDULES.get(name, name), speed, _number(floor) + (f" ± {error:.1g}" if error else ""))
     return table
+
+
+# --- cells and tables ------------------------------------------------------------------------------------------------
+
+
+def _bare_table(*heads: str) -> Table:
+    """A table without lines, of which all columns but the first are numbers."""
+    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, _BORDER, 0, 0))
+    for head in heads:
+        table.add_column(head, justify="left" if head == heads[0] else "right")
+    return table
+
+
+def one_line(text: str, most: int = 40) -> str:
+    """A text of a user's file as a terminal can show it within a line: blanks for breaks, no control characters.
+
+    >>> one_line("Bristol\\n  North"), one_line("a" * 50, 5)
+    ('Bristol North', 'aaaa…')
+    """
+    plain = "".join(c for c in " ".join(text.split()) if c.isprintable())
+    return shorten(plain, most)
+
+
+def _counted(count: int, thing: str) -> str:
+    return f"{count:,} {thing}{'' if count == 1 else 's'}"
+
+
+def _shrinks(rate: float | None) -> str:
+    """The percentage by which the distance shrinks in a move, given the slope of its logarithm."""
+    return "–" if rate is None else f"{100 * (1 - np.exp(rate)):.3g} %"
 
 
 def _number(value: float | None) -> str:

@@ -18,8 +18,7 @@ import typer
 def terminal(*, as_json: bool = False) -> Iterator["Terminal"]:
     """Yields the terminal of a command. Anything else that is printed in the block goes to standard error.
 
-    Arguments:
-        as_json: whether standard output is to get a JSON object, and nothing else.
+    With `as_json` standard output gets a JSON object, and nothing else.
     """
     term = Terminal(sys.stdout, as_json=as_json)
     with contextlib.redirect_stdout(sys.stderr):

@@ -505,12 +505,12 @@ def experiment_of(
     """
     format_1 = is_whole_of_format_1(content)
     content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
-    applied = _with_settings(content, settings or [])
-    # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
-    runner = _runner(applied)
-    if runner != _runner(content) or format_1:
-        applied = _with_settings(used_by(content, runner, network=format_1), settings or [])
     try:
+        applied = _with_settings(content, settings or [])
+        # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
+        runner = _runner(applied)
+        if runner != _runner(content) or format_1:
+            applied = _with_settings(used_by(content, runner, network=format_1), settings or [])
         return Experiment.model_validate(applied)
     except ValidationError as error:
         raise ExperimentError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
@@ -649,6 +649,13 @@ def _with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str
     return content
 
 
+class _Variants(Section):
+    """The two sections that are read before all others, as choices change those."""
+
+    variants: dict[str, dict[str, dict[str, Any]]]
+    chosen: dict[str, str]
+
+
 def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
     """Applies the chosen variants in place, in the order of the file.
 
@@ -656,20 +663,23 @@ def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
     as `scale=paper` in a group holds settings that apply only together with that choice. The section `chosen` remembers
     the choices; it is not applied again when a file is loaded.
     """
-    variants = content["variants"]
-    all_chosen = {**(content.get("chosen") or {}), **chosen}
+    sections = _Variants(variants=content["variants"], chosen=content.get("chosen") or {})
+    variants, all_chosen = sections.variants, sections.chosen | chosen
     for name in sorted(chosen, key=list(variants).index):
         choice, choices = chosen[name], variants[name]
-        if not isinstance(choices, dict) or choice not in choices:
-            expected = ", ".join(choices) if isinstance(choices, dict) else "no choices"
-            raise ExperimentError(f"{name} is {choice!r}, expected one of: {expected}")
-        for key, value in (choices[choice] or {}).items():
+        if choice not in choices:
+            raise ExperimentError(f"{name} is {choice!r}, expected one of: {', '.join(choices)}")
+        for key, value in choices[choice].items():
             other, equals, wanted = key.partition("=")
             if not equals:
                 _put(content, key, value)
             elif other not in variants:
                 raise ExperimentError(
                     f"variant {name}={choice} asks for {key!r}, expected one of: {', '.join(variants)}"
+                )
+            elif not isinstance(value, dict):
+                raise ExperimentError(
+                    f"variant {name}={choice} has {value!r} under {key!r}, expected settings such as {{play.moves: 10}}"
                 )
             elif all_chosen.get(other) == wanted:
                 for inner, setting in value.items():

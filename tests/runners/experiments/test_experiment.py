@@ -324,3 +324,23 @@ def test_a_wrong_option_of_a_synthetic_family_is_named_with_its_section(name: st
     small = "topology.arguments.n=20"
     with pytest.raises(ExperimentError, match="model.options has a value that cannot be taken"):
         build_game(load_experiment(name, [small, "model.options.classes=2"]))
+
+
+def test_the_choices_of_a_variant_may_be_numbers(tmp_path: Path) -> None:
+    text = SMALL + "variants: {length: {10: {play.moves: 10}, 99: {play.moves: 99}}}\n"
+    found = load_experiment(written(tmp_path, text), ["length=99"])
+    assert (found.play.moves, found.chosen) == (99, {"length": "99"})
+    assert refused(tmp_path, text, ["length=5"]) == "length is '5', expected one of: 10, 99"
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("variants: {a: 3}", "variants.a: Input should be a valid dictionary (came: 3)"),
+        ("variants: {a: {b: 3}}", "variants.a.b: Input should be a valid dictionary (came: 3)"),
+        ("variants: {a: {b: {}}}\nchosen: 3", "chosen: Input should be a valid dictionary (came: 3)"),
+        ("variants: {a: {b: {a=b: 3}}}", "variant a=b has 3 under 'a=b', expected settings such as {play.moves: 10}"),
+    ],
+)
+def test_a_variant_that_holds_no_settings_is_refused(text: str, message: str, tmp_path: Path) -> None:
+    assert message in refused(tmp_path, SMALL + text, ["a=b"])

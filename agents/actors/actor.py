@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import Callable, Container, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeVar, final
 
@@ -11,10 +11,8 @@ import ray
 from numpy.typing import NDArray
 from ray.exceptions import RayError, RayTaskError
 
-from ...games import Batch
 from ...topology import trust
-from .. import measures
-from ..measures import RegretEstimate, Scores, figures, view_player
+from ..measures import mean_parameters, spending, view_player
 from ..models.protocol import ModelError, State
 from ..player import Player
 from .asynchronous import AsynchronousPlay
@@ -177,7 +175,7 @@ class PlayerActor:
         self._gossip.connected(before)
         envelopes = self._host.deliver(publish)
         joined = [player for name, player in self._host.players.items() if name not in before]
-        if any(measures.spending(player) for player in joined):
+        if any(spending(player) for player in joined):
             self._checkpointer.save()  # before other processes hear of it
         else:
             self._checkpointer.attempt()
@@ -245,30 +243,23 @@ class PlayerActor:
         """What is kept of its players' publications; None if nothing is. No listener has heard less."""
         return await self._thread.run(self._host.published)
 
-    async def measure(self, n: int) -> dict[Hashable, dict[str, NDArray[Any]] | None]:
-        """Of each player n rows that its model generates for measurement; None while it knows nothing.
+    async def measure(self, ask: Callable[..., T], *arguments: Any) -> dict[Hashable, T]:
+        """Player → `ask(player, *arguments)`, called between two moves.
 
-        As in all measurements, players that were set aside are left out, and so is one whose model fails now, if the
-        policy is to skip it.
+        Players that were set aside are left out, and so is one whose model fails now, if the policy is to skip it.
         """
 
-        def rows(player: Player) -> dict[str, NDArray[Any]] | None:
-            batch = measures.measure(player, n)
-            return None if batch is None else dict(batch.arrays)
+        def ask_all() -> dict[Hashable, T]:
+            answers = {}
+            for name, player in self._host.players.items():
+                if name not in self._failures.aside:
+                    try:
+                        answers[name] = ask(player, *arguments)
+                    except ModelError as error:
+                        self._failures.skip_or_raise(name, error)
+            return answers
 
-        return await self._measure_each(rows)
-
-    async def figures(self) -> dict[Hashable, dict[str, float | None]]:
-        """See `measures.figures`."""
-        return await self._measure_each(figures)
-
-    async def estimate_regret(self, steps: int) -> dict[Hashable, RegretEstimate | None]:
-        """See `measures.estimate_regret`."""
-        return await self._measure_each(lambda player: measures.estimate_regret(player, steps))
-
-    async def score(self, label: str, tests: Mapping[Hashable, int], *rows: Batch) -> dict[Hashable, Scores | None]:
-        """See `measures.score`; `tests` says of each player which of `rows` are its own."""
-        return await self._measure_each(lambda p: measures.score(p, rows[tests[p.name]], label), tests)
+        return await self._thread.run(ask_all)
 
     async def state(self) -> dict[Hashable, State]:
         """See `Player.state`."""
@@ -286,29 +277,12 @@ class PlayerActor:
 
     # --- helpers --------------------------------------------------------------------------------------------------
 
-    async def _measure_each(
-        self, measure: Callable[[Player], T], names: Container[Hashable] | None = None
-    ) -> dict[Hashable, T]:
-        """Measures the named players, by default all, in the thread; those that are set aside are left out."""
-
-        def measure_all() -> dict[Hashable, T]:
-            results = {}
-            for name, player in list(self._host.players.items()):
-                if (names is None or name in names) and name not in self._failures.aside:
-                    try:
-                        results[name] = measure(player)
-                    except ModelError as error:
-                        self._failures.skip_or_raise(name, error)
-            return results
-
-        return await self._thread.run(measure_all)
-
     def _mean(self, player: Player) -> NDArray[np.float64] | None:
         """The mean parameters of a player, also of one that was set aside; None if its model cannot tell them now."""
         # An error is no failure if one was reported already, or if the model may be half-way through an update.
         excused = player.name in self._failures.aside or self._thread.busy
         try:
-            return measures.mean_parameters(player)
+            return mean_parameters(player)
         except ModelError as error:
             if not excused:
                 self._failures.skip_or_raise(player.name, error)

@@ -17,16 +17,17 @@ import numpy as np
 import ray
 from numpy.typing import NDArray
 
+from ....agents import Player
 from ....agents.actors.plan import Report, tell
 from ....agents.measures import PlayerView
 from ....agents.models.protocol import WaitingFor
-from ....games import Game
+from ....games import Batch, Game
 from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
 from ....topology.old_names import takes_old
 from ...storage.journal import Journal
 from ...storage.paths import write_whole
-from ..observation import Measurements, Observation, require_whole
+from ..observation import Measurements, Observation, measured, require_whole
 from .actors import ActorPool, FailurePolicy, ready_of
 from .deployment import (
     PACKING,
@@ -518,7 +519,7 @@ class Supervisor:
             **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
             close=close,
             **(self._measure(first=first, last=last) if close else {}),
-            states=self._answers("state") if last and self._keep_states else {},
+            states=self._by_player("state") if last and self._keep_states else {},
             aside=self._policy.causes,
         )
 
@@ -588,32 +589,29 @@ class Supervisor:
         return replace(view, moves=moves, received=received, rejected=rejected, heard=heard)
 
     def _measure(self, *, first: bool, last: bool) -> dict[str, Any]:
-        """Measures all players in their actors; returns fields of an `Observation`, as `observation.measured` does."""
-        measurements, fields = self._measurements, {}
+        """The fields of an `Observation` that `measured` gives; it runs in the actors, for one player at a time."""
+        without_tests = replace(self._measurements, test=None)
 
-        def test_arguments(index: int) -> tuple[Any, ...]:
+        # Ray sends this function by value, with all that it refers to: it must not refer to `self`.
+        def ask(player: Player, tests: Mapping[Hashable, int], *rows: Batch | Sequence[Batch]) -> dict[str, Any]:
+            test = {player.name: rows[tests[player.name]]} if player.name in tests else None
+            return measured({player.name: player}, replace(without_tests, test=test), first=first, last=last)
+
+        def arguments(index: int) -> tuple[Any, ...]:
             tests = {p: rows for p, rows in self._tests.items() if self._layout.homes[p] == index}
             distinct = list(dict.fromkeys(tests.values()))  # Ray resolves only references that are arguments themselves
-            return measurements.label, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
+            return ask, {p: distinct.index(rows) for p, rows in tests.items()}, *distinct
 
         self.collect()
-        if measurements.rows:
-            drawn = self._answers("measure", measurements.rows)
-            fields["samples"] = {
-                p: None if drawn.get(p) is None else self._game.space(p).batch(drawn[p]) for p in self._game.players
-            }
-        if measurements.asks_regrets(first=first):
-            fields["regret_estimates"] = self._answers("estimate_regret", measurements.regret_steps)
-        if self._tests:
-            by_actor = self.call("score", each=test_arguments)
-            fields["scores"] = {p: score for scores in by_actor.values() for p, score in scores.items()}
-        if measurements.asks_figures(first=first, last=last):
-            fields["figures"] = self._answers("figures")
+        fields: dict[str, Any] = {"samples": dict.fromkeys(self._game.players)} if self._measurements.rows else {}
+        for answer in self._by_player("measure", each=arguments).values():
+            for name, values in answer.items():
+                fields.setdefault(name, {}).update(values)
         return fields
 
-    def _answers(self, method: str, *arguments: Any) -> dict[Hashable, Any]:
+    def _by_player(self, method: str, **options: Any) -> dict[Hashable, Any]:
         """Player → what a method of its actor returns for it, in the order of the game; players may be missing."""
-        answers = {p: answer for part in self.call(method, *arguments).values() for p, answer in part.items()}
+        answers = {p: answer for part in self.call(method, **options).values() for p, answer in part.items()}
         return {p: answers[p] for p in self._game.players if p in answers}
 
     def warned(self, warning: str) -> None:

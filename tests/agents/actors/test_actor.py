@@ -220,12 +220,11 @@ async def test_reports_measurements_and_scores_are_the_players(size: int) -> Non
     report = (await crew.actors[0].report()).players[0]
     assert report.moves == player.moves == 3
     np.testing.assert_array_equal(report.mean, mean_parameters(player))
-    measured, expected = (await crew.of_each("measure", 6))[0], measure(player, 6)
+    measured, expected = (await crew.of_each("measure", measure, 6))[0], measure(player, 6)
     assert measured is not None
     assert expected is not None
     np.testing.assert_array_equal(measured["x"], expected["x"])
-    figures = await crew.of_each("figures")
-    assert {name: each["held_out"] for name, each in figures.items()} == {0: held_out(player), 1: None}
+    assert await crew.of_each("measure", held_out) == {0: held_out(player), 1: None}
 
 
 async def test_staleness_is_reported_in_the_listener_s_moves() -> None:
@@ -241,7 +240,7 @@ async def test_staleness_is_reported_in_the_listener_s_moves() -> None:
 
 async def test_a_player_that_knows_nothing_measures_nothing() -> None:
     crew = await connected(blueprints(directed(), 0))
-    assert (await crew.of_each("measure", 3))[5] is None
-    assert (await crew.of_each("figures"))[5]["held_out"] is None
+    assert (await crew.of_each("measure", measure, 3))[5] is None
+    assert (await crew.of_each("measure", held_out))[5] is None
     report = only(await crew.actors[5].report())
     assert (report.mean, report.sent) == (None, 0)

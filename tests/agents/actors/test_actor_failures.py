@@ -12,6 +12,7 @@ from ray.exceptions import ActorDiedError, ActorUnavailableError, RayActorError,
 
 from nashgossip import topology
 from nashgossip.agents import ModelError, blueprints
+from nashgossip.agents.measures import estimate_regret, figures, measure, score
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.runners.storage import Journal, read_journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
@@ -203,7 +204,7 @@ async def test_in_rounds_too_a_player_set_aside_answers_nobody(size: int) -> Non
 
 HOLDOUT = FAMILY.space.batch({"x": [[0.5, 0.5]]})
 TEST = Space((*FAMILY.space, Variable("kind", "categorical", categories=2))).batch({"x": [[0.5, 0.5]], "kind": [1]})
-LOOKS = [("measure", 3), ("figures",), ("estimate_regret", 2), ("score", "kind", {0: 0}, TEST)]
+LOOKS = [("measure", *asked) for asked in [(measure, 3), (figures,), (estimate_regret, 2), (score, TEST, "kind")]]
 
 
 @pytest.mark.parametrize("synchronous", [False, True])
@@ -218,7 +219,7 @@ async def test_a_player_set_aside_is_not_looked_at(synchronous: bool) -> None:
         await crew.each("stop")
     for measurement in LOOKS:
         assert 0 not in await crew.of_each(*measurement)
-    assert (await crew.of_each("measure", 3)).keys() == {1}
+    assert (await crew.of_each("measure", measure, 3)).keys() == {1}
     (report,) = await crew.each("report")
     assert [player.name for player in report.players] == [0, 1]
     assert report.players[0].mean is None
@@ -233,7 +234,7 @@ async def test_who_fails_while_it_is_looked_at_is_set_aside_or_ends_the_run(meas
         if policy == "skip":
             await crew.each(*measurement)
             assert (await crew.actors[0].report()).aside.keys() == {0}
-            assert (await crew.of_each("measure", 3)).keys() == {1}
+            assert (await crew.of_each("measure", measure, 3)).keys() == {1}
         else:
             with pytest.raises(ModelError, match="the model of player 0 failed at move 0: "):
                 await crew.each(*measurement)

@@ -10,8 +10,8 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.agents import Move, Player, blueprints
-from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, StepSize
-from nashgossip.runners import Deployment, cluster, play
+from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, Space, StepSize, Variable
+from nashgossip.runners import Deployment, Measurements, cluster, play, rounds
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.engines.cluster.deployment import Persistence
 from nashgossip.topology import GraphSequence, attach_alpha, generate_graph, membership
@@ -98,6 +98,20 @@ def test_states_are_those_of_rounds_however_players_share_processes(style: str, 
     assert dict(found.after) == dict(expected.after)
     assert found.summary() | {"runner": "", "seconds": 0} == expected.summary() | {"runner": "", "seconds": 0}
     assert [r.error_rms for r in found.trace] == [r.error_rms for r in expected.trace]
+
+
+def test_each_player_is_measured_as_in_this_process_and_on_its_own_test_rows() -> None:
+    space = Space((*FAMILY.space, Variable("kind", "categorical", categories=2)))
+    near, far = (space.batch({"x": [[x, x]], "kind": [1]}) for x in (0.5, 9.0))
+    tests = {0: near, 1: [far, near], 2: near, 4: far}
+    measurements = Measurements(3, count=3, regret_steps=1, test=tests, label="kind")
+    options: dict[str, Any] = {"seed": 7, "moves": 4, "every": 2, "measurements": measurements}
+    there = list(cluster(game_on(), mode="synchronous", deployment=Deployment(players_per_actor=3), **options))
+    for found, expected in zip(there, rounds(game_on(), **options), strict=True):
+        for name in ("samples", "regret_estimates", "scores", "figures"):
+            assert getattr(found, name) == getattr(expected, name)
+    assert list(there[-1].scores) == [0, 1, 2, 4]
+    assert len(set(there[-1].scores.values())) == 4
 
 
 @pytest.mark.parametrize(("style", "size"), [("push-pull", 2), ("push", PLAYERS)])

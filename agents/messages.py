@@ -123,6 +123,9 @@ def _is_plain(values: Any) -> bool:
     return type(values) in (np.ndarray, float, int, bool) or isinstance(values, np.generic)
 
 
+# --- what a player keeps ---------------------------------------------------------------------------------------------
+
+
 class Received(NamedTuple):
     """A message as the mailbox holds it.
 
@@ -312,6 +315,9 @@ def _thinned(held: tuple[Received, ...], budget: int) -> tuple[Received, ...]:
     kept = [(one, one.keys <= limit) for one in held if one.keys is not None]
     empty = [one.sequence for one, rows in kept if not rows.any()][:_MOST_EMPTY]
     return tuple(one if rows.all() else one.select(rows) for one, rows in kept if rows.any() or one.sequence in empty)
+
+
+# --- what a player sends ---------------------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False, slots=True)

@@ -68,13 +68,13 @@ class Player:
     mean_parameters = old_member("agents.measures.mean_parameters", called=True)
     measure = old_member("agents.measures.measure")
     number_from = old_member("agents.actors.checkpointing.number_from")
-    pause = old_member("agents.released.next_tick")
+    pause = old_member("agents.actors.asynchronous.pause")
     privacy_spent = old_member("agents.measures.privacy_spent", called=True)
     rewire = old_member("connect")
     score = old_member("agents.measures.score")
     shares = old_member("agents.measures.shares", called=True)
     spending = old_member("agents.measures.spending", called=True)
-    take_back = old_member("agents.released.take_back")
+    take_back = old_member("agents.actors.host.take_back")
 
     def __init__(
         self,

@@ -171,15 +171,3 @@ def judge(call: Callable[..., Any], *arguments: Any, folder: object = None, **op
 
 def _no_clone(name: str) -> GenerativeModel:
     raise ValueError(f"nobody said how to make another {name}; give `Player` a `PlayerSpec` with `model`")
-
-
-def next_tick(player: Player, rate: float) -> float:
-    """Waiting time to the next tick of a player's Poisson clock of a rate, from its own stream."""
-    return float(player.streams["pace"].exponential(1.0 / rate))
-
-
-def take_back(player: Player, state: State) -> None:
-    """Loads an earlier state of a player, but what was spent of a budget of privacy stays spent."""
-    spent = spending(player.model)
-    player.load(state)
-    keep_spending(player.model, spent)

@@ -1,8 +1,9 @@
 """Players as Ray actors.
 
-A message leaves by `Host.move` and arrives by `Host.receive`. Between processes it goes one of two ways:
+`Host.move` returns what players publish, and `Host.deliver` takes it to listeners in the same process. For another
+process `pack` makes a packet, which `Host.receive` takes in there. It travels one of two ways:
 
-    gossip   Outbox.post → PlayerActor.deliver of the listener
+    gossip   Outbox.post → PlayerActor._send → PlayerActor.deliver of the listener
     rounds   SynchronousPlay.move → a parcel that the supervisor hands on → SynchronousPlay.move of the listener
 """
 

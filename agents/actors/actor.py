@@ -17,7 +17,7 @@ from ..models.protocol import ModelError, State
 from ..player import Player
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
-from .host import Envelope, Host, Outbox, Packet, SideThread, messages_in, pack
+from .host import Envelope, Host, Outbox, Packet, SideThread, pack
 from .plan import HostPlan, Report
 from .synchronous import Parcel, SynchronousPlay
 
@@ -129,7 +129,23 @@ class PlayerActor:
                 await self._thread.run(self._checkpointer.save)
         self._plan.tell("stopped", saved=save)
 
-    # --- asynchronous play ----------------------------------------------------------------------------------------
+    # --- messages in asynchronous play -----------------------------------------------------------------------------
+
+    async def _send(self, home: int, envelopes: list[Envelope]) -> bool:
+        """Sends a batch, and waits until it has arrived; False if the other process is away, dead or not there yet."""
+        try:
+            packet, large = pack(envelopes, self._plan.put)
+            if home not in self._handles:
+                self._handles[home] = await asyncio.to_thread(self._plan.find, home)
+            await self._handles[home].deliver.remote(packet, *large)
+        except RayTaskError:  # the other actor is there, and raised
+            raise
+        except (RayError, LookupError):
+            self._handles.pop(home, None)  # one that is dead for good may have a successor of the same number
+            return False
+        for envelope in envelopes:
+            self._host.count(envelope)
+        return True
 
     async def deliver(self, packet: Packet, *large: Mapping[str, Any]) -> None:
         """Takes in what players of another process send, and answers their requests.
@@ -138,10 +154,10 @@ class PlayerActor:
             packet: messages and requests.
             large: the contents that travel beside it.
         """
-        for listener, message in messages_in(packet, large):
-            self._host.receive(listener, message)
-        if packet[1]:
-            self._outbox.post(await self._thread.run(lambda: self._host.answers(packet[1])))
+        if requests := self._host.receive(packet, large):
+            self._outbox.post(await self._thread.run(lambda: self._host.answers(requests)))
+
+    # --- changing graphs -------------------------------------------------------------------------------------------
 
     async def connect(self, graph_index: int) -> None:
         """Goes over to another graph; see `Host.connect`. Nothing if it is on it already.
@@ -151,14 +167,9 @@ class PlayerActor:
         """
         if graph_index == self._host.graph_index:
             return
-        before = set(self._host.players)
         self._handles.clear()  # an actor that left and comes back may run in another process
         envelopes = await self._thread.run(lambda: self._connect(graph_index))
         self._failures.raise_if_ended()
-        for player in self._host.players.keys() - before:
-            self._plan.tell("joined", player)
-        for player in before - self._host.players.keys():
-            self._plan.tell("left", player)
         if self._plan.synchronous:
             self._rounds.connected(envelopes)
         else:
@@ -168,14 +179,19 @@ class PlayerActor:
         """The part of `connect` that runs in the thread, between two moves; returns what is still to be delivered."""
         before = set(self._host.players)
         publish = self._host.connect(graph_index)
+        joined = [player for player in self._host.players if player not in before]
+        left = before - self._host.players.keys()
+        for player in joined:
+            self._plan.tell("joined", player)
+        for player in left:
+            self._plan.tell("left", player)
         if self._plan.settled is not None:
             self._plan.settled()
         if self._plan.synchronous:
             return publish
-        self._gossip.connected(before)
+        self._gossip.connected(joined, left)
         envelopes = self._host.deliver(publish)
-        joined = [player for name, player in self._host.players.items() if name not in before]
-        if any(spending(player) for player in joined):
+        if any(spending(self._host.players[player]) for player in joined):
             self._checkpointer.save()  # before other processes hear of it
         else:
             self._checkpointer.attempt()
@@ -239,6 +255,17 @@ class PlayerActor:
             restarted=self._failures.restarted,
         )
 
+    def _mean(self, player: Player) -> NDArray[np.float64] | None:
+        """The mean parameters of a player, also of one that was set aside; None if its model cannot tell them now."""
+        # An error is no failure if one was reported already, or if the model may be half-way through an update.
+        excused = player.name in self._failures.aside or self._thread.busy
+        try:
+            return mean_parameters(player)
+        except ModelError as error:
+            if not excused:
+                self._failures.skip_or_raise(player.name, error)
+            return None
+
     async def published(self) -> Any:
         """What is kept of its players' publications; None if nothing is. No listener has heard less."""
         return await self._thread.run(self._host.published)
@@ -275,34 +302,8 @@ class PlayerActor:
         await self._thread.run(lambda: self._checkpointer.save(number))
         return self._checkpointer.number
 
-    # --- helpers --------------------------------------------------------------------------------------------------
 
-    def _mean(self, player: Player) -> NDArray[np.float64] | None:
-        """The mean parameters of a player, also of one that was set aside; None if its model cannot tell them now."""
-        # An error is no failure if one was reported already, or if the model may be half-way through an update.
-        excused = player.name in self._failures.aside or self._thread.busy
-        try:
-            return mean_parameters(player)
-        except ModelError as error:
-            if not excused:
-                self._failures.skip_or_raise(player.name, error)
-            return None
-
-    async def _send(self, home: int, envelopes: list[Envelope]) -> bool:
-        """Sends a batch, and waits until it has arrived; False if the other process is away, dead or not there yet."""
-        try:
-            packet, large = pack(envelopes, self._plan.put)
-            if home not in self._handles:
-                self._handles[home] = await asyncio.to_thread(self._plan.find, home)
-            await self._handles[home].deliver.remote(packet, *large)
-        except RayTaskError:  # the other actor is there, and raised
-            raise
-        except (RayError, LookupError):
-            self._handles.pop(home, None)  # one that is dead for good may have a successor of the same number
-            return False
-        for envelope in envelopes:
-            self._host.count(envelope)
-        return True
+# --- what a plan needs of Ray ----------------------------------------------------------------------------------------
 
 
 def find_actor(namespace: str, run: str, index: int) -> Any:

@@ -40,7 +40,7 @@ class AsynchronousPlay:
     ) -> None:
         self._plan, self._host, self._failures, self._checkpointer = plan, host, failures, checkpointer
         self._outbox, self._thread = outbox, thread
-        self._clocks = Clocks(plan.rate, self._pause, time.monotonic())
+        self._clocks = WallClocks(plan.rate, self._pause, time.monotonic())
         self._playing: asyncio.Task[None] | None = None
         self._stopping = asyncio.Event()
         self._quick = False
@@ -131,13 +131,12 @@ class AsynchronousPlay:
         if self._playing is not None and self._playing.done() and not self._stopping.is_set():
             self._playing.result()
 
-    def connected(self, before: set[Hashable]) -> None:
-        """The host has gone over to another graph; `before` are the players that it had."""
+    def connected(self, joined: Iterable[Hashable], left: Iterable[Hashable]) -> None:
+        """The host has gone over to another graph, which these players have joined and left."""
         self._turns.clear()
-        for player in before - self._host.players.keys():
-            self._clocks.stop(player)
+        self._clocks.stop(*left)
         if self._playing is not None:
-            self._start_clocks(p for p in self._host.players if p not in before)
+            self._start_clocks(joined)
 
     def _start_clocks(self, players: Iterable[Hashable]) -> None:
         """Starts the clocks of these players, except those that were set aside."""
@@ -154,18 +153,18 @@ def pause(player: Player, rate: float) -> float:
 
 
 @final
-class Clocks:
-    """One clock a player, which ticks at the events of a Poisson process.
+class WallClocks:
+    """One clock a player, which ticks in real time at the events of a Poisson process.
 
     A process that cannot keep up serves the ticks late, each player once at a time, so that the clocks alone decide how
     often each moves. When it is more than a mean period behind, all its clocks stop until it has caught up.
 
     Arguments:
         rate: ticks per second; None for players that take turns without pause.
-        pause: player → seconds to its next tick, drawn anew at each call; not called without a rate.
+        pause: player → seconds to its next tick, drawn anew at each call; 0 without a rate.
         now: the time at the start, in seconds.
 
-    >>> clocks = Clocks(None, pause=lambda player: 0.0, now=0.0)
+    >>> clocks = WallClocks(None, pause=lambda player: 0.0, now=0.0)
     >>> clocks.start(["a", "b"], 0.0)
     >>> clocks.due(0.0), clocks.due(0.0)
     (['a', 'b'], ['a', 'b'])
@@ -211,6 +210,5 @@ class Clocks:
         return now - self._behind
 
     def _schedule(self, player: Hashable, after: float) -> None:
-        pause = 0.0 if self._rate is None else self._pause(player)
-        heapq.heappush(self._queue, (after + pause, self._count, player))
+        heapq.heappush(self._queue, (after + self._pause(player), self._count, player))
         self._count += 1

@@ -1,4 +1,4 @@
-"""The players of one process: the thread in which they learn, and how their messages leave and arrive."""
+"""The players of one process: how they move, how their messages leave and arrive, and the thread they learn in."""
 
 import asyncio
 import threading
@@ -14,6 +14,12 @@ from ..messages import Message, Move
 from ..models.protocol import ModelError, State, accountant_of
 from ..player import Player, move_together
 from .plan import Archive
+
+T = TypeVar("T")
+
+Packet: TypeAlias = tuple[list[tuple[Hashable, int, list[Hashable], Any]], list[tuple[Hashable, Hashable]]]
+"""What travels to another process: messages as (sender, sequence number, listeners, content), and requests as (asker,
+neighbour). A content is arrays by name, or the position of a large one that travels beside the packet."""
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -31,143 +37,6 @@ class Envelope:
     listener: Hashable
     message: Message | None
     shared: dict[str, Any] = field(default_factory=dict)
-
-
-def envelopes_of(sender: Hashable, move: Move) -> Iterator[Envelope]:
-    """What a move leaves for others: messages first, then requests."""
-    shared: dict[int, dict[str, Any]] = {}
-    for listener, message in (*move.messages.items(), *move.more):
-        yield Envelope(sender, listener, message, shared.setdefault(id(message), {}))
-    for neighbour in move.requests:
-        yield Envelope(sender, neighbour, None)
-
-
-_Key: TypeAlias = tuple[Hashable, Hashable, bool]
-
-_BATCH_BYTES = 32_000_000
-
-_BACK_OFF_S = 0.1
-
-
-@final
-class Outbox:
-    """Sends envelopes to other processes without blocking the caller.
-
-    At most one batch is on its way to each process. What is posted meanwhile waits, and a newer message replaces an
-    older one of the same sender to the same listener: never more waits than there are edges. A batch holds at most
-    32 MB, or one message.
-
-    Arguments:
-        deliver: sends a batch to the process of a number, and returns once it has arrived; False if that one is away.
-        home: listener → number of its process.
-
-    `superseded` counts messages that newer ones have replaced, `unreachable` those whose process was away. `failure` is
-    what `deliver` raised; after it nothing more is sent.
-    """
-
-    def __init__(
-        self, deliver: Callable[[int, list[Envelope]], Awaitable[bool]], home: Callable[[Hashable], int]
-    ) -> None:
-        self._deliver, self._home = deliver, home
-        self._waiting: dict[int, dict[_Key, Envelope]] = {}
-        self._sending: dict[int, asyncio.Task[None]] = {}
-        self.superseded = self.unreachable = 0
-        self.failure: Exception | None = None
-
-    def post(self, envelopes: Iterable[Envelope]) -> None:
-        """Takes envelopes to be sent."""
-        touched = set()
-        for envelope in envelopes:
-            home = self._home(envelope.listener)
-            waiting = self._waiting.setdefault(home, {})
-            key = (envelope.sender, envelope.listener, envelope.message is None)
-            self.superseded += key in waiting
-            waiting[key] = envelope
-            touched.add(home)
-        for home in touched:
-            if home not in self._sending or self._sending[home].done():
-                self._sending[home] = asyncio.create_task(self._send(home))
-
-    def clear(self) -> None:
-        """Drops what waits; what is on its way arrives."""
-        self._waiting.clear()
-
-    async def sent(self) -> None:
-        """Waits until nothing waits and nothing is on its way.
-
-        Raises:
-            Exception: what `deliver` raised.
-        """
-        await asyncio.gather(*self._sending.values())
-        if self.failure is not None:
-            raise self.failure
-
-    async def _send(self, home: int) -> None:
-        while (waiting := self._waiting.get(home)) and self.failure is None:
-            batch, size = list[Envelope](), 0
-            for key in list(waiting):
-                size += 0 if (message := waiting[key].message) is None else message.nbytes
-                if batch and size > _BATCH_BYTES:
-                    break
-                batch.append(waiting.pop(key))
-            try:
-                arrived = await self._deliver(home, batch)
-            except Exception as error:
-                self.failure = error
-                return
-            if not arrived:
-                self.unreachable += len(batch)
-                await asyncio.sleep(_BACK_OFF_S)
-
-
-Packet: TypeAlias = tuple[list[tuple[Hashable, int, list[Hashable], Any]], list[tuple[Hashable, Hashable]]]
-"""What travels to another process: messages as (sender, sequence number, listeners, content), and requests as (asker,
-neighbour). A content is arrays by name, or the position of a large one that travels beside the packet."""
-
-
-LARGE = 100 * 1024
-"""Bytes from which on a content travels beside its packet, so that one copy serves all listeners. Ray itself keeps
-arguments of this size in its object store."""
-
-
-def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Packet, list[Any]]:
-    """A packet for one process, with each message once however many hear it, and what travels beside it.
-
-    Arguments:
-        envelopes: what is sent.
-        put: stores a large content, and returns what travels in its place.
-    """
-    messages: dict[int, tuple[Hashable, int, list[Hashable], Any]] = {}
-    requests: list[tuple[Hashable, Hashable]] = []
-    large: list[Any] = []
-    for envelope in envelopes:
-        message = envelope.message
-        if message is None:
-            requests.append((envelope.sender, envelope.listener))
-            continue
-        if id(message) not in messages:
-            content: Any = len(large)
-            if message.nbytes < LARGE:
-                content = message.wire()[2]
-            else:
-                if "content" not in envelope.shared:  # other processes may hear it too
-                    envelope.shared["content"] = put(message.wire()[2])
-                large.append(envelope.shared["content"])
-            messages[id(message)] = (message.sender, message.sequence, [], content)
-        messages[id(message)][2].append(envelope.listener)
-    return (list(messages.values()), requests), large
-
-
-def messages_in(packet: Packet, large: Sequence[Mapping[str, Any]]) -> Iterator[tuple[Hashable, Message]]:
-    """Unpacks what `pack` made into pairs (listener, message); each listener still has to check its own."""
-    for sender, sequence, listeners, content in packet[0]:
-        arrays = large[content] if isinstance(content, int) else content
-        message = Message.received(sender, sequence, arrays)
-        for listener in listeners:
-            yield listener, message
-
-
-T = TypeVar("T")
 
 
 def _raised(player: Hashable, error: ModelError) -> NoReturn:
@@ -253,11 +122,29 @@ class Host:
         order = sorted(requests, key=lambda pair: self._positions[pair[0]])
         return [envelope for asker, neighbour in order for envelope in self._answer(neighbour, asker)]
 
-    def receive(self, listener: Hashable, message: Message) -> None:
-        """Takes in a message from another process; it is dropped if the listener is not here."""
-        player = self.players.get(listener)
-        if player is not None:
-            player.receive(message)
+    def _answer(self, player: Hashable, asker: Hashable) -> list[Envelope]:
+        """The answer of a player; nothing if it is not here, or has none."""
+        if player in self._silent or player not in self.players:
+            return []
+        try:
+            answer = self.players[player].answer(asker)
+        except ModelError as error:
+            self._failed(player, error)
+            return []
+        return [] if answer is None else [Envelope(player, asker, answer)]
+
+    def receive(self, packet: Packet, large: Sequence[Mapping[str, Any]]) -> list[tuple[Hashable, Hashable]]:
+        """Takes in what `pack` made in another process; returns the requests in it, for `answers`.
+
+        Each listener checks its messages. Those for a listener that is not here are dropped.
+        """
+        messages, requests = packet
+        for sender, sequence, listeners, content in messages:
+            message = Message.received(sender, sequence, large[content] if isinstance(content, int) else content)
+            for listener in listeners:
+                if (player := self.players.get(listener)) is not None:
+                    player.receive(message)
+        return requests
 
     def count(self, envelope: Envelope) -> None:
         """Notes that a message has arrived."""
@@ -297,6 +184,8 @@ class Host:
         self.players = here  # replaced whole, because the event loop reads it meanwhile
         return self.move(newcomers, first=True)
 
+    # --- checkpoints -----------------------------------------------------------------------------------------------
+
     def state(self) -> dict[str, Any]:
         """Everything that the next moves depend on, as a tree for a checkpoint."""
         with self._counting:
@@ -332,7 +221,7 @@ class Host:
             self._archive.load(state["published"])
 
     def restart(self, player: Hashable, state: State) -> None:
-        """Takes one player back to its part of a `state()`. What it has spent of a privacy budget stays spent.
+        """Takes one player back to its part of a `state()`, see `take_back`.
 
         Raises:
             LookupError: the state has no such player.
@@ -342,18 +231,15 @@ class Host:
             raise LookupError(f"the checkpoint has no player {player}")
         taken_back, then = self.players[player], state["graph_index"]
         self._blueprints[then][player].place(taken_back, then)  # the saved messages are from its neighbours of then
-        spent = spending(taken_back)
-        taken_back.load(saved)
-        if (accountant := accountant_of(taken_back.model)) is not None:
-            accountant.keep(spent)
+        take_back(taken_back, saved)
         self._blueprints[self.graph_index][player].place(taken_back, self.graph_index)
 
     def envelope_state(self, envelopes: Iterable[Envelope]) -> list[Any]:
         """Envelopes as a tree of plain values, for a checkpoint."""
         order = self._positions
         return [
-            [order[p.sender], order[p.listener], *([None, {}] if p.message is None else p.message.wire()[1:])]
-            for p in envelopes
+            [order[one.sender], order[one.listener], *([None, {}] if one.message is None else one.message.wire()[1:])]
+            for one in envelopes
         ]
 
     def load_envelopes(self, saved: Iterable[Any]) -> list[Envelope]:
@@ -364,16 +250,139 @@ class Host:
             for a, b, number, arrays in saved
         ]
 
-    def _answer(self, player: Hashable, asker: Hashable) -> list[Envelope]:
-        """The answer of a player; nothing if it is not here, or has none."""
-        if player in self._silent or player not in self.players:
-            return []
-        try:
-            answer = self.players[player].answer(asker)
-        except ModelError as error:
-            self._failed(player, error)
-            return []
-        return [] if answer is None else [Envelope(player, asker, answer)]
+
+def envelopes_of(sender: Hashable, move: Move) -> Iterator[Envelope]:
+    """The envelopes of what a move leaves for others: messages first, then requests."""
+    shared: dict[int, dict[str, Any]] = {}
+    for listener, message in (*move.messages.items(), *move.more):
+        yield Envelope(sender, listener, message, shared.setdefault(id(message), {}))
+    for neighbour in move.requests:
+        yield Envelope(sender, neighbour, None)
+
+
+def take_back(player: Player, state: State) -> None:
+    """Loads an earlier state of a player. What it has spent of a privacy budget stays spent."""
+    spent = spending(player)
+    player.load(state)
+    if spent and (accountant := accountant_of(player.model)) is not None:
+        accountant.keep(spent)
+
+
+# --- to other processes ----------------------------------------------------------------------------------------------
+
+LARGE = 100 * 1024
+"""Bytes from which on a content travels beside its packet, so that one copy serves all listeners. Ray itself keeps
+arguments of this size in its object store."""
+
+
+def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Packet, list[Any]]:
+    """A packet for one process, with each message once however many hear it, and what travels beside it.
+
+    Arguments:
+        envelopes: what is sent.
+        put: stores a large content, and returns what travels in its place.
+    """
+    messages: dict[int, tuple[Hashable, int, list[Hashable], Any]] = {}
+    requests: list[tuple[Hashable, Hashable]] = []
+    large: list[Any] = []
+    for envelope in envelopes:
+        message = envelope.message
+        if message is None:
+            requests.append((envelope.sender, envelope.listener))
+            continue
+        if id(message) not in messages:
+            content: Any = len(large)
+            if message.nbytes < LARGE:
+                content = message.wire()[2]
+            else:
+                if "content" not in envelope.shared:  # other processes may hear it too
+                    envelope.shared["content"] = put(message.wire()[2])
+                large.append(envelope.shared["content"])
+            messages[id(message)] = (message.sender, message.sequence, [], content)
+        messages[id(message)][2].append(envelope.listener)
+    return (list(messages.values()), requests), large
+
+
+_Key: TypeAlias = tuple[Hashable, Hashable, bool]
+"""Sender, listener, and whether it is a request."""
+
+_BATCH_BYTES = 32_000_000
+
+_BACK_OFF_S = 0.1
+
+
+@final
+class Outbox:
+    """Sends envelopes to other processes without blocking the caller.
+
+    At most one batch is on its way to each process. What is posted meanwhile waits, and a newer message replaces an
+    older one of the same sender to the same listener: never more waits than there are edges. A batch holds at most
+    32 MB, or one message.
+
+    Arguments:
+        deliver: sends a batch to the process of a number, and returns once it has arrived; False if that one is away.
+        home: listener → number of its process.
+
+    `superseded` counts messages that newer ones have replaced, `unreachable` those whose process was away. `failure` is
+    what `deliver` raised; after it nothing more is sent.
+    """
+
+    def __init__(
+        self, deliver: Callable[[int, list[Envelope]], Awaitable[bool]], home: Callable[[Hashable], int]
+    ) -> None:
+        self._deliver, self._home = deliver, home
+        self._waiting: dict[int, dict[_Key, Envelope]] = {}
+        self._sending: dict[int, asyncio.Task[None]] = {}
+        self.superseded = self.unreachable = 0
+        self.failure: Exception | None = None
+
+    def post(self, envelopes: Iterable[Envelope]) -> None:
+        """Takes envelopes to be sent."""
+        touched = set()
+        for envelope in envelopes:
+            home = self._home(envelope.listener)
+            waiting = self._waiting.setdefault(home, {})
+            key = (envelope.sender, envelope.listener, envelope.message is None)
+            self.superseded += key in waiting
+            waiting[key] = envelope
+            touched.add(home)
+        for home in touched:
+            if home not in self._sending or self._sending[home].done():
+                self._sending[home] = asyncio.create_task(self._send(home))
+
+    def clear(self) -> None:
+        """Drops what waits; what is on its way arrives."""
+        self._waiting.clear()
+
+    async def sent(self) -> None:
+        """Waits until nothing waits and nothing is on its way.
+
+        Raises:
+            Exception: what `deliver` raised.
+        """
+        await asyncio.gather(*self._sending.values())
+        if self.failure is not None:
+            raise self.failure
+
+    async def _send(self, home: int) -> None:
+        while (waiting := self._waiting.get(home)) and self.failure is None:
+            batch, size = list[Envelope](), 0
+            for key in list(waiting):
+                size += 0 if (message := waiting[key].message) is None else message.nbytes
+                if batch and size > _BATCH_BYTES:
+                    break
+                batch.append(waiting.pop(key))
+            try:
+                arrived = await self._deliver(home, batch)
+            except Exception as error:
+                self.failure = error
+                return
+            if not arrived:
+                self.unreachable += len(batch)
+                await asyncio.sleep(_BACK_OFF_S)
+
+
+# --- beside the event loop -------------------------------------------------------------------------------------------
 
 
 @final

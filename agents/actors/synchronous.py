@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from typing import Any, TypeAlias, final
 
-from .host import Envelope, Host, Packet, SideThread, messages_in, pack
+from .host import Envelope, Host, Packet, SideThread, pack
 from .plan import HostPlan
 
 Parcel: TypeAlias = tuple[Packet, Sequence[Any]]
@@ -57,6 +57,12 @@ class SynchronousPlay:
 
         self.held = [*filter(has_edge, self.held), *joining]
 
+    async def publish(self, number: int, homes: Sequence[int]) -> list[Parcel]:
+        """A parcel for each of `homes` of what the players have published last; see `answer`."""
+        async with self._beat:
+            self._require(number)
+            return self._parcels(self.held, homes)
+
     async def answer(self, number: int, homes: Sequence[int], parcels: Sequence[Parcel]) -> list[Parcel]:
         """Delivers the publications of a round, and answers the requests. Called only in games with pull gossip.
 
@@ -93,12 +99,6 @@ class SynchronousPlay:
                 self.number, self._answers = number + 1, None
             return self._parcels(self.held, homes)
 
-    async def publish(self, number: int, homes: Sequence[int]) -> list[Parcel]:
-        """A parcel for each of `homes` of what the players have published last; see `answer`."""
-        async with self._beat:
-            self._require(number)
-            return self._parcels(self.held, homes)
-
     def _require(self, number: int, *, answered: bool = False) -> None:
         if self.number != number or (answered and self._answers is None):
             raise OutOfStepError(
@@ -124,9 +124,7 @@ class SynchronousPlay:
                 self._host.count(envelope)
         fetched = await asyncio.gather(*[asyncio.gather(*map(_fetch, large)) for _, large in parcels])  # all at once
         for (packet, _), contents in zip(parcels, fetched, strict=True):
-            for listener, message in messages_in(packet, contents):
-                self._host.receive(listener, message)
-            requests += packet[1]
+            requests += self._host.receive(packet, contents)
         return requests
 
     def _parcels(self, envelopes: Iterable[Envelope], homes: Sequence[int]) -> list[Parcel]:

@@ -3,15 +3,15 @@
 import numpy as np
 import pytest
 
-from nashgossip.agents.actors.asynchronous import Clocks
+from nashgossip.agents.actors.asynchronous import WallClocks
 
 
-def drawn(rate: float, seed: int) -> Clocks:
+def drawn(rate: float, seed: int) -> WallClocks:
     rng = np.random.default_rng(seed)
-    return Clocks(rate, lambda player: float(rng.exponential(1 / rate)), now=100.0)
+    return WallClocks(rate, lambda player: float(rng.exponential(1 / rate)), now=100.0)
 
 
-def ticks(clocks: Clocks, now: float) -> list[object]:
+def ticks(clocks: WallClocks, now: float) -> list[object]:
     found: list[object] = []
     while due := clocks.due(now):
         found += due
@@ -31,7 +31,7 @@ def test_as_many_ticks_as_the_rate_says() -> None:
 
 def test_a_process_that_is_late_serves_each_player_once_at_a_time_and_loses_no_tick_within_a_period() -> None:
     pauses = {"a": 0.3, "b": 0.5}
-    clocks = Clocks(1.0, pauses.__getitem__, now=0.0)
+    clocks = WallClocks(1.0, pauses.__getitem__, now=0.0)
     clocks.start(["a", "b"], 0.0)
     assert ticks(clocks, 0.29) == []
     assert clocks.wait(0.29) == pytest.approx(0.01)
@@ -40,20 +40,20 @@ def test_a_process_that_is_late_serves_each_player_once_at_a_time_and_loses_no_t
 
 
 def test_the_clocks_of_a_process_that_is_more_than_a_period_behind_stop_until_it_has_caught_up() -> None:
-    clocks = Clocks(1.0, lambda player: 1.0, now=0.0)
+    clocks = WallClocks(1.0, lambda player: 1.0, now=0.0)
     clocks.start(["a"], 0.0)
     assert ticks(clocks, 50.0) == ["a", "a"]  # not fifty
     assert clocks.wait(50.0) == pytest.approx(1.0)
 
 
 def test_without_rate_players_take_turns() -> None:
-    clocks = Clocks(None, lambda player: 0.0, now=5.0)
+    clocks = WallClocks(None, lambda player: 0.0, now=5.0)
     clocks.start(["a", "b", "c"], 5.0)
     assert [clocks.due(5.0 + k) for k in range(3)] == [["a", "b", "c"]] * 3
 
 
 def test_who_joins_players_that_take_turns_has_its_turn_too() -> None:
-    clocks = Clocks(None, lambda player: 0.0, now=0.0)
+    clocks = WallClocks(None, lambda player: 0.0, now=0.0)
     clocks.start(["a"], 0.0)
     assert clocks.due(0.5) == ["a"]
     clocks.start(["b"], 1.0)
@@ -61,7 +61,7 @@ def test_who_joins_players_that_take_turns_has_its_turn_too() -> None:
 
 
 def test_a_clock_that_is_stopped_ticks_no_more() -> None:
-    clocks = Clocks(None, lambda player: 0.0, now=0.0)
+    clocks = WallClocks(None, lambda player: 0.0, now=0.0)
     assert clocks.wait(0.0) is None
     clocks.start(["a", "b"], 0.0)
     clocks.stop("a")

@@ -10,7 +10,7 @@ import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, blueprints
 from nashgossip.agents.actors.checkpointing import number_from
-from nashgossip.agents.actors.host import LARGE, Envelope, Host, messages_in, pack
+from nashgossip.agents.actors.host import LARGE, Envelope, Host, pack
 from nashgossip.agents.measures import mean_parameters
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.topology import attach_alpha, membership
@@ -142,19 +142,21 @@ def test_a_player_that_came_back_is_taken_back_to_where_it_was_when_it_was_away(
     assert host.players[2].moves == 1
 
 
-@pytest.mark.parametrize("samples", [5, LARGE])
+@pytest.mark.parametrize("samples", [5, LARGE // 16])
 def test_a_packet_carries_each_message_once_whoever_hears_it(samples: int) -> None:
     made = blueprints(game(nx.star_graph(3), samples), 3)
-    host = Host([made[:1]], [frozenset()], {blueprint.name: k for k, blueprint in enumerate(made)})
+    positions = {blueprint.name: k for k, blueprint in enumerate(made)}
+    host, other = Host([made[:1]], [frozenset()], positions), Host([made[1:]], [frozenset()], positions)
     envelopes = [*host.move(first=True), Envelope(0, 2, None)]
     sent, beside = pack(envelopes, lambda content: content)
     assert len(sent[0]) == 1
     assert sent[0][0][2] == [1, 2, 3]
     assert sent[1] == [(0, 2)]
-    assert len(beside) == (samples == LARGE)
-    messages = dict(messages_in(sent, beside))
-    assert list(messages) == [1, 2, 3]
-    assert all(m.sequence == 0 and m.nbytes == samples * 16 for m in messages.values())
+    assert len(beside) == (samples * 16 == LARGE)
+    assert other.receive(sent, beside) == [(0, 2)]
+    for listener in (1, 2, 3):
+        (heard,) = other.players[listener].mailbox.read()[0]
+        assert (heard.sequence, heard.batch.nbytes) == (0, samples * 16)
 
 
 def test_counts_of_two_threads_lose_nothing() -> None:

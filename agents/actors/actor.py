@@ -129,7 +129,7 @@ class PlayerActor:
                 await self._thread.run(self._checkpointer.save)
         self._plan.tell("stopped", saved=save)
 
-    # --- messages in asynchronous play -----------------------------------------------------------------------------
+    # --- messages in asynchronous play ----------------------------------------------------------------------------
 
     async def _send(self, home: int, envelopes: list[Envelope]) -> bool:
         """Sends a batch, and waits until it has arrived; False if the other process is away, dead or not there yet."""
@@ -157,7 +157,7 @@ class PlayerActor:
         if requests := self._host.receive(packet, large):
             self._outbox.post(await self._thread.run(lambda: self._host.answers(requests)))
 
-    # --- changing graphs -------------------------------------------------------------------------------------------
+    # --- changing graphs ------------------------------------------------------------------------------------------
 
     async def connect(self, graph_index: int) -> None:
         """Goes over to another graph; see `Host.connect`. Nothing if it is on it already.

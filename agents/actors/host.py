@@ -184,7 +184,7 @@ class Host:
         self.players = here  # replaced whole, because the event loop reads it meanwhile
         return self.move(newcomers, first=True)
 
-    # --- checkpoints -----------------------------------------------------------------------------------------------
+    # --- checkpoints ----------------------------------------------------------------------------------------------
 
     def state(self) -> dict[str, Any]:
         """Everything that the next moves depend on, as a tree for a checkpoint."""

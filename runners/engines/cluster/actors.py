@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+import re
 import time
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
@@ -26,26 +27,15 @@ from ....agents.actors.actor import fetch_plan, find_actor, was_restarted
 from ....agents.actors.host import LARGE
 from ....agents.actors.plan import Failure, Report
 from ....agents.actors.synchronous import OutOfStepError
+from ....agents.models.protocol import WaitingFor
 from ...storage.checkpoints import CheckpointError
-from .deployment import (
-    Layout,
-    Lost,
-    PlayerLostError,
-    Rollback,
-    Silent,
-    StallError,
-    StartError,
-    StoreError,
-    equal_share,
-    named,
-    reason_of,
-)
+from .deployment import Layout, PlayerLostError, StallError, StartError, StoreError, equal_share, named, start_limit
 from .session import FEW_S, answers, nodes
 
-RETRY_S = 0.2
+_RETRY_S = 0.2
 """Seconds before actors that were not there are called again."""
 
-LONGEST_S = 3600.0
+_LONGEST_S = 3600.0
 """Seconds that Ray is asked to wait at once; it takes no infinite number."""
 
 _END_S = 30.0
@@ -69,19 +59,52 @@ _DONE = {
 """Method → how a progress message describes the actors that have answered."""
 
 
+class Rollback(Exception):
+    """A process died in synchronous play: all actors go back to the last checkpoint.
+
+    Not `PlayerLostError`: the run goes on.
+    """
+
+
+class Lost(Exception):
+    """A call of an actor was lost. What becomes of that is up to the `FailurePolicy`.
+
+    Not `PlayerLostError`, which tells the user that the run has ended over it.
+
+    Arguments:
+        index: number of the actor.
+        error: what Ray said.
+        lives: whether the process may live, so that the way to it alone was cut off.
+        forever: whether the process is dead and will not be restarted.
+    """
+
+    def __init__(self, index: int, error: Exception, *, lives: bool = False, forever: bool = False) -> None:
+        super().__init__(f"actor {index}: {error}")
+        self.index, self.error, self.lives, self.forever = index, error, lives, forever
+
+
+class Silent(Exception):
+    """Actors have not answered for as long as patience allows; `indices` are their numbers.
+
+    Not `TimeoutError`, which is an `OSError` and drops some of three to five arguments.
+    """
+
+    def __init__(self, *indices: int) -> None:
+        super().__init__(*indices)
+        self.indices = indices
+
+
 @final
 class ActorPool:
     """The actors of a run; use it as a context manager, which ends them all.
 
     `handles` are those of the actors that are wanted, by number. One that is being restarted has a handle too.
-    `awaited` are the calls under way, each with the number of its actor.
     """
 
     def __init__(self, layout: Layout) -> None:
         self.layout, self._deployment = layout, layout.deployment
         self._class = ray.remote(PlayerActor)
         self.handles: dict[int, Any] = {}
-        self.awaited: dict[Any, int] = {}
         self._plans: dict[int, Any] = {}  # references that keep large plans in the object store, for restarts
         wanted = [(layout.resources_of(index).cpus, layout.labels_of(index)) for index in layout.indices]
         self._cpus = equal_share(wanted, nodes()) if self._deployment.cpus is None else self._deployment.cpus
@@ -95,6 +118,27 @@ class ActorPool:
                 ray.kill(handle)
 
     # --- made and ended -------------------------------------------------------------------------------------------
+
+    def admit(self, indices: Sequence[int], moves: Mapping[Hashable, int]) -> None:
+        """Starts actors, and waits until all have made their first publications, or loaded their checkpoints.
+
+        Arguments:
+            indices: their numbers.
+            moves: player → moves that are on record.
+
+        Raises:
+            StartError: they did not start in time, died while starting, or lack the files of the run.
+            ModelError: a model failed.
+        """
+        self.start(indices)
+        limit = start_limit(len(indices))
+        call = partial(self.call, on=indices, patience=limit, lost=self._lost_at_start)
+        try:
+            if self._deployment.storage is not None:
+                self._require_storage(call("storage"), moves)
+            call("begin")
+        except Silent as error:
+            raise self._start_error(error.indices, len(indices), limit) from None
 
     def start(self, indices: Iterable[int]) -> None:
         """Makes the actors of these numbers that are not there, without waiting for them.
@@ -116,7 +160,7 @@ class ActorPool:
                         f"actor {index} of run {run} was ended, but lives after {_END_S:.0f} s; look after the node "
                         "that it is on, and go on with `nashgossip resume`"
                     )
-                time.sleep(RETRY_S / 10)
+                time.sleep(_RETRY_S / 10)
             finder = partial(find_actor, namespace, run)
             plan: Any = self.layout.plan(index, find=finder, put=ray.put, restarted=was_restarted)
             if _size(plan) > LARGE / 2:  # Ray forgets larger ones, and could not start the actor again
@@ -170,21 +214,33 @@ class ActorPool:
             options["scheduling_strategy"] = "SPREAD"
         return options
 
-    def require_storage(self, indices: Sequence[int], moves: Mapping[Hashable, int], **options: Any) -> None:
-        """Makes sure that actors which were just made find the run's files, and the checkpoints of players that moved.
+    def _lost_at_start(self, error: Lost) -> bool:
+        """Calls an actor again that is starting; raises StartError if it has died and will not be restarted."""
+        if error.forever or (self._deployment.on_failure != "restart" and not error.lives):
+            raise StartError(f"an actor died while starting: {_reason_of(error.error)}") from error.error
+        return True
 
-        Arguments:
-            indices: their numbers.
-            moves: player → moves that are on record.
-            options: `patience` and `lost` of `call`.
+    def _start_error(self, silent: Sequence[int], wanted: int, limit: float) -> StartError:
+        """The error for `silent` actors, of `wanted` in all, that did not start within `limit` seconds."""
+        who = f"{len(silent)} of {wanted} actors, of {named(self.layout.players_of(*silent))}, did not start"
+        if cause := self.why_silent(silent):
+            return StartError(f"{who} within {limit:.0f} s: {cause}")
+        selectors = ", ".join({str(labels): None for index in silent if (labels := self.layout.labels_of(index))})
+        where = f" on nodes with labels {selectors}" if selectors else ""
+        remedy = ", or start nodes with these labels, or change cluster.labels and cluster.nodes" if selectors else ""
+        if self._deployment.players:
+            remedy += ", or ask for less in cluster.players"
+        return StartError(
+            f"{who}{where} within {limit:.0f} s; play fewer players, or give Ray more CPUs and memory{remedy}"
+        )
 
-        Raises:
-            StartError: some do not; they would begin from nothing, and save what no other node sees.
+    def _require_storage(self, found: Mapping[int, tuple[str, bool, bool]], moves: Mapping[Hashable, int]) -> None:
+        """Raises StartError unless actors have `found` the run's files, and the checkpoints of players that moved.
+
+        They would begin from nothing, and save what no other node sees.
         """
-        if self._deployment.storage is None:
-            return
         lacking: dict[str, list[Hashable]] = {}
-        for index, (node, shared, saved) in self.call("storage", on=indices, **options).items():
+        for index, (node, shared, saved) in found.items():
             players = self.layout.players_of(index)
             if not shared or (not saved and any(moves[player] for player in players)):
                 lacking.setdefault(node, []).extend(players)
@@ -237,7 +293,7 @@ class ActorPool:
             first, *references[index] = returns if isinstance(returns, list) else [returns]  # Ray gives one alone
             return first
 
-        calls = self.awaited = {issue(index): index for index in wanted}
+        calls = {issue(index): index for index in wanted}
         missed: list[int] = []  # called again together, so that one pause serves them all
         answered, retry = time.monotonic(), math.inf
         pause, announced = FEW_S, time.monotonic()
@@ -248,7 +304,9 @@ class ActorPool:
                 done = _DONE.get(method, "have answered")
                 self._deployment.persistence.say(f"{len(results)} of {len(wanted)} processes {done}")
             seconds = min(answered + patience, retry, announced + pause) - now
-            if ready := ready_of(calls, 1, seconds):
+            with WaitingFor(partial(self.layout.players_of, *calls.values())):
+                ready = ready_of(calls, 1, seconds)
+            if ready:
                 index = calls.pop(ready[0])
                 try:
                     result = self.result(index, ready[0])
@@ -259,7 +317,7 @@ class ActorPool:
                         raise
                     if lost(error):
                         missed.append(index)
-                        retry = min(retry, time.monotonic() + RETRY_S)
+                        retry = min(retry, time.monotonic() + _RETRY_S)
                 else:
                     results[index] = result if kept is None else references[index]
                     answered = time.monotonic()
@@ -314,12 +372,25 @@ def _size(plan: Any) -> int:
 
 def ready_of(calls: Iterable[Any], count: int, seconds: float) -> list[Any]:
     """Calls that have ended, at most `count`; fewer only if time is over."""
-    calls, seconds = list(calls), min(max(seconds, 0.0), LONGEST_S)
+    calls, seconds = list(calls), min(max(seconds, 0.0), _LONGEST_S)
     if not calls:
         time.sleep(seconds)
         return []
     ready, _ = ray.wait(calls, num_returns=min(count, len(calls)), timeout=seconds)
     return ready
+
+
+_NODE = re.compile(r"\bip(?:=|: )([\w.:]+)")
+
+
+def _reason_of(error: Exception) -> str:
+    """The last line of an error of Ray's, and the node that it happened on."""
+    text = str(error).strip()
+    node = _NODE.search(text)
+    return text.splitlines()[-1].strip() + (f" (on node {node[1]})" if node else "")
+
+
+# --- when an actor dies or stalls ------------------------------------------------------------------------------------
 
 
 @final
@@ -359,46 +430,28 @@ class FailurePolicy:
             return True
         if getattr(error.error, "actor_init_failed", False):
             raise PlayerLostError(
-                f"the process of {named(players)} could not start again: {reason_of(error.error)}"
+                f"the process of {named(players)} could not start again: {_reason_of(error.error)}"
             ) from error.error
-        stuck = policy == "skip" and self._layout.synchronous
-        if policy == "fail" or stuck or (policy == "restart" and error.forever):
-            often = f" for the last of {self._deployment.restarts + 1} times" if policy == "restart" else ""
-            often = ", and rounds wait for everybody (on_failure restart brings it back)" if stuck else often
-            raise PlayerLostError(
-                f"the process of {named(players)} died{often}; if memory is short, play fewer players or smaller models"
-            ) from error.error
-        if policy == "skip":
+        if policy == "restart" and not error.forever:
+            if error.index not in self.away:
+                self.away.add(error.index)
+                self._tell("away", actor=error.index, players=[str(p) for p in players], cause=str(error.error))
+            return True
+        if policy == "skip" and not self._layout.synchronous:
             for player in players:
                 self.aside.setdefault(player, None)
             self._pool.handles.pop(error.index, None)
             self.skipped.add(error.index)
             self._tell("aside", actor=error.index, players=[str(p) for p in players], cause="its process died")
             return False
-        if error.index not in self.away:
-            self.away.add(error.index)
-            self._tell("away", actor=error.index, players=[str(p) for p in players], cause=str(error.error))
-        return True
-
-    def lost_at_start(self, error: Lost) -> bool:
-        """As `lost`, while actors start; raises StartError if the actor will not be restarted."""
-        if error.forever or (self._deployment.on_failure != "restart" and not error.lives):
-            raise StartError(f"an actor died while starting: {reason_of(error.error)}") from error.error
-        return True
-
-    def start_error(self, silent: Sequence[int], wanted: int, limit: float) -> StartError:
-        """The error for `silent` actors, of `wanted` in all, that did not start within `limit` seconds."""
-        who = f"{len(silent)} of {wanted} actors, of {named(self._layout.players_of(*silent))}, did not start"
-        if cause := self._pool.why_silent(silent):
-            return StartError(f"{who} within {limit:.0f} s: {cause}")
-        selectors = ", ".join({str(labels): None for index in silent if (labels := self._layout.labels_of(index))})
-        where = f" on nodes with labels {selectors}" if selectors else ""
-        remedy = ", or start nodes with these labels, or change cluster.labels and cluster.nodes" if selectors else ""
-        if self._deployment.players:
-            remedy += ", or ask for less in cluster.players"
-        return StartError(
-            f"{who}{where} within {limit:.0f} s; play fewer players, or give Ray more CPUs and memory{remedy}"
-        )
+        more = {
+            "fail": "",
+            "skip": ", and rounds wait for everybody (on_failure restart brings it back)",
+            "restart": f" for the last of {self._deployment.restarts + 1} times",
+        }[policy]
+        raise PlayerLostError(
+            f"the process of {named(players)} died{more}; if memory is short, play fewer players or smaller models"
+        ) from error.error
 
     def read(self, index: int, report: Report) -> None:
         """Notes that an actor is there, and which players it has set aside."""

@@ -1,8 +1,9 @@
 """Where the actors of a run live, whether there is room for them, and the errors that end a run on a cluster."""
 
+import contextlib
 import itertools
+import json
 import math
-import re
 import sys
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -18,162 +19,16 @@ from ....topology import GraphSequence, trusted
 from ....topology.old_names import old_member
 from ...storage.checkpoints import CheckpointStore
 from ...storage.journal import Journal
-from ...storage.paths import RunPath, is_listed
+from ...storage.paths import RunPath, is_listed, write_whole
 from ..published import PublishedBatches
-
-
-class LoopbackError(ValueError):
-    """This version of Ray has no switch that keeps it on loopback.
-
-    Not `StartError`: nothing has been started.
-    """
-
-
-class TooLargeError(ValueError):
-    """A run needs more memory, or more processes, than this machine or cluster has room for.
-
-    Not `StartError`: no actor has been started.
-    """
-
-
-class StartError(RuntimeError):
-    """The players' actors, or the tasks that read their data, did not start in time, or died while starting.
-
-    Not `ModelError`: no model was asked to do anything yet.
-    """
-
-
-class PlayerLostError(RuntimeError):
-    """A player's process died during the run, and was not to be restarted, or not as often.
-
-    Not `ModelError`: its model did not raise, the process ended. Memory is the usual cause.
-    """
-
-
-class StallError(RuntimeError):
-    """A player has not moved, or not answered, for as long as `patience` allows.
-
-    Not `PlayerLostError`: its process lives, or is being restarted.
-    """
-
-
-class StoreError(RuntimeError):
-    """An actor could not save a checkpoint, or read the one that it is to go back to.
-
-    Not `StorageError`, which tells of a storage that cannot be had at all.
-    """
-
-
-class Rollback(Exception):
-    """A process died in synchronous play: all actors go back to the last checkpoint.
-
-    Not `PlayerLostError`: the run goes on.
-    """
-
-
-class Lost(Exception):
-    """A call of an actor was lost. What becomes of that is up to the `FailurePolicy`.
-
-    Not `PlayerLostError`, which tells the user that the run has ended over it.
-
-    Arguments:
-        index: number of the actor.
-        error: what Ray said.
-        lives: whether the process may live, so that the way to it alone was cut off.
-        forever: whether the process is dead and will not be restarted.
-    """
-
-    def __init__(self, index: int, error: Exception, *, lives: bool = False, forever: bool = False) -> None:
-        super().__init__(f"actor {index}: {error}")
-        self.index, self.error, self.lives, self.forever = index, error, lives, forever
-
-
-class Silent(Exception):
-    """Actors have not answered for as long as patience allows; `indices` are their numbers.
-
-    Not `TimeoutError`, which is an `OSError` and drops some of three to five arguments.
-    """
-
-    def __init__(self, *indices: int) -> None:
-        super().__init__(*indices)
-        self.indices = indices
-
-
-_NODE = re.compile(r"\bip(?:=|: )([\w.:]+)")
-
-
-def reason_of(error: Exception) -> str:
-    """The last line of an error of Ray's, and the node that it happened on."""
-    text = str(error).strip()
-    node = _NODE.search(text)
-    return text.splitlines()[-1].strip() + (f" (on node {node[1]})" if node else "")
-
-
-def named(players: Sequence[Hashable]) -> str:
-    """The first ten players of some, for a message."""
-    shown = ", ".join(map(str, players[:10])) + (", …" if len(players) > 10 else "")
-    return f"player {shown}" if players else "a player"
-
 
 _CHOICES = {"on_failure": ("fail", "skip", "restart"), "placement": ("default", "spread")}
 
 _FEW_PER_CPU = 5
 """Players for each CPU up to which each has a process of its own: they start within 7 s, or 14 s with torch."""
 
-
-@dataclass(frozen=True)
-class Node:
-    """A machine of the cluster: its CPUs and GPUs by Ray's count, and its labels."""
-
-    cpus: float
-    gpus: float = 0.0
-    labels: Mapping[str, str] = field(default_factory=dict)
-
-    def fits(self, selectors: Mapping[str, str]) -> bool:
-        """Whether processes that ask for these labels can live here. Selectors are Ray's: `a`, `!a`, `in(a, b)`."""
-        for name, selector in selectors.items():
-            wanted = selector.removeprefix("!").strip()
-            choices = wanted[3:-1].split(",") if wanted.startswith("in(") else [wanted]
-            listed = self.labels.get(name) in [choice.strip() for choice in choices]
-            if listed == selector.startswith("!"):
-                return False
-        return True
-
-    def room(self, cpus: float, gpus: float) -> int:
-        """How many processes fit that take so many CPUs and GPUs each."""
-        most = self.cpus / cpus if gpus == 0 else min(self.cpus / cpus, self.gpus / gpus)
-        return int(most + 1e-9)  # 0.3 / 0.1 is less than 3
-
-
-def equal_share(actors: Sequence[tuple[float | None, Mapping[str, str]]], nodes: Sequence[Node]) -> float:
-    """The CPUs that each actor can ask for, 1 at most, so that all find a node.
-
-    An actor has to fit on one node, whatever all have together. The node with the most CPUs is left out where others
-    can do: should a node be lost, its players have somewhere to go.
-
-    Arguments:
-        actors: of each the CPUs that it asks for, None for an equal share, and the labels that its node must have.
-        nodes: of the cluster.
-
-    >>> three_hosts = [Node(1.0)] * 3
-    >>> equal_share([(None, {})] * 10, three_hosts)
-    0.2
-    """
-    free, sharing = [node.cpus for node in nodes], [0] * len(nodes)
-    largest = max(range(len(nodes)), key=free.__getitem__, default=0)
-    for cpus, labels in sorted(actors, key=lambda actor: actor[0] is None):  # those that know what they need come first
-        allowed = [k for k, node in enumerate(nodes) if node.cpus > 0 and node.fits(labels)]
-        allowed = [k for k in allowed if k != largest] or allowed
-        if allowed and cpus is not None:
-            free[max(allowed, key=free.__getitem__)] -= cpus
-        elif allowed:
-            sharing[max(allowed, key=lambda k: free[k] / (sharing[k] + 1))] += 1
-    share = min([1.0, *(cpus / count for cpus, count in zip(free, sharing, strict=True) if count)])
-    return max(int(share * 10_000 + 1e-6), 1) / 10_000  # Ray's resolution, rounded down so that all shares fit
-
-
 PACKING = "cluster.json"
-"""File in the storage of a run that the laboratory writes before it makes any actor; all nodes have to see it."""
+"""File in the storage of a run that the supervisor writes before it makes any actor; all nodes have to see it."""
 
 
 def _to_standard_error(sentence: str) -> None:
@@ -304,7 +159,7 @@ class Deployment:
             if getattr(self, name) not in choices:
                 raise ValueError(f"{name} is {getattr(self, name)!r}, expected one of: {', '.join(choices)}")
 
-    def fitted(self, players: Sequence[Hashable], nodes: Sequence[Node]) -> "Deployment":
+    def fitted(self, players: Sequence[Hashable], nodes: "Sequence[Node]") -> "Deployment":
         """The same, with `players_per_actor` as these nodes can serve them, where it was left open."""
         if self.players_per_actor is not None:
             return self
@@ -342,7 +197,201 @@ class Deployment:
         return {**self.labels, **self.nodes.get(player, {})}
 
 
-# --- room ----------------------------------------------------------------------------------------------------------
+def packed(deployment: Deployment, game: Game, there: "Sequence[Node]") -> Deployment:
+    """The deployment with a number of players to a process, which is kept beside the checkpoints.
+
+    A run that goes on has the processes of before, however many CPUs there are now: each has a checkpoint of its own.
+    """
+    storage, key = deployment.storage, "players_per_actor"
+    if storage is not None and deployment.persistence.resume is not None:
+        saved = None  # earlier versions had no such file, and a process for each player unless told otherwise
+        with contextlib.suppress(FileNotFoundError):
+            saved = json.loads((storage / PACKING).read_text("utf-8")).get(key)
+        deployment = replace(deployment, players_per_actor=saved or deployment.players_per_actor or 1)
+    else:
+        deployment = deployment.fitted(game.players, there)
+    if storage is not None:
+        storage.mkdir(parents=True, exist_ok=True)
+        write_whole(storage / PACKING, json.dumps({"run": deployment.run, key: deployment.players_per_actor}).encode())
+    return deployment
+
+
+# --- which actor has which players -----------------------------------------------------------------------------------
+
+
+@final
+class Layout:
+    """The actors of a game. Players that follow each other in the graph's order share a process.
+
+    Arguments:
+        seed: of all random streams.
+        deployment: how many players share a process, and what to do in trouble.
+        graphs: graphs that take over from each other; the game's own by default.
+        synchronous: whether the actors play in rounds.
+
+    `homes` is player → number of its actor, `indices` are these numbers. `changes` are the times, in moves, at which
+    the next graph takes over; `absent` holds the absent players of each graph. `first_graph` is the number of the graph
+    in which the run begins or is resumed. `pulls` says whether some players ask others.
+    """
+
+    def __init__(
+        self,
+        game: Game,
+        seed: int,
+        deployment: Deployment,
+        graphs: GraphSequence | None = None,
+        *,
+        synchronous: bool = False,
+    ) -> None:
+        self.deployment, self.synchronous = deployment, synchronous
+        self.game, self._seed = game, seed
+        self.pulls = any(spec.gossip.pulls for spec in game.specs.values())
+        self._graphs = [game.graph] if graphs is None else [piece.graph for piece in graphs]
+        self.absent = [frozenset()] if graphs is None else [graphs.absent_at(piece.start) for piece in graphs]
+        self.changes = () if graphs is None else graphs.changes
+        self.homes = deployment.homes(game.players)
+        self.indices = sorted(set(self.homes.values()))
+        resume = deployment.persistence.resume or {}
+        checkpoint, time = resume.get("checkpoint", 0), resume.get("time", 0)
+        self.first_graph = self.saved_in(checkpoint) if synchronous else self.in_force(time)
+
+    def in_force(self, now: float) -> int:
+        """The number of the graph at a time, in moves."""
+        return sum(at <= now for at in self.changes)
+
+    def saved_in(self, now: float) -> int:
+        """The number of the graph in which a checkpoint in rounds was saved: before those that change at that time."""
+        return sum(math.ceil(at) < now for at in self.changes)
+
+    def living(self, graph_index: int) -> list[int]:
+        """The actors there should be in the graph of this number.
+
+        An actor whose players have all left ends. In rounds, and where nothing is saved, it stays if one of them comes
+        back later, as only its memory knows what that player knew.
+        """
+
+        def needed(absences: Sequence[frozenset[Hashable]]) -> set[int]:
+            return {home for absent in absences for player, home in self.homes.items() if player not in absent}
+
+        if self.deployment.storage is not None and not self.synchronous:
+            return sorted(needed([self.absent[graph_index]]))
+        return sorted(needed(self.absent[: graph_index + 1]) & needed(self.absent[graph_index:]))
+
+    def players_of(self, *indices: int) -> list[Hashable]:
+        """The players of some actors."""
+        return [player for player, home in self.homes.items() if home in indices]
+
+    def labels_of(self, index: int) -> dict[str, str]:
+        """Labels of the nodes that an actor may live on."""
+        return self.deployment.labels_of(str(self.players_of(index)[0]))
+
+    def resources_of(self, index: int) -> Resources:
+        """What an actor asks for besides what all do."""
+        return self.deployment.players.get(str(self.players_of(index)[0]), Resources())
+
+    @cached_property
+    def listening(self) -> list[dict[int, list[int]]]:
+        """For each graph: number of an actor → the others that may hear something from it."""
+        by_graph = []
+        for row in self._blueprints_by_graph:
+            homes: dict[int, set[int]] = {index: set() for index in self.indices}
+            for blueprint in row:
+                others = (*blueprint.listeners, *blueprint.neighbours)  # requests travel against the edges
+                homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}
+            by_graph.append({index: sorted(others - {index}) for index, others in homes.items()})
+        return by_graph
+
+    def plan(self, index: int, **services: Callable[..., Any]) -> HostPlan:
+        """The plan of the actor of this number; `services` are its `find`, `put` and `restarted`."""
+        deployment, name = self.deployment, f"actor-{index:05d}"
+        here = [[one for one in row if self.homes[one.name] == index] for row in self._blueprints_by_graph]
+        involved = {p for row in here for one in row for p in (one.name, *one.neighbours, *one.listeners)}
+        storage, kept = deployment.storage, deployment.persistence.kept
+        return HostPlan(
+            index=index,
+            blueprints_by_graph=here,
+            absent=self.absent,
+            homes={player: self.homes[player] for player in self.homes if player in involved},
+            positions={player: k for k, player in enumerate(self.homes) if player in involved},
+            rate=deployment.rate,
+            synchronous=self.synchronous,
+            settled=deployment.settled,
+            shared=(lambda: True) if storage is None else partial(is_listed, storage / PACKING),
+            pulls=self.pulls,
+            policy=deployment.on_failure,
+            restarts=deployment.restarts,
+            store=None if storage is None else CheckpointStore(storage / "checkpoints", name),
+            checkpoint_seconds=deployment.checkpoint_seconds,
+            log=None if storage is None else Journal(storage / "logs" / f"{name}.jsonl"),
+            archive=None if kept is None else kept.among(involved),
+            graph_index=self.first_graph,
+            trusted=trusted(),
+            **services,
+        )
+
+    @cached_property
+    def _blueprints_by_graph(self) -> list[Sequence[Blueprint]]:
+        game, by_graph = self.game, list[Sequence[Blueprint]]()
+        for graph in self._graphs:
+            played = game if graph is game.graph else Game(graph, game.specs, anchored=game.anchored)
+            # Ray limits the threads of a process by the CPUs that it asked for
+            by_graph.append([replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)])
+        return by_graph
+
+
+# --- room ------------------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Node:
+    """A machine of the cluster: its CPUs and GPUs by Ray's count, and its labels."""
+
+    cpus: float
+    gpus: float = 0.0
+    labels: Mapping[str, str] = field(default_factory=dict)
+
+    def fits(self, selectors: Mapping[str, str]) -> bool:
+        """Whether processes that ask for these labels can live here. Selectors are Ray's: `a`, `!a`, `in(a, b)`."""
+        for name, selector in selectors.items():
+            wanted = selector.removeprefix("!").strip()
+            choices = wanted[3:-1].split(",") if wanted.startswith("in(") else [wanted]
+            listed = self.labels.get(name) in [choice.strip() for choice in choices]
+            if listed == selector.startswith("!"):
+                return False
+        return True
+
+    def room(self, cpus: float, gpus: float) -> int:
+        """How many processes fit that take so many CPUs and GPUs each."""
+        most = self.cpus / cpus if gpus == 0 else min(self.cpus / cpus, self.gpus / gpus)
+        return int(most + 1e-9)  # 0.3 / 0.1 is less than 3
+
+
+def equal_share(actors: Sequence[tuple[float | None, Mapping[str, str]]], nodes: Sequence[Node]) -> float:
+    """The CPUs that each actor can ask for, 1 at most, so that all find a node.
+
+    An actor has to fit on one node, whatever all have together. The node with the most CPUs is left out where others
+    can do: should a node be lost, its players have somewhere to go.
+
+    Arguments:
+        actors: of each the CPUs that it asks for, None for an equal share, and the labels that its node must have.
+        nodes: of the cluster.
+
+    >>> three_hosts = [Node(1.0)] * 3
+    >>> equal_share([(None, {})] * 10, three_hosts)
+    0.2
+    """
+    free, sharing = [node.cpus for node in nodes], [0] * len(nodes)
+    largest = max(range(len(nodes)), key=free.__getitem__, default=0)
+    for cpus, labels in sorted(actors, key=lambda actor: actor[0] is None):  # those that know what they need come first
+        allowed = [k for k, node in enumerate(nodes) if node.cpus > 0 and node.fits(labels)]
+        allowed = [k for k in allowed if k != largest] or allowed
+        if allowed and cpus is not None:
+            free[max(allowed, key=free.__getitem__)] -= cpus
+        elif allowed:
+            sharing[max(allowed, key=lambda k: free[k] / (sharing[k] + 1))] += 1
+    share = min([1.0, *(cpus / count for cpus, count in zip(free, sharing, strict=True) if count)])
+    return max(int(share * 10_000 + 1e-6), 1) / 10_000  # Ray's resolution, rounded down so that all shares fit
+
 
 _MIB = 2**20
 
@@ -350,11 +399,9 @@ PROCESS_COSTS = {False: (70 * _MIB, 1.4), True: (240 * _MIB, 2.8)}
 """Memory and processor seconds that a Ray worker takes to start, by whether it imports torch (measured in 2026): 60 to
 69 MiB and 1.2 s to 1.5 s; with torch 180 to 240 MiB and 2 s to 3.5 s, and the networks come on top."""
 
-
 PLAYER_BYTES = 30_000
 """Memory of a player besides its rows, its messages and its process: 20 kB were measured of Gaussian players
 (`benchmarks/cluster.py memory`)."""
-
 
 PROCESSES_PER_CPU = 100
 """Processes on one processor from which on a run is refused: players that share one are late by a hundred turns."""
@@ -430,9 +477,7 @@ def require_room(estimate: StartEstimate, resources: Mapping[str, float]) -> Non
     )
 
 
-START_S = 60.0
-
-START_PER_PROCESS_S = 5.0
+START_S, START_PER_PROCESS_S = 60.0, 5.0
 
 
 def start_limit(processes: int) -> float:
@@ -440,126 +485,52 @@ def start_limit(processes: int) -> float:
     return START_S + START_PER_PROCESS_S * processes
 
 
-@final
-class Layout:
-    """The actors of a game. Players that follow each other in the graph's order share a process.
+# --- errors ----------------------------------------------------------------------------------------------------------
 
-    Arguments:
-        seed: of all random streams.
-        deployment: how many players share a process, and what to do in trouble.
-        graphs: graphs that take over from each other; the game's own by default.
-        synchronous: whether the actors play in rounds.
 
-    `homes` is player → number of its actor, `indices` are these numbers. `changes` are the times, in moves, at which
-    the next graph takes over; `absent` holds the absent players of each graph. `first_graph` is the number of the graph
-    in which the run begins or is resumed. `asking` says whether some players ask others.
+class LoopbackError(ValueError):
+    """This version of Ray has no switch that keeps it on loopback.
+
+    Not `StartError`: nothing has been started.
     """
 
-    def __init__(
-        self,
-        game: Game,
-        seed: int,
-        deployment: Deployment,
-        graphs: GraphSequence | None = None,
-        *,
-        synchronous: bool = False,
-    ) -> None:
-        self.deployment, self.synchronous = deployment, synchronous
-        self.game, self._seed = game, seed
-        self.asking = any(spec.gossip.pulls for spec in game.specs.values())
-        self._graphs = [game.graph] if graphs is None else [piece.graph for piece in graphs]
-        self.absent = [frozenset()] if graphs is None else [graphs.absent_at(piece.start) for piece in graphs]
-        self.changes = () if graphs is None else graphs.changes
-        self.homes = deployment.homes(game.players)
-        self.indices = sorted(set(self.homes.values()))
-        resume = deployment.persistence.resume or {}
-        checkpoint, time = resume.get("checkpoint", 0), resume.get("time", 0)
-        self.first_graph = self.saved_in(checkpoint) if synchronous else self.in_force(time)
 
-    def in_force(self, now: float) -> int:
-        """The number of the graph at a time, in moves."""
-        return sum(at <= now for at in self.changes)
+class TooLargeError(ValueError):
+    """A run needs more memory, or more processes, than this machine or cluster has room for.
 
-    def saved_in(self, now: float) -> int:
-        """The number of the graph in which a checkpoint in rounds was saved: before those that change at that time."""
-        return sum(math.ceil(at) < now for at in self.changes)
+    Not `StartError`: no actor has been started.
+    """
 
-    def living(self, graph_index: int) -> list[int]:
-        """The actors there should be in the graph of this number.
 
-        An actor whose players have all left ends. In rounds, and where nothing is saved, it stays if one of them comes
-        back later, as only its memory knows what that player knew.
-        """
+class StartError(RuntimeError):
+    """The players' actors, or the tasks that read their data, did not start in time, or died while starting.
 
-        def needed(absences: Sequence[frozenset[Hashable]]) -> set[int]:
-            return {home for absent in absences for player, home in self.homes.items() if player not in absent}
+    Not `ModelError`: no model was asked to do anything yet.
+    """
 
-        if self.deployment.storage is not None and not self.synchronous:
-            return sorted(needed([self.absent[graph_index]]))
-        return sorted(needed(self.absent[: graph_index + 1]) & needed(self.absent[graph_index:]))
 
-    def players_of(self, *indices: int) -> list[Hashable]:
-        """The players of some actors."""
-        return [player for player, home in self.homes.items() if home in indices]
+class PlayerLostError(RuntimeError):
+    """A player's process died during the run, and was not to be restarted, or not as often.
 
-    def labels_of(self, index: int) -> dict[str, str]:
-        """Labels of the nodes that an actor may live on."""
-        return self.deployment.labels_of(str(self.players_of(index)[0]))
+    Not `ModelError`: its model did not raise, the process ended. Memory is the usual cause.
+    """
 
-    def resources_of(self, index: int) -> Resources:
-        """What an actor asks for besides what all do."""
-        return self.deployment.players.get(str(self.players_of(index)[0]), Resources())
 
-    @cached_property
-    def listening(self) -> list[dict[int, list[int]]]:
-        """For each graph: number of an actor → the others that may hear something from it."""
-        by_graph = []
-        for row in self._blueprints_by_graph:
-            homes: dict[int, set[int]] = {index: set() for index in self.indices}
-            for blueprint in row:
-                others = (*blueprint.listeners, *blueprint.neighbours)  # requests travel against the edges
-                homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}
-            by_graph.append({index: sorted(others - {index}) for index, others in homes.items()})
-        return by_graph
+class StallError(RuntimeError):
+    """A player has not moved, or not answered, for as long as `patience` allows.
 
-    def plan(self, index: int, **services: Callable[..., Any]) -> HostPlan:
-        """The plan of the actor of this number; `services` are its `find`, `put` and `restarted`."""
-        deployment, name = self.deployment, f"actor-{index:05d}"
-        here = [
-            [blueprint for blueprint in row if self.homes[blueprint.name] == index] for row in self._blueprints_by_graph
-        ]
-        involved = {blueprint.name for row in here for blueprint in row}
-        involved |= {
-            other for row in here for blueprint in row for other in (*blueprint.neighbours, *blueprint.listeners)
-        }
-        storage, kept = deployment.storage, deployment.persistence.kept
-        return HostPlan(
-            index=index,
-            blueprints_by_graph=here,
-            absent=self.absent,
-            homes={player: self.homes[player] for player in self.homes if player in involved},
-            positions={player: k for k, player in enumerate(self.homes) if player in involved},
-            rate=deployment.rate,
-            synchronous=self.synchronous,
-            settled=deployment.settled,
-            shared=(lambda: True) if storage is None else partial(is_listed, storage / PACKING),
-            pulls=self.asking,
-            policy=deployment.on_failure,
-            restarts=deployment.restarts,
-            store=None if storage is None else CheckpointStore(storage / "checkpoints", name),
-            checkpoint_seconds=deployment.checkpoint_seconds,
-            log=None if storage is None else Journal(storage / "logs" / f"{name}.jsonl"),
-            archive=None if kept is None else kept.among(involved),
-            graph_index=self.first_graph,
-            trusted=trusted(),
-            **services,
-        )
+    Not `PlayerLostError`: its process lives, or is being restarted.
+    """
 
-    @cached_property
-    def _blueprints_by_graph(self) -> list[Sequence[Blueprint]]:
-        game, by_graph = self.game, list[Sequence[Blueprint]]()
-        for graph in self._graphs:
-            played = game if graph is game.graph else Game(graph, game.specs, anchored=game.anchored)
-            # Ray limits the threads of a process by the CPUs that it asked for
-            by_graph.append([replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)])
-        return by_graph
+
+class StoreError(RuntimeError):
+    """An actor could not save a checkpoint, or read the one that it is to go back to.
+
+    Not `StorageError`, which tells of a storage that cannot be had at all.
+    """
+
+
+def named(players: Sequence[Hashable]) -> str:
+    """The first ten players of some, for a message."""
+    shown = ", ".join(map(str, players[:10])) + (", …" if len(players) > 10 else "")
+    return f"player {shown}" if players else "a player"

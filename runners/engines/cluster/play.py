@@ -1,16 +1,13 @@
 """Play on Ray: actors gossip directly with each other; a supervisor observes them, and in rounds calls each phase."""
 
 import contextlib
-import json
 import logging
-import math
 import time
 import uuid
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from copy import copy
+from copy import deepcopy
 from dataclasses import replace
 from functools import partial
-from time import perf_counter, sleep
 from typing import Any, Literal, final
 
 import numpy as np
@@ -20,35 +17,34 @@ from numpy.typing import NDArray
 from ....agents import Player
 from ....agents.actors.plan import Report, tell
 from ....agents.measures import PlayerView
-from ....agents.models.protocol import WaitingFor
 from ....games import Batch, Game
 from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
 from ....topology.old_names import takes_old
 from ...storage.journal import Journal
-from ...storage.paths import write_whole
 from ..observation import Measurements, Observation, measured, require_whole
-from .actors import ActorPool, FailurePolicy, ready_of
+from .actors import ActorPool, FailurePolicy, Lost, Rollback, Silent, ready_of
 from .deployment import (
-    PACKING,
     Deployment,
     Layout,
-    Lost,
     Node,
     PlayerLostError,
-    Rollback,
-    Silent,
     StoreError,
     estimate_start,
     named,
+    packed,
     require_room,
-    start_limit,
 )
 from .session import RAY_START_S, nodes, nodes_to_start, ray_session, warnings_of_ray
 
-_INTERVAL_S = 0.1
+_INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
+"""Least seconds between two observations of gossip, by default."""
 
-_INTERVAL_PER_PLAYER_S = 5e-4
+_ANSWER_S = 2.0
+"""Seconds that an observation of gossip waits for the reports of actors."""
+
+_REST_S = 5.0
+"""Seconds that players may take for the move under way when the run is told to stop."""
 
 
 @takes_old(
@@ -138,47 +134,32 @@ def _announced(
     return deployment
 
 
-def packed(deployment: Deployment, game: Game, there: Sequence[Node]) -> Deployment:
-    """The deployment with a number of players to a process, which is kept beside the checkpoints.
-
-    A run that goes on has the processes of before, however many CPUs there are now: each has a checkpoint of its own.
-    """
-    storage, key = deployment.storage, "players_per_actor"
-    if storage is not None and deployment.persistence.resume is not None:
-        saved = None  # earlier versions had no such file, and a process for each player unless told otherwise
-        with contextlib.suppress(FileNotFoundError):
-            saved = json.loads((storage / PACKING).read_text("utf-8")).get(key)
-        deployment = replace(deployment, players_per_actor=saved or deployment.players_per_actor or 1)
-    else:
-        deployment = deployment.fitted(game.players, there)
-    if storage is not None:
-        storage.mkdir(parents=True, exist_ok=True)
-        write_whole(storage / PACKING, json.dumps({"run": deployment.run, key: deployment.players_per_actor}).encode())
-    return deployment
-
-
 def _asynchronously(
     supervisor: "Supervisor", deployment: Deployment, moves: int, pause: float
 ) -> Iterator[Observation]:
     """Gossip, observed after every pause of so many seconds."""
     on_observation = deployment.persistence.on_observation or (lambda save: None)
     if deployment.persistence.resume is None:
+        supervisor.poll()
         yield supervisor.observe(first=True)
         supervisor.introduce()
     else:
         supervisor.introduce()
-        for _ in supervisor.redo_unsaved_moves(pause):
+        while not supervisor.has_caught_up():
+            time.sleep(pause)
             on_observation(supervisor.save_and_stop)
-        yield supervisor.observe(thorough=True)
+        supervisor.follow(thorough=True)
+        yield supervisor.observe()
     while True:
         time.sleep(pause)
-        observed = supervisor.observe()
-        if observed.time >= moves:
-            supervisor.forget(observed)
+        supervisor.follow(thorough=False)
+        if supervisor.counts.time >= moves:
             break
-        yield observed
+        yield supervisor.observe()
         on_observation(supervisor.save_and_stop)
-    supervisor.stop()
+    supervisor.call("stop")
+    supervisor.save(last=True)  # the run may be resumed
+    supervisor.poll()
     yield supervisor.observe(last=True)
 
 
@@ -193,16 +174,11 @@ def _in_rounds(supervisor: "Supervisor", deployment: Deployment, moves: int, eve
     done = 0 if persistence.resume is None else int(persistence.resume["checkpoint"])
     shown = done if resumed and done < moves else done - 1  # a run that is resumed at its end shows that once more
     saved, since = done, time.monotonic()
-    spacing = deployment.checkpoint_seconds if deployment.storage is not None else math.inf
     taken_back = resumed
 
     def save() -> None:
         nonlocal saved, since
-        if deployment.storage is not None:
-            if done < moves:
-                supervisor.save(done)
-            elif not supervisor.save_last(done):
-                return
+        if supervisor.save(done, last=done >= moves):
             saved, since = done, time.monotonic()
             if persistence.on_checkpoint is not None:
                 persistence.on_checkpoint(done, supervisor.counts.totals)
@@ -221,13 +197,14 @@ def _in_rounds(supervisor: "Supervisor", deployment: Deployment, moves: int, eve
                 done += 1
                 if done % every and done < moves:
                     continue
-            observed = supervisor.observe(time=float(done), first=shown < 0, last=done == moves)
+            supervisor.poll(rounds=done)
+            observed = supervisor.observe(first=shown < 0, last=done == moves)
             if done > shown:
                 shown = done
                 yield observed
                 if persistence.on_observation is not None and done < moves:  # at the end there is nothing to go on with
                     persistence.on_observation(leave)
-            if done in (0, moves) or time.monotonic() - since > spacing:
+            if done in (0, moves) or time.monotonic() - since > deployment.checkpoint_seconds:
                 save()
         except Rollback as error:
             if deployment.on_failure != "restart":
@@ -235,10 +212,7 @@ def _in_rounds(supervisor: "Supervisor", deployment: Deployment, moves: int, eve
             taken_back = True
 
 
-_ANSWER_S = 2.0
-
-_REST_S = 5.0
-"""Seconds that players may take for the move under way when the run is told to stop."""
+# --- the supervisor --------------------------------------------------------------------------------------------------
 
 
 @final
@@ -266,7 +240,7 @@ class Supervisor:
         earlier = layout.absent[: self.graph_index]
         left = [p for p in layout.absent[self.graph_index] if any(p not in absent for absent in earlier)]
         self.counts = Counts(self._game.players, self._persistence.resume or {}, left)
-        self._saved: Counts | None = None  # in rounds, the counts at the last checkpoint
+        self._saved: Counts  # as they were at the `start`, and then at the last checkpoint
         self._observed_at = self.counts.time
         self._views: dict[Hashable, PlayerView] = {}  # as last reported
         self._move_logs: dict[Hashable, list[NDArray[np.int32]]] = {}  # reported since the last observation
@@ -286,38 +260,47 @@ class Supervisor:
             StartError: they did not start in time, or died while starting.
             ModelError: a model failed.
         """
-        self._admit(self._living())
+        self._pool.admit(self._living(self.graph_index), self.counts.moves)
         if not self._synchronous:  # a checkpoint may be of the graph before; rounds all go back to one
             self.call("connect", self.graph_index)
         self.counts.begin()
+        self._saved = deepcopy(self.counts)
 
     def introduce(self) -> None:
         """Delivers the first publications, and lets every actor move."""
         self.call("introduce")
         self.call("start")
 
-    def redo_unsaved_moves(self, pause: float) -> Iterator[None]:
-        """After a resume, waits until all players have made as many moves as are on record; yields after each pause.
+    def has_caught_up(self) -> bool:
+        """After a resume of gossip: whether all players have made as many moves as are on record.
 
         Their checkpoints may be older than the last record. The moves between the two are not counted again.
         """
-        before = self.counts
-        while True:
-            self.counts = before.copy()
-            present = self._read(None, thorough=True)
-            moves = {p: self._views[p].moves for p in present if p in self._views}
-            if all(moves[p] >= before.moves[p] for p in moves):
-                self.counts.begin()
-                return
-            self._policy.require_progress(moves)
-            sleep(pause)
-            yield
+        self.counts = deepcopy(self._saved)
+        moves = {p: self._views[p].moves for p in self.poll() if p in self._views}
+        if all(moves[p] >= self._saved.moves[p] for p in moves):
+            self.counts.begin()
+            return True
+        self._policy.require_progress(moves)
+        return False
 
-    def stop(self) -> None:
-        """Stops all actors after the moves under way, and saves checkpoints, as the run may be resumed."""
-        self.call("stop", False)
-        if self._storage is not None:
-            self.save_last()
+    def save(self, number: int | None = None, *, last: bool = False) -> bool:
+        """Lets every actor save a checkpoint, between two rounds or after gossip has stopped; whether all did.
+
+        Raises:
+            StoreError: storage refused. Of the `last` one that is only logged, so that the result is not lost.
+        """
+        if self._storage is None:
+            return False
+        try:
+            self.call("save", number)
+        except StoreError as error:
+            if not last:
+                raise
+            self._tell("checkpoint failed", level="error", cause=str(error))
+            return False
+        self._saved = deepcopy(self.counts)
+        return True
 
     def save_and_stop(self) -> None:
         """Stops every actor, and lets all that come to rest within seconds save a checkpoint.
@@ -327,7 +310,7 @@ class Supervisor:
         resting = list(self._pool.handles)
 
         def call_resting(method: str, *arguments: Any, patience: float = self._patience) -> dict[int, Any]:
-            return self._ask(method, *arguments, on=resting, patience=patience, lost=lambda error: False)
+            return self._pool.call(method, *arguments, on=resting, patience=patience, lost=lambda error: False)
 
         try:
             call_resting("halt", patience=_REST_S)
@@ -350,18 +333,18 @@ class Supervisor:
 
     def connect(self, graph_index: int, done: int = 0) -> None:
         """Goes over to another graph after `done` rounds; starts and ends the actors of players that join and leave."""
-        needed = set(self._layout.living(graph_index)) - self._policy.skipped
+        needed = set(self._living(graph_index))
         waits = not self._synchronous and not needed <= self._pool.handles.keys()
-        began = perf_counter()
+        began = time.perf_counter()
         if waits:  # a process takes seconds to start, in which the others could play the whole stay of its players away
             self.call("halt")
-        self._poll(thorough=True)  # the last report of players that leave
+        self._take_reports()  # the last report of players that leave
         before, self.graph_index = set(self._pool.handles), graph_index
         self._parcels = {}
         self.counts.mark()
         self.call("connect", graph_index)
-        joining = [index for index in self._living() if index not in before]
-        self._admit(joining)
+        joining = [index for index in self._living(graph_index) if index not in before]
+        self._pool.admit(joining, self.counts.moves)
         if self._synchronous:
             if self._storage is not None:  # where they have been taken back, there are later checkpoints
                 self.call("restore", 0, on=joining)
@@ -370,28 +353,18 @@ class Supervisor:
         if self.counts.unreported - self._layout.absent[graph_index]:
             # Their first report is taken for their counts from before the resume. Ask at once: in gossip, what they
             # send before it is not counted.
-            self._poll(thorough=True)
+            self._take_reports()
         if waits:
             self.call("introduce", on=joining)
             self.call("start")
-            self._policy.excuse(perf_counter() - began)
-        leaving = before - set(self._living())
+            self._policy.excuse(time.perf_counter() - began)
+        leaving = before - set(self._living(graph_index))
         self.collect(partial(self.call, on=sorted(leaving)))
         self._end(leaving)
 
-    def _living(self) -> list[int]:
-        """The actors there should be now."""
-        return [index for index in self._layout.living(self.graph_index) if index not in self._policy.skipped]
-
-    def _admit(self, indices: Sequence[int]) -> None:
-        """Starts actors, and waits until all have made their first publications."""
-        self._pool.start(indices)
-        limit = start_limit(len(indices))
-        try:
-            self._pool.require_storage(indices, self.counts.moves, patience=limit, lost=self._policy.lost_at_start)
-            self._ask("begin", on=indices, patience=limit, lost=self._policy.lost_at_start)
-        except Silent as error:
-            raise self._policy.start_error(error.indices, len(indices), limit) from None
+    def _living(self, graph_index: int) -> list[int]:
+        """The actors there should be in the graph of this number."""
+        return [index for index in self._layout.living(graph_index) if index not in self._policy.skipped]
 
     def _end(self, indices: Iterable[int]) -> None:
         for index in indices:
@@ -408,7 +381,7 @@ class Supervisor:
             self.connect(graph_index, done)
         if not self._parcels:
             self._beat("publish", done)
-        if self._layout.asking:
+        if self._layout.pulls:
             self._beat("answer", done)
         self._beat("move", done)
 
@@ -427,20 +400,6 @@ class Supervisor:
             for home, parcel in zip(homes[index], parcels, strict=True):
                 self._parcels[home].append(parcel)
 
-    def save(self, number: int) -> None:
-        """Lets every actor save a checkpoint between two rounds."""
-        self.call("save", number)
-        self._saved = self.counts.copy()
-
-    def save_last(self, number: int | None = None) -> bool:
-        """Saves the final checkpoints; whether all actors did. A storage that refuses takes no result away."""
-        try:
-            self.call("save", number)
-        except StoreError as error:
-            self._tell("checkpoint failed", level="error", cause=str(error))
-            return False
-        return True
-
     def take_back(self, number: int) -> None:
         """Takes every actor back to a checkpoint, those that died and live again included.
 
@@ -450,10 +409,9 @@ class Supervisor:
         self.graph_index, self._observed_at, self._parcels = self._layout.saved_in(number), float(number), {}
         living = self._layout.living(self.graph_index)
         self._end(set(self._pool.handles) - set(living))
-        self._admit([index for index in living if index not in self._pool.handles])
+        self._pool.admit([index for index in living if index not in self._pool.handles], self.counts.moves)
         self.call("restore", number, lost=self._policy.lost_at_restore)
-        if self._saved is not None:
-            self.counts = self._saved.copy()
+        self.counts = deepcopy(self._saved)
         self._processes.clear()
         self._pending.clear()
 
@@ -470,78 +428,58 @@ class Supervisor:
         """
         options.setdefault("lost", self._policy.lost)
         try:
-            return self._ask(method, *arguments, patience=self._patience, **options)
+            return self._pool.call(method, *arguments, patience=self._patience, **options)
         except Silent as error:
             self._policy.give_up(self._layout.players_of(*error.indices))
 
-    def _ask(self, method: str, *arguments: Any, **options: Any) -> dict[int, Any]:
-        with WaitingFor(lambda: self._layout.players_of(*list(self._pool.awaited.values()))):
-            return self._pool.call(method, *arguments, **options)
+    def _by_player(self, method: str, **options: Any) -> dict[Hashable, Any]:
+        """Player → what a method of its actor returns for it, in the order of the game; players may be missing."""
+        answers = {p: answer for part in self.call(method, **options).values() for p, answer in part.items()}
+        return {p: answers[p] for p in self._game.players if p in answers}
 
-    # --- observations ---------------------------------------------------------------------------------------------
+    def warned(self, warning: str) -> None:
+        """Takes a warning of Ray's to the journal, or to the log if there is none."""
+        if self._log is None:
+            logging.getLogger(__name__).info("Ray: %s", warning)
+        self._tell("ray", level="warning", cause=warning)
 
-    def observe(
-        self, *, time: float | None = None, first: bool = False, last: bool = False, thorough: bool = False
-    ) -> Observation:
-        """What all players report, about one moment; of those that are away what they reported last.
+    # --- reports --------------------------------------------------------------------------------------------------
 
-        In gossip a change of the graph whose time has come takes place before, so that those who join are seen from
-        then on.
+    def follow(self, *, thorough: bool) -> None:
+        """Polls gossip, and goes over to the next graph if its time has come: those who join are seen from then on.
+
+        Raises:
+            StallError: a player has made no move for longer than patience allows.
+        """
+        present = self.poll(thorough=thorough)
+        if (graph_index := self._layout.in_force(self.counts.time)) != self.graph_index:
+            self.connect(graph_index)
+            present = self.poll()
+        if not thorough:
+            self._policy.require_progress({p: self.counts.moves[p] for p in present if p in self._views})
+
+    def poll(self, *, rounds: int | None = None, thorough: bool = True) -> list[Hashable]:
+        """Takes in the reports of actors and advances the time; returns the players that are present and play.
 
         Arguments:
-            time: rounds played; None for the moves per player present, counted on from graph to graph.
-            first: before the first move, and thorough.
-            last: after the last move, and thorough.
-            thorough: waits for every actor.
+            rounds: played so far; None counts the moves per player present, on from graph to graph.
+            thorough: whether it waits for every actor.
 
         Raises:
             ModelError: a model failed.
             PlayerLostError: a process died.
-            StallError: a player has made no move for longer than patience allows.
         """
-        thorough = thorough or first or last or self._synchronous
-        present = self._read(time, thorough=thorough)
-        graph_index = self._layout.in_force(self.counts.time)
-        if graph_index != self.graph_index and not (self._synchronous or last):
-            self.connect(graph_index)
-            present = self._read(time, thorough=True)
-        if self._synchronous and self._saved is None:
-            self._saved = self.counts.copy()
-        now = self.counts.time
-        close = first or last or (now < self._budget and self._measurements.due(self._observed_at, now, self._budget))
-        self._observed_at = now
-        if not thorough:
-            self._policy.require_progress({p: self.counts.moves[p] for p in present if p in self._views})
-        totals = self.counts.totals
-        return Observation(
-            time=now,
-            players=[self._view(p) for p in self._game.players],
-            **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
-            close=close,
-            **(self._measure(first=first, last=last) if close else {}),
-            states=self._by_player("state") if last and self._keep_states else {},
-            aside=self._policy.causes,
-        )
-
-    def forget(self, observed: Observation) -> None:
-        """Takes back an observation that is not yielded, so that the next one tells what its moves have heard."""
-        for player, view in zip(self._game.players, observed.players, strict=True):
-            if view.heard is not None and len(view.heard):
-                self._move_logs.setdefault(player, []).insert(0, view.heard)
-
-    def _read(self, time: float | None, *, thorough: bool) -> list[Hashable]:
-        """Polls all actors and advances the time; returns the players that are present and play."""
-        self._poll(thorough=thorough)
+        self._take_reports(thorough=thorough)
         away = self._layout.absent[self.graph_index] | self._policy.aside.keys()
         present = [p for p in self._game.players if p not in away]
         self._policy.require_players(present)
-        if time is None:
+        if rounds is None:
             self.counts.tick(present)
         else:
-            self.counts.time = time
+            self.counts.time = float(rounds)
         return present
 
-    def _poll(self, *, thorough: bool) -> None:
+    def _take_reports(self, *, thorough: bool = True) -> None:
         """Takes in reports: of all actors, or of those that answer soon. A busy one is not asked again."""
         if thorough:
             self._await_reports(self._patience, thorough=True)  # what was asked before has lower counts
@@ -580,6 +518,28 @@ class Supervisor:
         if report.graph_index != self.graph_index:
             self._pool.handles[index].connect.remote(self.graph_index)
 
+    # --- observations ---------------------------------------------------------------------------------------------
+
+    def observe(self, *, first: bool = False, last: bool = False) -> Observation:
+        """All players as of the last `poll`, measured if that is due; those that are away as they last reported.
+
+        Arguments:
+            first: before the first move.
+            last: after the last move.
+        """
+        now, totals = self.counts.time, self.counts.totals
+        close = first or last or (now < self._budget and self._measurements.due(self._observed_at, now, self._budget))
+        self._observed_at = now
+        return Observation(
+            time=now,
+            players=[self._view(p) for p in self._game.players],
+            **{name: totals[name] for name in ("seconds", "messages", "bytes", "undelivered")},
+            close=close,
+            **(self._measure(first=first, last=last) if close else {}),
+            states=self._by_player("state") if last and self._keep_states else {},
+            aside=self._policy.causes,
+        )
+
     def _view(self, name: Hashable) -> PlayerView:
         """The last report of a player, with the counts of the whole run and its moves since the last observation."""
         view, moves, heard = self._views.get(name), self.counts.moves[name], stack_moves(self._move_logs.pop(name, []))
@@ -609,17 +569,6 @@ class Supervisor:
                 fields.setdefault(name, {}).update(values)
         return fields
 
-    def _by_player(self, method: str, **options: Any) -> dict[Hashable, Any]:
-        """Player → what a method of its actor returns for it, in the order of the game; players may be missing."""
-        answers = {p: answer for part in self.call(method, **options).values() for p, answer in part.items()}
-        return {p: answers[p] for p in self._game.players if p in answers}
-
-    def warned(self, warning: str) -> None:
-        """Takes a warning of Ray's to the journal, or to the log if there is none."""
-        if self._log is None:
-            logging.getLogger(__name__).info("Ray: %s", warning)
-        self._tell("ray", level="warning", cause=warning)
-
 
 @final
 class Counts:
@@ -627,7 +576,7 @@ class Counts:
 
     An actor that was taken back to its checkpoint reports less than before. It is counted on from where it was last
     seen, for what it does again in gossip it does with other messages. In rounds, which are played again as they were,
-    the supervisor goes back to a `copy` of that time.
+    the supervisor goes back to a copy of that time.
 
     Arguments:
         players: all that ever play.
@@ -644,7 +593,7 @@ class Counts:
         self.moves: dict[Hashable, int] = dict(zip(names, before.get("moves", [0] * len(names)), strict=True))
         self.time: float = before.get("time", 0.0)
         self._marked = (self.time, self.moves.copy())
-        self._seconds, self._began = before.get("seconds") or 0.0, perf_counter()
+        self._seconds, self._began = before.get("seconds") or 0.0, time.perf_counter()
         self._least = {name: before.get(name, 0) for name in ("messages", "bytes", "undelivered")}
         self._sums = dict.fromkeys(self._least, 0)
         self._reported: dict[tuple[str, Hashable], int] = {("moves", name): n for name, n in self.moves.items()}
@@ -657,7 +606,7 @@ class Counts:
 
     def begin(self) -> None:
         """Starts the watch: what actors take to start does not count as seconds of play."""
-        self._began = perf_counter()
+        self._began = time.perf_counter()
 
     def take(self, index: int, report: Report) -> None:
         """Takes in what an actor reports."""
@@ -707,14 +656,5 @@ class Counts:
         """For `Persistence.resume`: `time`, `seconds`, `moves` in the order of players, and what was sent."""
         for name, least in self._least.items():  # actors that went back further than the totals of before
             self._sums[name] = max(self._sums[name], least)
-        seconds = self._seconds + perf_counter() - self._began
+        seconds = self._seconds + time.perf_counter() - self._began
         return {"time": self.time, "seconds": seconds, "moves": list(self.moves.values()), **self._sums}
-
-    def copy(self) -> "Counts":
-        """An independent copy."""
-        other = copy(self)
-        for name in ("moves", "_sums", "_reported", "_recorded", "unreported"):
-            setattr(other, name, getattr(self, name).copy())
-        for name in ("received", "rejected"):
-            setattr(other, name, {player: counts.copy() for player, counts in getattr(self, name).items()})
-        return other

@@ -129,6 +129,8 @@ def nodes() -> list[Node]:
     ]
 
 
+# --- starting Ray, or joining it -------------------------------------------------------------------------------------
+
 _NICENESS = "RAY_worker_niceness"
 
 _HIDES_GPUS = "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO"

@@ -19,8 +19,8 @@ from nashgossip.runners import Deployment, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import PlayerLostError, StartError, StoreError
 from nashgossip.runners.engines.cluster import deployment as cluster_limits
-from nashgossip.runners.engines.cluster.actors import ActorPool, FailurePolicy, ready_of
-from nashgossip.runners.engines.cluster.deployment import PACKING, Layout, Lost, Silent
+from nashgossip.runners.engines.cluster.actors import ActorPool, FailurePolicy, Lost, Silent, ready_of
+from nashgossip.runners.engines.cluster.deployment import PACKING, Layout
 from nashgossip.runners.experiments.experiment import dump_experiment
 from nashgossip.runners.experiments.prepare import reading
 from nashgossip.runners.storage import CheckpointStore
@@ -68,7 +68,7 @@ def test_patience_ends_also_where_actors_that_are_called_again_stay_away() -> No
     def again(error: Lost) -> bool:
         asked.append(error.index)
         assert len(asked) < 100, "they are called for ever"
-        ready_of(pool.awaited, 4, 300.0 if pool.awaited else 0.0)  # however late actor 0 answers
+        ready_of([pool.handles[0].report.remote()], 1, 300.0)  # however late actor 0 answers
         return True
 
     with pool_of(Deployment(run="away", cpus=0.25), ring_game(4)) as pool:
@@ -104,20 +104,18 @@ def test_storage_that_fails_is_told_with_players_cause_and_remedy(tmp_path: Path
 def test_an_actor_without_its_files_is_named_before_it_saves_anything(tmp_path: Path) -> None:
     deployment = Deployment(run="apart", storage=tmp_path, players_per_actor=2, cpus=0.25)
     with pool_of(deployment) as pool:
-        pool.start([0])
-        options: dict[str, Any] = {"patience": 300.0, "lost": never}
         with pytest.raises(StartError) as caught:
-            pool.require_storage([0], {0: 0, 1: 0}, **options)
+            pool.admit([0], {0: 0, 1: 0})
         assert str(caught.value) == (
             f"{tmp_path} holds no file of this run on node 127.0.0.1 for player 0, 1; --out must be storage that all "
             "nodes share"
         )
         (tmp_path / PACKING).touch()
-        pool.require_storage([0], {0: 0, 1: 0}, **options)
         with pytest.raises(StartError, match="on node 127.0.0.1 for player 0, 1; --out must be storage that all nodes"):
-            pool.require_storage([0], {0: 0, 1: 7}, **options)  # who has moved has had a checkpoint
-        begun(pool)
-        pool.require_storage([0], {0: 0, 1: 7}, **options)
+            pool.admit([0], {0: 0, 1: 7})  # who has moved has had a checkpoint
+        assert not (tmp_path / "checkpoints").exists()
+        pool.admit([0], {0: 0, 1: 0})
+        pool.admit([0], {0: 0, 1: 7})
 
 
 @pytest.mark.kills

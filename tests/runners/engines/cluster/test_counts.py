@@ -1,6 +1,7 @@
 """What a supervisor counts: nothing falls when an actor is taken back, and rounds that are played again count once."""
 
 from collections.abc import Mapping
+from copy import deepcopy
 
 import pytest
 
@@ -52,9 +53,9 @@ def test_after_a_resume_the_first_report_of_a_newcomer_counts_but_not_that_of_a_
 def test_rounds_that_are_played_again_count_once() -> None:
     counts = Counts(["a"], {})
     counts.take(0, report({"a": 3}, 6))
-    saved = counts.copy()
+    saved = deepcopy(counts)
     counts.take(0, report({"a": 5}, 10))
-    again = saved.copy()
+    again = deepcopy(saved)
     again.take(0, report({"a": 5}, 10))
     assert again.moves == counts.moves == {"a": 5}
     assert again.totals["messages"] == counts.totals["messages"] == 10

@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 
 from nashgossip.runners import Deployment, Resources
-from nashgossip.runners.engines.cluster.deployment import Node, Persistence, equal_share
-from nashgossip.runners.engines.cluster.play import packed
+from nashgossip.runners.engines.cluster.deployment import Node, Persistence, equal_share, packed
 
 from ....ray_runs import ring_game
 

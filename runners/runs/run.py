@@ -29,7 +29,7 @@ from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblanc
 from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Outcome, outcome_rows, short_html
 from ..experiments.experiment import Experiment, load_experiment
 from ..storage.directory import FORMAT, Mirror, format_of, is_vacant, only_writer, require_readable, write_consent
-from ..storage.journal import read_journal
+from ..storage.journal import append_line, read_journal
 from ..storage.paths import (
     RunPath,
     StorageError,
@@ -266,16 +266,14 @@ class Run:
     def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
         """Writes what players write at this moment, a line of `written.jsonl`."""
         if texts := written(samples, examiner):
-            with (self.folder / _WRITTEN).open("a", encoding="utf-8") as file:
-                file.write(json.dumps({"time": time, "players": texts}, ensure_ascii=False) + "\n")
+            line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
+            append_line(self.folder / _WRITTEN, f"{line}\n".encode())
 
     @property
     def written(self) -> dict[float, dict[str, list[str]]]:
         """What players wrote: moves per player → player → its texts. Empty where they write nothing."""
-        file = self.folder / _WRITTEN
-        # Split the bytes: `str.splitlines` also breaks at characters that JSON leaves in a text, such as U+2028.
-        lines = [json.loads(line) for line in file.read_bytes().splitlines()] if file.is_file() else []
-        return {line["time"]: line["players"] for line in sorted(lines, key=lambda line: float(line["time"]))}
+        lines = sorted(read_journal(self.folder / _WRITTEN), key=lambda line: float(line["time"]))
+        return {line["time"]: line["players"] for line in lines}
 
     def conclude(self, outcome: Outcome) -> list[str]:
         """Writes the result files that are missing, the summary first.

@@ -93,12 +93,17 @@ class Journal:
             return
         if self.path.exists() and self.path.stat().st_size + len(line) > self.largest:
             self.path.replace(str(_older(self.path)))
-        with self.path.open("ab+") as file:
-            if file.tell():
-                file.seek(-1, os.SEEK_END)
-                if file.read(1) != b"\n":  # what a killed process left of a line stays by itself
-                    line = b"\n" + line
-            file.write(line)
+        append_line(self.path, line)
+
+
+def append_line(path: Path, line: bytes) -> None:
+    """Appends a line that ends in a newline. What a kill or a full disk left of the one before stays by itself."""
+    with path.open("ab+") as file:
+        if file.tell():
+            file.seek(-1, os.SEEK_END)
+            if file.read(1) != b"\n":
+                line = b"\n" + line
+        file.write(line)
 
 
 def read_journal(path: RunPath | str) -> Iterator[dict[str, Any]]:

@@ -111,3 +111,15 @@ def test_texts_with_line_separators_of_unicode_are_read_back(tmp_path: Path) -> 
     run, texts = Run(tmp_path), ["a\u2028b", "c\x85d"]
     run.keep_written(1.0, {"p": Space((text_variable(8),)).batch({"text": encode_texts(texts, 8)})}, None)
     assert run.written == {1.0: {"p": texts}}
+
+
+def test_a_half_written_line_of_texts_costs_no_other(tmp_path: Path) -> None:
+    """As a kill or a full disk leaves it, here in the midst of a letter."""
+    run, file = Run(tmp_path), tmp_path / "written.jsonl"
+    samples = {"p": Space((text_variable(8),)).batch({"text": encode_texts(["за"], 8)})}
+    run.keep_written(0.0, samples, None)
+    run.keep_written(1.0, samples, None)
+    file.write_bytes(file.read_bytes()[:-6])
+    assert run.written == {0.0: {"p": ["за"]}}
+    run.keep_written(1.0, samples, None)
+    assert run.written == {0.0: {"p": ["за"]}, 1.0: {"p": ["за"]}}

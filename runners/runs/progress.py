@@ -1,10 +1,13 @@
 """Progress of long commands, in a terminal, a notebook or a log."""
 
+import contextlib
+import logging
+import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from datetime import timedelta
 from importlib.util import find_spec
-from typing import Any, Protocol, Self, final
+from typing import TYPE_CHECKING, Any, Protocol, Self, final
 
 from rich import progress
 from rich.console import Console
@@ -12,8 +15,18 @@ from rich.text import Text
 
 from ..storage.paths import without_credentials
 
+if TYPE_CHECKING:  # every command imports this file, also those that need no models
+    from ...agents.models.protocol import Step
+    from ..experiments.experiment import Experiment
+
 _SECONDS = 10.0
 """Seconds between two lines of progress where no bar can be drawn."""
+
+_QUIET_S = 3.0
+"""Seconds without a record after which the models' progress is shown."""
+
+_LONG_S = 60.0
+"""Total seconds of learning above which an estimate is announced."""
 
 
 _CONTROLS = {code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160)) if chr(code) not in "\n\t"}
@@ -98,3 +111,84 @@ class ProgressDisplay:
         """Writes a sentence of its own line, which stays."""
         style = "yellow" if warning else None
         self._console.print(without_credentials(sentence), style=style, soft_wrap=True)
+
+
+def optional_display(*, wanted: bool) -> contextlib.AbstractContextManager[Progress]:
+    """A `ProgressDisplay` if it is wanted and there is a terminal or a notebook; else only warnings are logged."""
+    console = Screen(stderr=True)
+    if wanted and (console.is_terminal or console.is_jupyter):
+        return ProgressDisplay(console)
+    return contextlib.nullcontext(_Silent())
+
+
+class _Silent:
+    """A `Progress` that only logs warnings."""
+
+    def __call__(self, done: float, total: float, words: str) -> None:
+        pass
+
+    def say(self, sentence: str, *, warning: bool = False) -> None:
+        if warning:
+            logging.getLogger(__name__).warning("%s", sentence)
+
+
+# --- progress of a run -----------------------------------------------------------------------------------------------
+
+
+@contextlib.contextmanager
+def showing_play(progress: Progress, plan: "Experiment", players: int) -> Iterator[Callable[[float, str], None]]:
+    """Yields a function that shows the time of a record, in moves per player, and a line about it.
+
+    While no record arrives, a thread shows what the models do.
+    """
+    from ...agents.models.protocol import busy_players, steps_taken
+
+    moves, done = plan.play.moves, 0.0
+    arrived, over = threading.Event(), threading.Event()
+
+    def show(now: float, line: str) -> None:
+        nonlocal done
+        done = min(now, moves)
+        arrived.set()
+        progress(done, moves, line)
+
+    def watch() -> None:
+        announced = False
+        while not over.is_set():
+            if arrived.wait(_QUIET_S):
+                arrived.clear()
+            elif steps := steps_taken():
+                if not announced and (seconds := _learning_seconds(steps[0], plan, players)) > _LONG_S:
+                    announced = True
+                    duration = timedelta(seconds=round(seconds))
+                    progress.say(f"the models will learn for about {duration} in all, and write besides")
+                progress(done, moves, _learning_line(steps))
+            elif names := sorted(map(str, busy_players())):
+                others = f" and {len(names) - 1} others" if len(names) > 1 else ""
+                progress(done, moves, f"waiting for player {names[0]}{others}")
+
+    thread = threading.Thread(target=watch, name="meanwhile", daemon=True)
+    thread.start()
+    try:
+        yield show
+    finally:
+        over.set()
+        arrived.set()  # wakes the thread
+        thread.join()
+
+
+def _learning_seconds(step: "Step", plan: "Experiment", players: int) -> float:
+    """Seconds that all learning of the run takes if all steps are like this one; 0 where that is not known."""
+    planned = getattr(step.model, "planned_steps", None)
+    total = None if planned is None else planned(plan.play.moves)
+    if total is None or plan.play.runner == "ray":
+        return 0.0
+    return float(step.seconds * total * players / min(plan.play.workers or 1, players))
+
+
+def _learning_line(steps: "Sequence[Step]") -> str:
+    """A line about the players that learn, the first of them in detail."""
+    step = steps[0]
+    left = timedelta(seconds=round((step.steps - step.number) * step.seconds))
+    others = f"; {len(steps) - 1} more learn" if len(steps) > 1 else ""
+    return f"player {step.player} learns: step {step.number} of {step.steps}, about {left} left{others}"

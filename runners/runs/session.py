@@ -1,17 +1,13 @@
 """Plays an experiment in its run directory, and concludes it whatever happens."""
 
 import contextlib
-import logging
-import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import timedelta
 from functools import partial
 from typing import Any
 
 import yaml
 
-from ...agents.models.protocol import Step, busy_players, steps_taken
 from ...games import FleetGame, Game, Prediction
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..engines.observation import Observation, total_moves
@@ -31,7 +27,7 @@ from ..storage.tables import RecordsError
 from .checkpointing import checkpointing_of, upgrade_run
 from .generate import keep_columns, keep_models
 from .interruption import interruptible
-from .progress import Progress, ProgressDisplay, Screen
+from .progress import Progress, optional_display, showing_play
 from .records import RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
@@ -40,11 +36,56 @@ from .trackers import Observer, PlayerMetrics, open_observers
 _FEW = 20
 """Largest game on Ray whose expected errors are computed for the live page, which takes about a second."""
 
-_QUIET_S = 3.0
-"""Seconds without a record after which the models' progress is shown."""
 
-_LONG_S = 60.0
-"""Total seconds of learning above which an estimate is announced."""
+def run_experiment(
+    source: "str | Mapping[str, Any] | Experiment",
+    settings: Sequence[str] = (),
+    *,
+    out: str | None = None,
+    progress: bool = True,
+) -> Run:
+    """Plays an experiment into a run directory, as `nashgossip run` does.
+
+    Arguments:
+        source: a built-in experiment by name, the path of a YAML file, the same as a dictionary, or an `Experiment`.
+        settings: `key=value` each.
+        out: the run directory; a new one in `runs` if left out.
+        progress: whether a terminal or a notebook shows how far the run is.
+
+    Raises:
+        ValueError: the experiment cannot be played; the error says what to change.
+        ModelError: a model failed.
+    """
+    if isinstance(source, Experiment):
+        plan = parse_experiment(dump_experiment(source), source.name, list(settings))
+    elif isinstance(source, Mapping):
+        plan = parse_experiment(yaml.safe_dump({"name": "experiment", **source}), "the dictionary", list(settings))
+    else:
+        plan = load_experiment(source, list(settings))
+    with reading(plan) as read:
+        ready = prepare(plan, read)
+        with new_run(ready, out) as run, optional_display(wanted=progress) as display:
+            Session(ready, run, display).play()
+    return run
+
+
+@contextlib.contextmanager
+def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
+    """A new run directory that describes an experiment, and that this process alone writes to.
+
+    It is removed again if the run fails before its first record.
+
+    Arguments:
+        out: where it is; in `runs` if left out.
+    """
+    run = Run(out) if out is not None else Run.fresh(ready.plan.name)
+    with run.writing():
+        run.describe(without_credentials(dump_experiment(ready.plan)), ready.game, ready.plan.seed)
+        try:
+            yield run
+        except BaseException:
+            run.discard()
+            raise
 
 
 class Session:
@@ -121,10 +162,10 @@ class Session:
                 say(f"dropped {writer.dropped} rows of players whose record was not written to its end")
 
             options = self._engine_options(writer, published, stop_requested)
-            steps = self._steps(options, resumed=self._resume is not None)
+            steps = self._playthrough(options, resumed=self._resume is not None)
             self._write_prediction(steps.prediction)
             observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(options)))
-            show = stack.enter_context(_showing_progress(self._progress, plan, len(game.players)))
+            show = stack.enter_context(showing_play(self._progress, plan, len(game.players)))
             try:
                 last = self._record(steps, writer, observers, show)
             finally:
@@ -147,7 +188,7 @@ class Session:
         Raises:
             RecordsError: the records end before the run does.
         """
-        steps = self._steps(self._ready.options, resumed=True)
+        steps = self._playthrough(self._ready.options, resumed=True)
         if not steps.ended:
             where = self._run.path
             raise RecordsError(
@@ -187,7 +228,9 @@ class Session:
             options["on_delivery"] = published.add
         return options
 
-    def _steps(self, options: dict[str, Any], *, resumed: bool) -> Playthrough:
+    def _playthrough(self, options: dict[str, Any], *, resumed: bool) -> Playthrough:
+        """The steps still to be played; if `resumed`, after those on record."""
+
         def history() -> Iterator[Record]:
             with contextlib.suppress(FileNotFoundError):  # the run was killed before its first record
                 yield from read_trace(self._run.records, [str(player) for player in self._game.players])
@@ -211,11 +254,10 @@ class Session:
                     self._run.write_expected_errors(expected.replay, game.players)
 
     def _record(
-        self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[Record], None]
+        self, steps: Playthrough, writer: RecordWriter, observers: Observer, show: Callable[[float, str], None]
     ) -> Observation | None:
         """Plays the steps, writes their records, images and texts, and returns the last observation."""
-        run, examiner = self._run, self._ready.examiner
-        story = Story(self._game, examiner, self._plan.play.moves, run.folder)
+        story = Story(self._game, self._ready.examiner, self._plan.play.moves, self._run.folder)
         observed = None
         for step in steps:
             observed = step.observed
@@ -225,19 +267,24 @@ class Session:
             if step.measurement is not None:
                 writer.write_measurement(step.measurement)
             if observed.samples:
-                with self._optional(f"the sheet of samples at time {observed.time:g} is missing"):
-                    if (sheet := draw_sheet(observed.time, observed.samples, examiner)) is not None:
-                        write_sheet(sheet, run.folder)
-                with self._optional("what players write is not kept"):
-                    run.keep_written(observed.time, observed.samples, examiner)
-            if observed.time == 0:
-                with self._optional("what players write before the first move is not kept"):
-                    run.keep_first_words(observed.samples, examiner)
+                self._keep_samples(observed)
             with self._optional("a picture of the story is missing"):
                 story.add(observed)
             observers.on_step(step)
-            show(step.record)
+            show(step.record.time, _record_line(step.record))
         return observed
+
+    def _keep_samples(self, observed: Observation) -> None:
+        """Writes the images and texts that players generated for a measurement."""
+        run, examiner = self._run, self._ready.examiner
+        with self._optional(f"the sheet of samples at time {observed.time:g} is missing"):
+            if (sheet := draw_sheet(observed.time, observed.samples, examiner)) is not None:
+                write_sheet(sheet, run.folder)
+        with self._optional("what players write is not kept"):
+            run.keep_written(observed.time, observed.samples, examiner)
+        if observed.time == 0:
+            with self._optional("what players write before the first move is not kept"):
+                run.keep_first_words(observed.samples, examiner)
 
     def _write_results(self, steps: Playthrough) -> Outcome:
         outcome = steps.outcome()
@@ -275,129 +322,7 @@ class Session:
         return [PlayerMetrics(options["deployment"].run, self._game.players, closed_form)]
 
 
-def run_experiment(
-    source: "str | Mapping[str, Any] | Experiment",
-    settings: Sequence[str] = (),
-    *,
-    out: str | None = None,
-    progress: bool = True,
-) -> Run:
-    """Plays an experiment into a run directory, as `nashgossip run` does.
-
-    Arguments:
-        source: a built-in experiment by name, the path of a YAML file, the same as a dictionary, or an `Experiment`.
-        settings: `key=value` each.
-        out: the run directory; a new one in `runs` if left out.
-        progress: whether a terminal or a notebook shows how far the run is.
-
-    Raises:
-        ValueError: the experiment cannot be played; the error says what to change.
-        ModelError: a model failed.
-    """
-    if isinstance(source, Experiment):
-        plan = parse_experiment(dump_experiment(source), source.name, list(settings))
-    elif isinstance(source, Mapping):
-        plan = parse_experiment(yaml.safe_dump({"name": "experiment", **source}), "the dictionary", list(settings))
-    else:
-        plan = load_experiment(source, list(settings))
-    console = Screen(stderr=True)
-    with reading(plan) as read:
-        ready = prepare(plan, read)
-        with new_run(ready, out) as run, contextlib.ExitStack() as stack:
-            shown = progress and (console.is_terminal or console.is_jupyter)
-            display = stack.enter_context(ProgressDisplay(console)) if shown else _Silent()
-            Session(ready, run, display).play()
-    return run
-
-
-@contextlib.contextmanager
-def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
-    """A new run directory that describes an experiment, and that this process alone writes to.
-
-    It is removed again if the run fails before its first record.
-
-    Arguments:
-        out: where it is; in `runs` if left out.
-    """
-    run = Run(out) if out is not None else Run.fresh(ready.plan.name)
-    with run.writing():
-        run.describe(without_credentials(dump_experiment(ready.plan)), ready.game, ready.plan.seed)
-        try:
-            yield run
-        except BaseException:
-            run.discard()
-            raise
-
-
-class _Silent:
-    """A `Progress` that only logs warnings."""
-
-    def __call__(self, done: float, total: float, words: str) -> None:
-        pass
-
-    def say(self, sentence: str, *, warning: bool = False) -> None:
-        if warning:
-            logging.getLogger(__name__).warning("%s", sentence)
-
-
-@contextlib.contextmanager
-def _showing_progress(progress: Progress, plan: Experiment, players: int) -> Iterator[Callable[[Record], None]]:
-    """Yields a function that shows a record as progress. While none arrives, a thread shows what the models do."""
-    moves, done = plan.play.moves, 0.0
-    arrived, over = threading.Event(), threading.Event()
-
-    def show(record: Record) -> None:
-        nonlocal done
-        done = min(record.time, moves)
-        arrived.set()
-        progress(done, moves, _record_line(record))
-
-    def watch() -> None:
-        announced = False
-        while not over.is_set():
-            if arrived.wait(_QUIET_S):
-                arrived.clear()
-                continue
-            steps = steps_taken()
-            if steps and not announced and (seconds := _learning_seconds(steps[0], plan, players)) > _LONG_S:
-                announced = True
-                duration = timedelta(seconds=round(seconds))
-                progress.say(f"the models will learn for about {duration} in all, and write besides")
-            if line := _busy_line(steps):
-                progress(done, moves, line)
-
-    thread = threading.Thread(target=watch, name="meanwhile", daemon=True)
-    thread.start()
-    try:
-        yield show
-    finally:
-        over.set()
-        arrived.set()  # wakes the thread
-        thread.join()
-
-
 def _record_line(record: Record) -> str:
     seconds, moves = max(record.seconds, 1e-9), total_moves(record.players)
     regret = "" if record.nash_gap is None else f", largest regret {record.nash_gap:.3g}"
     return f"{moves / seconds:,.0f} moves/s{regret}"
-
-
-def _learning_seconds(step: Step, plan: Experiment, players: int) -> float:
-    """Seconds that all learning of the run takes if all steps are like this one; 0 where that is not known."""
-    planned = getattr(step.model, "planned_steps", None)
-    total = None if planned is None else planned(plan.play.moves)
-    if total is None or plan.play.runner == "ray":
-        return 0.0
-    return float(step.seconds * total * players / min(plan.play.workers or 1, players))
-
-
-def _busy_line(steps: Sequence[Step]) -> str:
-    """A line about the busy players, the first of them in detail."""
-    if not steps:
-        names = sorted(map(str, busy_players()))
-        others = f" and {len(names) - 1} others" if len(names) > 1 else ""
-        return f"waiting for player {names[0]}{others}" if names else ""
-    step = steps[0]
-    left = timedelta(seconds=round((step.steps - step.number) * step.seconds))
-    others = f"; {len(steps) - 1} more learn" if len(steps) > 1 else ""
-    return f"player {step.player} learns: step {step.number} of {step.steps}, about {left} left{others}"

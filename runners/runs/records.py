@@ -3,7 +3,7 @@
 import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import fields
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -111,6 +111,9 @@ _SCHEMAS = {
 }
 
 
+# --- writing ---------------------------------------------------------------------------------------------------------
+
+
 class RecordWriter:
     """Writes the records of a run as tables, see `GrowingTable`; used with `with`.
 
@@ -118,12 +121,12 @@ class RecordWriter:
     measurement and player, `shares` one for each record, listener with a defence and neighbour, and `moves` one for
     each record of an engine with players of its own.
 
-    A process that is killed loses no record that it had written, except on storage that cannot append. Players of a
-    fleet of more than 10,000 are not recorded one by one. What is not known is null: figures without closed form, and
-    the regret and error, given as NaN, of a player that is absent.
+    A process that is killed loses no record that it had written. Players of a fleet of more than 10,000 are not
+    recorded one by one. What is not known is null: figures without closed form, and the regret and error, given as NaN,
+    of a player that is absent.
 
     Arguments:
-        directory: made if it is not there.
+        directory: a local folder, made if it is not there.
         players: names of the players, in the order of records.
         rows: table → number of rows to go on after, as `flush` returned it; later rows are removed.
         resume: whether to go on after the last whole record. Without `rows` and `resume` old records are removed.
@@ -159,7 +162,7 @@ class RecordWriter:
         self._spent = ("epsilon", "delta") if private else ()
         self.dropped = 0
         if resume:
-            rows, self.dropped = _whole_records(directory, len(players))
+            rows, self.dropped = _rows_to_keep(directory, len(players))
         schemas = dict(_SCHEMAS)
         if hostile:
             schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
@@ -219,11 +222,11 @@ class RecordWriter:
         )
 
     def flush(self) -> dict[str, int]:
-        """Writes the buffered rows, and returns the number of rows of each table."""
+        """Writes all rows to disk, and returns the number of rows of each table."""
         return {name: table.flush() for name, table in self._tables.items()}
 
     def close(self) -> None:
-        """Writes the buffered rows, and makes a Parquet file of each table."""
+        """Makes a Parquet file of each table."""
         for table in self._tables.values():
             table.close()
 
@@ -256,45 +259,6 @@ class RecordWriter:
             )
 
 
-def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
-    """At most `most` evenly spaced indices below `count`, from the first to the last.
-
-    >>> evenly_spaced(10, 4).tolist(), evenly_spaced(2, 4).tolist(), evenly_spaced(0, 4).tolist()
-    ([0, 3, 6, 9], [0, 1], [])
-    """
-    return np.unique(np.linspace(0, count - 1, min(count, most)).round().astype(np.int64))
-
-
-def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table | None:
-    """The table `expected` of a run; None where its moves or their effect are not known.
-
-    It has at most 100,000 rows: of more players there are fewer times.
-
-    Arguments:
-        replay: what theory expects.
-        players: their names.
-        times: of the records of the replay, `[T]`.
-    """
-    if replay is None:
-        return None
-    at = evenly_spaced(len(times), max(2, _MOST_EXPECTED // (len(players) + 1)))
-    bands = [replay.band(number) for number in (None, *range(len(players)))]
-    columns = {name: np.stack([band[k][at] for band in bands], axis=1).reshape(-1) for k, name in enumerate(_BAND)}
-    names = ["", *players] * len(at)
-    return pa.table({"time": np.repeat(times[at], len(players) + 1), "player": names, **columns}, EXPECTED_SCHEMA)
-
-
-def distances_to_expected(outcome: Outcome) -> pa.Table | None:
-    """The table `surprises` of a run; None where no class shares are expected."""
-    measured = [m for m in outcome.measurements if m.distance_to_expected]
-    rows = [
-        (m.time, str(p), distance)
-        for m in measured
-        for p, distance in zip(m.players, m.distance_to_expected, strict=True)
-    ]
-    return pa.table(list(map(list, zip(*rows, strict=True))), schema=DISTANCE_SCHEMA) if rows else None
-
-
 def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
     """The value of `heard` for a record, see `MOVE_SCHEMA`."""
     parts = []
@@ -305,24 +269,7 @@ def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
     return np.concatenate(parts) if parts else None
 
 
-def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
-    """The inverse of `_pack_heard`: the rows of each player; None if they were not recorded whole."""
-    if heard is None or not heard.is_valid:
-        return None
-    numbers = heard.values.to_numpy(zero_copy_only=False)
-    rows, at = list[NDArray[np.int32]](), 0
-    for _ in range(players):
-        if at + 2 > len(numbers):
-            return None
-        count, width = map(int, numbers[at : at + 2])
-        if count < 0 or width < 0 or at + 2 + count * width > len(numbers):
-            return None
-        rows.append(numbers[at + 2 : at + 2 + count * width].reshape(count, width))
-        at += 2 + count * width
-    return rows
-
-
-def _whole_records(directory: RunPath, players: int) -> tuple[dict[str, int], int]:
+def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int]:
     """Rows of each table up to the last whole record, and how many rows of players come after it.
 
     The rows of players and shares are written before the row of the run.
@@ -339,6 +286,21 @@ def _whole_records(directory: RunPath, players: int) -> tuple[dict[str, int], in
     for name in ("shares", "moves"):
         rows[name] = sum(int((part["time"].to_numpy() <= last).sum()) for part in parts(name))
     return rows, player_rows - rows["players"]
+
+
+def _to_column(values: NDArray[np.float64] | None, count: int) -> list[float | None]:
+    """Figures of all players, None for those that have none."""
+    if values is None:
+        return [None] * count
+    plain = values.tolist()
+    return [_nan_to_none(value) for value in plain] if np.isnan(values).any() else plain
+
+
+def _nan_to_none(value: float | None) -> float | None:
+    return None if value is None or value != value else value
+
+
+# --- reading ---------------------------------------------------------------------------------------------------------
 
 
 def read_records(directory: RunPath | str, name: str = "run") -> Any:
@@ -367,6 +329,53 @@ def read_records(directory: RunPath | str, name: str = "run") -> Any:
     if table is None:
         raise FileNotFoundError(f"no records {name!r} in {directory}; expected {name}.parquet")
     return table
+
+
+class WholeRows(NamedTuple):
+    """The tables `run` and `players` up to the last whole record; see the members of `Run` that have these names."""
+
+    run: pa.Table
+    detailed: NDArray[np.int64]
+    player_rows: pa.Table
+    names: tuple[str, ...]
+    notes: tuple[str, ...]
+
+
+def read_whole_rows(directory: RunPath, most: int | None) -> WholeRows:
+    """Reads the whole records in a folder of records, with the players of at most `most` evenly spaced ones."""
+    run, half = read_table(directory, "run", RUN_SCHEMA)  # before the players, whose rows are written first
+    run = RUN_SCHEMA.empty_table() if run is None else run
+    count = len(run)
+    detailed = evenly_spaced(count, most or count)
+    names, rows_read = tuple[str, ...](), 0
+
+    # The rows of players may not fit into memory, so each part is thinned as it is read.
+    def keep(part: pa.Table, begin: int) -> pa.Table:
+        nonlocal names, rows_read
+        if begin == 0:
+            names = tuple(_names_of_record(part))
+        rows_read = begin + len(part)
+        return part.filter(np.isin(np.arange(begin, rows_read) // len(names), detailed))
+
+    rows, more = read_table(directory, "players", PLAYER_SCHEMA, keep)
+    rows = PLAYER_SCHEMA.empty_table() if rows is None else rows
+    whole = min(count, rows_read // len(names)) if names else count
+    notes = []
+    if half + more:
+        notes.append(f"records were read to the last whole batch; {half + more} bytes after it are half written")
+    if whole < count:
+        notes.append(f"of {count} records the first {whole} are read: the rows of players end there")
+    detailed = detailed[detailed < whole]
+    return WholeRows(run.slice(0, whole), detailed, rows.slice(0, len(detailed) * len(names)), names, tuple(notes))
+
+
+def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
+    """At most `most` evenly spaced indices below `count`, from the first to the last.
+
+    >>> evenly_spaced(10, 4).tolist(), evenly_spaced(2, 4).tolist(), evenly_spaced(0, 4).tolist()
+    ([0, 3, 6, 9], [0, 1], [])
+    """
+    return np.unique(np.linspace(0, count - 1, min(count, most)).round().astype(np.int64))
 
 
 def unrecorded_moves(directory: RunPath) -> pa.Table | None:
@@ -428,21 +437,6 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
         )
 
 
-def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterator[pa.Table | None]:
-    """The rows of players, a table for each record; None in place of the first that has not one for each player."""
-    rest = PLAYER_SCHEMA.empty_table()
-    for part in parts:
-        names = names or names_of_record(part)
-        expected = pa.chunked_array([pa.array(names, pa.string())])
-        part = pa.concat_tables([rest, part.select(PLAYER_SCHEMA.names)])
-        for start in range(0, len(part) - len(names) + 1, len(names)):
-            rows = part.slice(start, len(names))
-            yield rows if rows["player"].equals(expected) else None
-        rest = part.slice(len(part) - len(part) % len(names))
-    if len(rest):
-        yield None
-
-
 def read_measurements(directory: RunPath) -> Iterator[Measurement]:
     """The measurements of a run that was interrupted, one after the other."""
     table, _ = read_table(directory, "measurements", MEASUREMENT_SCHEMA)
@@ -461,16 +455,26 @@ def read_measurements(directory: RunPath) -> Iterator[Measurement]:
             ),
             tuple({name: row[name] for name in FIGURES} for row in rows),
             tuple(None if all(value is None for value in one.values()) else Scores(**one) for one in scores),
-            varieties=tuple(None if row["diversity"] is None else _variety(row) for row in rows),
+            varieties=tuple(None if row["diversity"] is None else _stored_variety(row) for row in rows),
         )
 
 
-def _variety(row: dict[str, Any]) -> Variety:
-    lost = None if row["lost"] is None else int(row["lost"])  # stored as a float, like all of its fields
-    return Variety(lost=lost, **{name: row[name] for name in VARIETY if name != "lost"})
+def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterator[pa.Table | None]:
+    """The rows of players, a table for each record; None in place of the first that has not one for each player."""
+    rest = PLAYER_SCHEMA.empty_table()
+    for part in parts:
+        names = names or _names_of_record(part)
+        expected = pa.chunked_array([pa.array(names, pa.string())])
+        part = pa.concat_tables([rest, part.select(PLAYER_SCHEMA.names)])
+        for start in range(0, len(part) - len(names) + 1, len(names)):
+            rows = part.slice(start, len(names))
+            yield rows if rows["player"].equals(expected) else None
+        rest = part.slice(len(part) - len(part) % len(names))
+    if len(rest):
+        yield None
 
 
-def names_of_record(rows: pa.Table) -> list[str]:
+def _names_of_record(rows: pa.Table) -> list[str]:
     """The players in the first record of a table of players: those up to where the first one comes again."""
     names = list[str]()
     for value in rows["player"]:
@@ -480,18 +484,56 @@ def names_of_record(rows: pa.Table) -> list[str]:
     return names
 
 
+def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
+    """The inverse of `_pack_heard`: the rows of each player; None if they were not recorded."""
+    if heard is None or not heard.is_valid:
+        return None
+    rest, rows = heard.values.to_numpy(), []
+    for _ in range(players):
+        count, width = rest[:2].tolist()
+        rows.append(rest[2 : 2 + count * width].reshape(count, width))
+        rest = rest[2 + count * width :]
+    return rows
+
+
+def _stored_variety(row: dict[str, Any]) -> Variety:
+    lost = None if row["lost"] is None else int(row["lost"])  # stored as a float, like all of its fields
+    return Variety(lost=lost, **{name: row[name] for name in VARIETY if name != "lost"})
+
+
 def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
     """One figure of each player, NaN for absent ones; None if no player has it."""
     return None if rows[name].null_count == len(rows) else rows[name].to_numpy()
 
 
-def _to_column(values: NDArray[np.float64] | None, count: int) -> list[float | None]:
-    """Figures of all players, None for those that have none."""
-    if values is None:
-        return [None] * count
-    plain = values.tolist()
-    return [_nan_to_none(value) for value in plain] if np.isnan(values).any() else plain
+# --- what theory expects ---------------------------------------------------------------------------------------------
 
 
-def _nan_to_none(value: float | None) -> float | None:
-    return None if value is None or value != value else value
+def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table | None:
+    """The table `expected` of a run; None where its moves or their effect are not known.
+
+    It has at most 100,000 rows: of more players there are fewer times.
+
+    Arguments:
+        replay: what theory expects.
+        players: their names.
+        times: of the records of the replay, `[T]`.
+    """
+    if replay is None:
+        return None
+    at = evenly_spaced(len(times), max(2, _MOST_EXPECTED // (len(players) + 1)))
+    bands = [replay.band(number) for number in (None, *range(len(players)))]
+    columns = {name: np.stack([band[k][at] for band in bands], axis=1).reshape(-1) for k, name in enumerate(_BAND)}
+    names = ["", *players] * len(at)
+    return pa.table({"time": np.repeat(times[at], len(players) + 1), "player": names, **columns}, EXPECTED_SCHEMA)
+
+
+def distances_to_expected(outcome: Outcome) -> pa.Table | None:
+    """The table `surprises` of a run; None where no class shares are expected."""
+    rows = [
+        {"time": measurement.time, "player": str(player), "total_variation": distance}
+        for measurement in outcome.measurements
+        if measurement.distance_to_expected
+        for player, distance in zip(measurement.players, measurement.distance_to_expected, strict=True)
+    ]
+    return pa.Table.from_pylist(rows, DISTANCE_SCHEMA) if rows else None

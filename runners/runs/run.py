@@ -12,14 +12,13 @@ from datetime import UTC, datetime
 from functools import cached_property
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import networkx as nx
 import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
-from upath import UPath
 
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
@@ -50,22 +49,21 @@ from .records import (
     DISTANCE_SCHEMA,
     EXPECTED_SCHEMA,
     MOST_PLAYERS,
-    PLAYER_SCHEMA,
     RUN_SCHEMA,
+    WholeRows,
     distances_to_expected,
-    evenly_spaced,
     expected_errors,
-    names_of_record,
     read_measurements,
+    read_whole_rows,
 )
 from .samples import first_words, word_sheet, written
 
 _PACKAGES = ("nashgossip", "numpy", "scipy", "networkx", "ray", "torch", "scikit-learn", "pyarrow")
 
-_BEFORE, _FIRST_WORDS, _RESEMBLANCE = "before", "first-words.json", "resemblance.json"
-_WRITTEN = "written.jsonl"
+_BEFORE, _RESEMBLANCE = "before", "resemblance.json"
+_WORDS, _FIRST_WORDS, _WRITTEN = "words.txt", "first-words.json", "written.jsonl"
 
-_RESULTS = ("summary.json", "diagnosis.json", "players.json")
+_OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files of every run that has ended."""
 
 
@@ -74,16 +72,6 @@ class RunDirectoryError(ValueError):
 
     Not `ExperimentError`: the experiment is fine.
     """
-
-
-class _Rows(NamedTuple):
-    """The records as they were read; see the members of `Run` that have these names."""
-
-    run: pa.Table
-    detailed: NDArray[np.int64]
-    player_rows: pa.Table
-    names: tuple[str, ...]
-    notes: tuple[str, ...]
 
 
 class Run:
@@ -104,13 +92,14 @@ class Run:
     path: RunPath
     """The directory, or its URL."""
 
+    _most: int | None = None
+    _mirror: Mirror | None = None  # of a run at a URL, made when its files are first needed
+
     foretell = old_member("write_expected_errors")
     looks = old_member("measurements")
 
     def __init__(self, path: RunPath | str) -> None:
         self.path = run_path(path)
-        self._most: int | None = None
-        self._mirror = Mirror(self.path) if isinstance(self.path, UPath) else None
         try:
             with reaching(self.path, "made"):
                 self.path.mkdir(parents=True, exist_ok=True)
@@ -127,19 +116,9 @@ class Run:
 
     @staticmethod
     def existing(path: RunPath | str, most: int | None = None) -> "Run":
-        """The run in a directory that says what is played.
-
-        Arguments:
-            path: the directory, or its URL.
-            most: see `read_run`.
-
-        Raises:
-            RunDirectoryError: it is none.
-            NewerVersionError: a newer version played it.
-            StorageError: the storage of the URL cannot be read.
-        """
+        """The run in a directory that says what is played; arguments and errors are those of `read_run`."""
         run = Run.__new__(Run)
-        run.path, run._most, run._mirror = run_path(path), most, None
+        run.path, run._most = run_path(path), most
         with reaching(run.path, "read"):
             begun = (run.path / "experiment.yaml").is_file()
         if not begun and isinstance(run.path, Path) and not run.path.exists():
@@ -217,9 +196,24 @@ class Run:
             with suppress(StorageError):  # which may be why the run has ended
                 self.save()
 
-    def _write(self, name: str, content: bytes) -> None:
-        write_whole(self.folder / name, content)
+    def _write(self, name: str, content: Any) -> None:
+        """Writes a file: plain values as `.json`, a table as `.parquet`, else text or bytes. None writes no file."""
+        if content is None:
+            return
+        if name.endswith(".json"):
+            content = json.dumps(finite(content), indent=2, allow_nan=False) + "\n"
+        elif name.endswith(".parquet"):
+            content = parquet_bytes(content)
+        write_whole(self.folder / name, content.encode() if isinstance(content, str) else content)
         self._clear_cache()
+
+    def _read(self, name: str) -> Any:
+        """Reads a JSON file of the run; None if it is missing."""
+        file = self.folder / name
+        try:
+            return json.loads(file.read_text("utf-8")) if file.is_file() else None
+        except ValueError as error:
+            raise RunDirectoryError(f"{file} is damaged ({error}); take it away, or play the run again") from None
 
     def _clear_cache(self) -> None:
         for name in [name for name in vars(self) if isinstance(getattr(Run, name, None), cached_property)]:
@@ -232,8 +226,8 @@ class Run:
 
         Of a game of arrays with more than 10,000 players the graph is left out: the experiment makes it anew.
         """
-        self._write("experiment.yaml", experiment.encode())
-        self._write("about.json", _json(about(seed)))
+        self._write("experiment.yaml", experiment)
+        self._write("about.json", about(seed))
         write_consent(self.folder)
         buffer = io.BytesIO()
         if isinstance(game, Game):
@@ -250,30 +244,23 @@ class Run:
         names = ("spectral_radius", "rate", "noise_floor_rms")
         floors = [] if prediction.floors is None else prediction.floors[:MOST_PLAYERS].tolist()
         each = {str(player): floor for player, floor in zip(players, floors, strict=False)}
-        self._write("prediction.json", _json({**{name: getattr(prediction, name) for name in names}, "floors": each}))
+        self._write("prediction.json", {**{name: getattr(prediction, name) for name in names}, "floors": each})
 
     def write_expected_errors(self, replay: Replay, players: Sequence[Hashable]) -> None:
         """Writes the error that is expected at each move, computed before play, for the live page."""
         times = np.arange(len(replay.squares), dtype=float)
-        if (content := parquet_bytes(expected_errors(replay, [str(player) for player in players], times))) is not None:
-            self._write("foretold.parquet", content)
+        self._write("foretold.parquet", expected_errors(replay, [str(player) for player in players], times))
 
     def keep_first_words(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
         """Writes what players write before the first move, so that it is known if the run is resumed."""
         if paragraphs := first_words(samples, examiner):
-            self._write(_FIRST_WORDS, _json(paragraphs))
+            self._write(_FIRST_WORDS, paragraphs)
 
     def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
         """Writes what players write at this moment, a line of `written.jsonl`."""
         if texts := written(samples, examiner):
             line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
             append_line(self.folder / _WRITTEN, f"{line}\n".encode())
-
-    @property
-    def written(self) -> dict[float, dict[str, list[str]]]:
-        """What players wrote: moves per player → player → its texts. Empty where they write nothing."""
-        lines = sorted(read_journal(self.folder / _WRITTEN), key=lambda line: float(line["time"]))
-        return {line["time"]: line["players"] for line in lines}
 
     def conclude(self, outcome: Outcome) -> list[str]:
         """Writes the result files that are missing, the summary first.
@@ -283,20 +270,12 @@ class Run:
         Returns:
             A sentence for each file that could not be written; the others are.
         """
-        files: dict[str, Callable[[], bytes | None]] = {
-            "summary.json": lambda: _json(outcome.summary()),
-            "diagnosis.json": lambda: _json(_diagnosis(outcome)),
-            "players.json": lambda: _json(_players(outcome)),
-            "expected.parquet": lambda: parquet_bytes(_expected(outcome)),
-            "surprises.parquet": lambda: parquet_bytes(distances_to_expected(outcome)),
-            _RESEMBLANCE: lambda: _resemblance(outcome),
-            "words.txt": lambda: (word_sheet(outcome, before=self._read(_FIRST_WORDS)) or "").encode() or None,
-        }
+        files = {**_RESULTS, _WORDS: lambda outcome: word_sheet(outcome, before=self._read(_FIRST_WORDS))}
         failures = []
         for name, make in files.items():
             try:
-                if not (self.folder / name).exists() and (content := make()) is not None:
-                    self._write(name, content)
+                if not (self.folder / name).exists():
+                    self._write(name, make(outcome))
             except Exception as error:
                 failures.append(f"{name} cannot be written: {type(error).__name__}: {error}")
         if not failures:
@@ -310,8 +289,7 @@ class Run:
             anew: whether the run begins anew, so that its records are taken back too.
         """
         before = self.folder / _BEFORE
-        results = (*_RESULTS, "expected.parquet", "surprises.parquet", _RESEMBLANCE, "words.txt", "models")
-        for name in (*results, *(["records", _WRITTEN] if anew else [])):
+        for name in (*_RESULTS, _WORDS, "models", *(["records", _WRITTEN] if anew else [])):
             if (self.folder / name).exists():
                 before.mkdir(exist_ok=True)
                 set_aside(self.folder / name, before / name)
@@ -322,7 +300,7 @@ class Run:
     @property
     def ended(self) -> bool:
         """Whether the run has ended and its results are written."""
-        return all((self.folder / name).is_file() for name in _RESULTS)
+        return all((self.folder / name).is_file() for name in _OF_EVERY_END)
 
     @property
     def has_records(self) -> bool:
@@ -432,6 +410,12 @@ class Run:
         stored = self._read(_RESEMBLANCE)
         return None if stored is None else Resemblance.from_json(stored)
 
+    @property
+    def written(self) -> dict[float, dict[str, list[str]]]:
+        """What players wrote: moves per player → player → its texts. Empty where they write nothing."""
+        lines = sorted(read_journal(self.folder / _WRITTEN), key=lambda line: float(line["time"]))
+        return {line["time"]: line["players"] for line in lines}
+
     @cached_property
     def events(self) -> tuple[dict[str, Any], ...]:
         """Lines of the journals in `logs/`, oldest first."""
@@ -467,7 +451,7 @@ class Run:
 
     def column(self, name: str) -> NDArray[np.float64]:
         """A column of `run`, NaN for what is not known, `[T]`."""
-        return _floats(self.run.column(name))
+        return _float_array(self.run.column(name))
 
     def figures(self, name: str, at: Sequence[int] | NDArray[np.int64]) -> NDArray[np.float64]:
         """One figure of each player at some records, NaN for what is not known, `[len(at), len(names)]`.
@@ -476,7 +460,7 @@ class Run:
             name: a column of `player_rows`, such as `regret` (nats) or `error`.
             at: numbers of records, of those in `detailed`.
         """
-        rows = _floats(self.player_rows.column(name)).reshape(-1, len(self.names) or 1)
+        rows = _float_array(self.player_rows.column(name)).reshape(-1, len(self.names) or 1)
         return rows[np.searchsorted(self.detailed, at)] if len(rows) else np.empty((0, len(self.names)))
 
     def frame(self, name: str = "run") -> Any:
@@ -498,41 +482,14 @@ class Run:
             raise ValueError(f"the run in {self.path} has not ended, so that it has no outcome; take frame 'players'")
         return pd.DataFrame(self.players)
 
-    def _read(self, name: str) -> Any:
-        """Reads a JSON file of the run; None if it is missing."""
-        file = self.folder / name
-        try:
-            return json.loads(file.read_text("utf-8")) if file.is_file() else None
-        except ValueError as error:
-            raise RunDirectoryError(f"{file} is damaged ({error}); take it away, or play the run again") from None
-
     @cached_property
-    def _rows(self) -> _Rows:
+    def _rows(self) -> WholeRows:
         """The records up to the last whole one; a run that has ended should have no other, and is warned of."""
-        notes = list[str]()
-        run, half = read_table(self.records, "run", RUN_SCHEMA)  # before the players, whose rows are written first
-        run = RUN_SCHEMA.empty_table() if run is None else run
-        count = len(run)
-        detailed = evenly_spaced(count, self._most or count)
-        names, rows_read = tuple[str, ...](), 0
-
-        # The rows of players may not fit into memory, so each part is thinned as it is read.
-        def keep(part: pa.Table, begin: int) -> pa.Table:
-            nonlocal names, rows_read
-            names, rows_read = names if begin else tuple(names_of_record(part)), begin + len(part)
-            return part.filter(np.isin(np.arange(begin, rows_read) // len(names), detailed))
-
-        rows, more = read_table(self.records, "players", PLAYER_SCHEMA, keep)
-        rows = PLAYER_SCHEMA.empty_table() if rows is None else rows
-        if half + more:
-            notes.append(f"records were read to the last whole batch; {half + more} bytes after it are half written")
-        whole = min(count, rows_read // len(names)) if names else count
-        if whole < count:
-            notes.append(f"of {count} records the first {whole} are read: the rows of players end there")
-        for note in notes if self.ended else ():
-            logging.getLogger(__name__).warning("%s is damaged: %s", self.path, note)
-        detailed = detailed[detailed < whole]
-        return _Rows(run.slice(0, whole), detailed, rows.slice(0, len(detailed) * len(names)), names, tuple(notes))
+        rows = read_whole_rows(self.records, self._most)
+        if self.ended:
+            for note in rows.notes:
+                logging.getLogger(__name__).warning("%s is damaged: %s", self.path, note)
+        return rows
 
     def _progress_sentence(self) -> str:
         """How much of a run that has not ended is played, and how long the rest will take."""
@@ -587,7 +544,31 @@ def versions() -> dict[str, str | None]:
     return installed
 
 
-def _diagnosis(outcome: Outcome) -> dict[str, Any]:
+def parquet_bytes(table: pa.Table | None) -> bytes | None:
+    """A table as the content of a Parquet file; None for None."""
+    if table is None:
+        return None
+    sink = pa.BufferOutputStream()
+    pq.write_table(table, sink)
+    return sink.getvalue().to_pybytes()  # type: ignore[no-any-return]
+
+
+def _float_array(column: Any) -> NDArray[np.float64]:
+    values: NDArray[np.float64] = column.cast(pa.float64()).to_numpy()
+    return values
+
+
+def _duration(seconds: float) -> str:
+    """Such as `40 s`, `12 min` or `3.5 h`."""
+    if seconds < 100:
+        return f"{max(1, round(seconds))} s"
+    return f"{seconds / 60:.0f} min" if seconds < 6000 else f"{seconds / 3600:.1f} h"
+
+
+# --- the results of a run --------------------------------------------------------------------------------------------
+
+
+def _diagnosis_values(outcome: Outcome) -> dict[str, Any]:
     diagnosis = outcome.diagnosis
     return {
         "outcome": diagnosis.outcome,
@@ -598,42 +579,28 @@ def _diagnosis(outcome: Outcome) -> dict[str, Any]:
     }
 
 
-def _players(outcome: Outcome) -> list[dict[str, Any]]:
+def _player_values(outcome: Outcome) -> list[dict[str, Any]]:
     listed = outcome.players[:MOST_PLAYERS]
     hostile = any(p.conduct is not None for p in listed)
     return [{name: v for name, v in row.items() if hostile or name != "conduct"} for row in outcome_rows(listed)]
 
 
-def _resemblance(outcome: Outcome) -> bytes | None:
+def _resemblance_values(outcome: Outcome) -> dict[str, Any] | None:
     found = None if outcome.examiner is None else resemblance_of(outcome.examiner.game, outcome.after)
-    return None if found is None else _json(found.as_json())
+    return None if found is None else found.as_json()
 
 
-def _expected(outcome: Outcome) -> pa.Table | None:
+def _expected_table(outcome: Outcome) -> pa.Table | None:
     times = np.array([record.time for record in outcome.trace], np.float64)
     return expected_errors(outcome.prediction.replay, [str(player.player) for player in outcome.players], times)
 
 
-def parquet_bytes(table: pa.Table | None) -> bytes | None:
-    """A table as the content of a Parquet file; None for None."""
-    if table is None:
-        return None
-    sink = pa.BufferOutputStream()
-    pq.write_table(table, sink)
-    return sink.getvalue().to_pybytes()  # type: ignore[no-any-return]
-
-
-def _json(value: Any) -> bytes:
-    return (json.dumps(finite(value), indent=2, allow_nan=False) + "\n").encode()
-
-
-def _floats(column: Any) -> NDArray[np.float64]:
-    values: NDArray[np.float64] = column.cast(pa.float64()).to_numpy()
-    return values
-
-
-def _duration(seconds: float) -> str:
-    """Such as `40 s`, `12 min` or `3.5 h`."""
-    if seconds < 100:
-        return f"{max(1, round(seconds))} s"
-    return f"{seconds / 60:.0f} min" if seconds < 6000 else f"{seconds / 3600:.1f} h"
+_RESULTS: dict[str, Callable[[Outcome], Any]] = {
+    "summary.json": Outcome.summary,
+    "diagnosis.json": _diagnosis_values,
+    "players.json": _player_values,
+    "expected.parquet": _expected_table,
+    "surprises.parquet": distances_to_expected,
+    _RESEMBLANCE: _resemblance_values,
+}
+"""File → its content, made of an outcome; None where a run has no such file. They are written in this order."""

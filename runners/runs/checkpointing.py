@@ -1,4 +1,4 @@
-"""How a run goes on later: its checkpoints on each kind of engine, and directories of earlier formats."""
+"""How a run goes on later: its checkpoints on each kind of engine, and the upgrade of earlier formats."""
 
 import contextlib
 import json
@@ -38,6 +38,9 @@ class Interrupted(Exception):
     """
 
 
+# --- saving and restoring --------------------------------------------------------------------------------------------
+
+
 def checkpointing_of(
     plan: Experiment, run: Run, options: dict[str, Any]
 ) -> "LocalCheckpointing | ClusterCheckpointing | None":
@@ -64,7 +67,7 @@ class LocalCheckpointing:
         Raises:
             CheckpointError: it is of a time after the end of the run.
         """
-        self._saved = _newest(self._store, say)
+        self._saved = _newest_whole(self._store, say)
         if self._saved is None:
             return None
         if not self._saved["time"] < self._plan.play.moves:
@@ -122,7 +125,7 @@ class ClusterCheckpointing:
         if not file.is_file():
             return None  # the engine writes it before it makes any actor
         if self._rounds:
-            self._saved = _newest(self._store, say, actors=stores_in(self._store.parent))
+            self._saved = _newest_whole(self._store, say, actors=stores_in(self._store.parent))
             if self._saved is None:
                 return None
         self._name = json.loads(file.read_text("utf-8"))["run"]
@@ -173,7 +176,7 @@ def _copy_to_url(run: Run, spacing: float) -> float:
     return time.monotonic() + max(spacing, _REST * (time.monotonic() - begun))
 
 
-def _newest(store: CheckpointStore, say: Callable[[str], None], actors: Sequence[CheckpointStore] = ()) -> Any:
+def _newest_whole(store: CheckpointStore, say: Callable[[str], None], actors: Sequence[CheckpointStore] = ()) -> Any:
     """The tree of the newest checkpoint that is whole in `store` and in those of the actors; None if there is none."""
     for number in reversed(store.numbers()):
         try:
@@ -186,6 +189,8 @@ def _newest(store: CheckpointStore, say: Callable[[str], None], actors: Sequence
             say(f"{error}; it is passed over")
     return None
 
+
+# --- earlier formats -------------------------------------------------------------------------------------------------
 
 _PARTS = {"run": "run", "players": "players", "measurements": "looks", "shares": "shares"}
 """Table → its name in format 1."""
@@ -249,7 +254,7 @@ def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> di
     """
     if "parts" not in tree and "wiring" not in tree.get("ensemble", {}):
         return tree
-    new: dict[str, Any] = _renamed({key: value for key, value in tree.items() if key != "parts"})
+    new: dict[str, Any] = _upgraded_states({key: value for key, value in tree.items() if key != "parts"})
     if "parts" in tree and records is not None:
         new["rows"] = _rows_in(records, tree["parts"])
     if "simulation" in new:
@@ -261,23 +266,23 @@ def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> di
     return new
 
 
-def _renamed(value: Any) -> Any:
+def _upgraded_states(value: Any) -> Any:
     """A tree whose mailboxes and models have the state that they have in format 2; they are told by their keys."""
     if isinstance(value, list):
-        return [_renamed(inner) for inner in value]
+        return [_upgraded_states(inner) for inner in value]
     if not isinstance(value, dict):
         return value
-    state = {key: _renamed(inner) for key, inner in value.items()}
+    state = {key: _upgraded_states(inner) for key, inner in value.items()}
     if state.keys() == {"counts", "read_up_to", "letters"}:
         state["received"] = state.pop("letters")
     elif state.keys() == {"table", "steps"}:
         state["mean"] = state.pop("table")
     elif state.keys() == {"shares", "means", "covariances", "learned", "steps"}:
-        return {"mean": _moments(state) if state["learned"] else None, "steps": state["steps"]}
+        return {"mean": _gaussian_mean(state) if state["learned"] else None, "steps": state["steps"]}
     return state
 
 
-def _moments(member: Mapping[str, Any]) -> NDArray[np.float64]:
+def _gaussian_mean(member: Mapping[str, Any]) -> NDArray[np.float64]:
     """The mean parameters of a `ConditionalGaussian`: p(c), p(c) m_c, and E x xᵀ, or E 1{c = k} x xᵀ of each class."""
     shares, means, covariances = (np.asarray(member[key]) for key in ("shares", "means", "covariances"))
     second = np.einsum("c,ca,cb->cab", shares, means, means)

@@ -1,4 +1,8 @@
-"""What players generate, as sheets of pictures and words and as the story of a run."""
+"""What players generate, as a run keeps it: sheets of images, the pictures of its story, and texts.
+
+A sheet shows single draws at each measurement. A picture of the story shows the classes of each player, at some thirty
+moments. Both are stored as a `Sheet`, each kind in a folder of its own.
+"""
 
 import io
 import json
@@ -22,26 +26,14 @@ from ..evaluation.outcome import CAN_GENERATE, Outcome
 from ..storage.paths import RunPath, listing, run_path, write_whole
 from .records import evenly_spaced
 
-_FOLDER = "sheets"
-"""The folder of sheets in a run directory."""
+_SHEETS, _STORY = "sheets", "story"
+"""Folders in a run directory."""
 
 _PLAYERS_KEY = "players"
 """Key of the PNG text chunk that lists the players."""
 
 _MOST_SHEETS = 60
 """Sheets that are read of a run."""
-
-_WIDTH = 720
-"""Pixels up to which small pictures are enlarged."""
-
-_MOST_PLAYERS = 20
-_PER_LINE = 10
-_FEW_LINES = 6
-"""Lines of a sheet that few players fill up."""
-
-_COLOURS = 3
-_WORDS = 12
-_TEXTS = 4
 
 
 @dataclass(frozen=True)
@@ -59,25 +51,40 @@ class Sheet:
     png: bytes
 
 
-def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> Sheet | None:
-    """A line or more of draws of each player, as many of each class as fit; None if no player generates images.
+def write_sheet(sheet: Sheet, run: RunPath, kind: str = _SHEETS) -> RunPath:
+    """Writes a sheet to `RUN/KIND/TIME.png`, in place of one of the same time, and returns the file."""
+    folder = run / kind
+    folder.mkdir(parents=True, exist_ok=True)
+    file = folder / f"{sheet.time:014.4f}.png"
+    write_whole(file, sheet.png)
+    return file
+
+
+def read_sheets(run: RunPath | str, kind: str = _SHEETS) -> list[Sheet]:
+    """The sheets of a run by time, at most 60 evenly spaced ones, the first and the last among them.
 
     Arguments:
-        time: moves per player.
-        samples: what each generated, in the order of the graph.
-        examiner: tells classes apart, so that lines are ordered by them.
+        run: the directory.
+        kind: the folder in it.
     """
-    plan = plan_sheet(samples, examiner)
-    if plan is None:
-        return None
-    pixels = plan.pixels(samples, examiner)
-    shown = np.where(np.isnan(pixels), 1.0 if pixels.ndim == 3 else 0.0, pixels).clip(0, 1)
-    if pixels.ndim == 2:
-        shown = 1.0 - shown
-    return sheet_of(time, plan.players, (shown * 255).round().astype(np.uint8), enlarge=_WIDTH)
+    from PIL import Image
+
+    files = [file for file in listing(run_path(run) / kind) if file.suffix == ".png"]
+    files.sort(key=lambda file: float(file.stem))
+    sheets = []
+    for file in (files[k] for k in evenly_spaced(len(files), _MOST_SHEETS).tolist()):
+        png = file.read_bytes()
+        names = json.loads(Image.open(io.BytesIO(png)).info[_PLAYERS_KEY])
+        sheets.append(Sheet(float(file.stem), tuple(names), png))
+    return sheets
 
 
-def sheet_of(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8], *, enlarge: int = 0) -> Sheet:
+def read_story(run: RunPath | str) -> list[Sheet]:
+    """The pictures of a story by time. In each the players stand below each other, all as high."""
+    return read_sheets(run, _STORY)
+
+
+def _encode_sheet(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8], *, enlarge: int = 0) -> Sheet:
     """Encodes pixels as a sheet.
 
     Arguments:
@@ -99,32 +106,32 @@ def sheet_of(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8]
     return Sheet(time, names, buffer.getvalue())
 
 
-def write_sheet(sheet: Sheet, run: RunPath, kind: str = _FOLDER) -> RunPath:
-    """Writes a sheet to `RUN/KIND/TIME.png`, in place of one of the same time, and returns the file."""
-    folder = run / kind
-    folder.mkdir(parents=True, exist_ok=True)
-    file = folder / f"{sheet.time:014.4f}.png"
-    write_whole(file, sheet.png)
-    return file
+# --- sheets of images ------------------------------------------------------------------------------------------------
+
+_WIDTH = 720
+"""Pixels up to which small pictures are enlarged."""
+
+_MOST_PLAYERS = 20
+_PER_LINE = 10
+_FEW_LINES = 6
+"""Lines of a sheet that few players fill up."""
 
 
-def read_sheets(run: RunPath | str, kind: str = _FOLDER) -> list[Sheet]:
-    """The sheets of a run by time, at most 60 evenly spaced ones, the first and the last among them.
+def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> Sheet | None:
+    """A line or more of draws of each player, as many of each class as fit; None if no player generates images.
 
     Arguments:
-        run: the directory.
-        kind: the folder in it.
+        time: moves per player.
+        samples: what each generated, in the order of the graph.
+        examiner: tells classes apart, so that lines are ordered by them.
     """
-    from PIL import Image
-
-    files = [file for file in listing(run_path(run) / kind) if file.suffix == ".png"]
-    files.sort(key=lambda file: float(file.stem))
-    sheets = []
-    for file in (files[k] for k in evenly_spaced(len(files), _MOST_SHEETS).tolist()):
-        png = file.read_bytes()
-        names = json.loads(Image.open(io.BytesIO(png)).info[_PLAYERS_KEY])
-        sheets.append(Sheet(float(file.stem), tuple(names), png))
-    return sheets
+    plan = plan_sheet(samples, examiner)
+    if plan is None:
+        return None
+    pixels = plan.pixels(samples, examiner)
+    brightness = pixels if pixels.ndim == 3 else 1.0 - pixels
+    shown = np.nan_to_num(brightness, nan=1.0).clip(0, 1)  # white between the images
+    return _encode_sheet(time, plan.players, (shown * 255).round().astype(np.uint8), enlarge=_WIDTH)
 
 
 @dataclass(frozen=True, eq=False)
@@ -203,7 +210,7 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
 def image_variable(batch: Batch | None) -> str | None:
     """The last variable that is a picture: (rows, columns), or three colours (3, rows, columns)."""
     numeric = [] if batch is None else [v for v in batch.space if v.kind in ("binary", "real")]
-    images = [v.name for v in numeric if len(v.shape) == 2 or (len(v.shape) == 3 and v.shape[0] == _COLOURS)]
+    images = [v.name for v in numeric if len(v.shape) == 2 or (len(v.shape) == 3 and v.shape[0] == 3)]
     return images[-1] if images else None
 
 
@@ -224,6 +231,139 @@ def _tiles(batch: Batch, image: str) -> NDArray[np.float64]:
         values = values.transpose(0, 2, 3, 1)
     margins = ((0, 0), (0, 2), (0, 2)) + ((0, 0),) * (values.ndim - 3)
     return np.pad(values, margins, constant_values=np.nan)
+
+
+# --- the story -------------------------------------------------------------------------------------------------------
+
+_MOST_IN_STORY, _MOST_CLASSES = 60, 30
+"""Players and classes up to which single ones can be told apart."""
+
+_PICTURES = 30
+"""Moments that are kept, about."""
+
+_ROWS = 300
+"""Rows that are drawn from the mean parameters of a player."""
+
+_LARGEST = 28
+"""Pixels of the side of an image, at most."""
+
+_COARSE = 12
+"""Pixels of the side up to which single images cannot be recognised, so that their mean is drawn."""
+
+_RING, _HOLE = 128, 52
+"""Pixels of a ring of class shares, and of the hole in it."""
+
+Pixels = NDArray[np.uint8]
+
+
+class Story:
+    """Draws what players generate while a run goes on, and keeps some thirty pictures of it, more of its beginning.
+
+    A player that generates images has a place for the image of each class, which it fills as it learns to generate that
+    class. Where there are no images a ring shows the share of each class. Only what may be published is drawn.
+
+    Arguments:
+        examiner: tells the classes of what is generated.
+        moves: length of the run, in moves per player.
+        run: its directory.
+    """
+
+    def __init__(self, game: Game | FleetGame, examiner: Examiner | None, moves: float, run: RunPath) -> None:
+        self._run, self._moves, self._last = run, moves, -math.inf
+        self._growth = max(moves, 2.0) ** (1 / _PICTURES)
+        self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_IN_STORY else None
+        self._examiner = examiner or (None if self._game is None else Examiner(self._game))
+
+    def add(self, observed: Observation) -> None:
+        """Keeps a picture of this moment, if it is time for one and what players generate can be drawn.
+
+        After an error no more pictures are drawn.
+        """
+        due = max(self._last * self._growth, self._last + 0.5)
+        if self._game is None or self._examiner is None or observed.time < min(due, self._moves):
+            return
+        game, self._game = self._game, None  # restored below, unless drawing raises
+        samples = observed.samples or _from_means(game, observed)
+        cells = [_player_picture(batch, self._examiner) for batch in samples.values()]
+        if shapes := [cell.shape for cell in cells if cell is not None]:
+            canvas = np.full((len(cells), *np.max(shapes, axis=0)), 255, np.uint8)  # [players, height, width, 3]
+            for k, cell in enumerate(cells):
+                if cell is not None:
+                    canvas[k, : cell.shape[0], : cell.shape[1]] = cell
+            write_sheet(_encode_sheet(observed.time, tuple(samples), np.concatenate(canvas)), self._run, _STORY)
+        self._game, self._last = game, observed.time
+
+
+def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | None]:
+    """Rows of exponential families, sampled from their recorded mean parameters without asking the players."""
+    rng = np.random.default_rng(round(1000 * observed.time))
+    samples: dict[Hashable, Batch | None] = dict.fromkeys(game.players)
+    for player, view in zip(game.players, observed.players, strict=True):
+        family, mean = game.specs[player].family, view.mean
+        if family is not None and mean is not None and mean.shape == (family.size,) and np.isfinite(mean).all():
+            samples[player] = family.sample(mean, _ROWS, rng)
+    return samples
+
+
+def _player_picture(batch: Batch | None, examiner: Examiner) -> Pixels | None:
+    """The picture of a player; None where nothing tells the class of what it publishes."""
+    space = None if batch is None else batch.space.publishable()
+    if batch is None or space is None:
+        return None
+    batch = batch.restrict(space)
+    shares, image = examiner.shares(batch), image_variable(batch)
+    if shares is None or not 1 < len(shares) <= _MOST_CLASSES:
+        return None
+    if image is None:
+        return _ring(shares)
+    classes = examiner.classes(batch)
+    return None if classes is None else _class_grid(batch[image], np.asarray(classes), shares)
+
+
+def _class_grid(images: NDArray[np.generic], classes: NDArray[np.int64], shares: NDArray[np.float64]) -> Pixels:
+    """A place for each class: an image of it, the stronger the larger its share; empty if it is hardly generated.
+
+    Of tiny images it is the mean of all that are generated of the class.
+    """
+    pixels = images.astype(np.float64).clip(0, 1)
+    pixels = 1 - np.stack([pixels] * 3, axis=-1) if pixels.ndim == 3 else pixels.transpose(0, 2, 3, 1)
+    thin = -(-max(pixels.shape[1:3]) // _LARGEST)
+    pixels = pixels[:, ::thin, ::thin]
+    height, width, count = pixels.shape[1] + 1, pixels.shape[2] + 1, len(shares)
+    lines = max(1, round(math.sqrt(count / 2)))
+    across = -(-count // lines)
+    shown = np.ones((lines * height, across * width, 3))
+    for k in np.flatnonzero(shares >= CAN_GENERATE):
+        of_class = np.flatnonzero(classes == k)
+        if len(of_class):
+            drawn = pixels[of_class].mean(axis=0) if max(height, width) <= _COARSE else pixels[of_class[0]]
+            top, left = k // across * height, k % across * width
+            strength = min(1.0, math.sqrt(count * shares[k]))
+            shown[top : top + height - 1, left : left + width - 1] = 1 - strength * (1 - drawn)
+    return (255 * shown).round().astype(np.uint8)
+
+
+def _ring(shares: NDArray[np.float64]) -> Pixels:
+    """The share of each class as a part of a ring."""
+    from PIL import Image, ImageDraw  # few runs need it, and matplotlib, by which figures are drawn
+
+    from ..evaluation.pictures import COLOURS
+
+    image = Image.new("RGB", (_RING, _RING), "white")
+    draw, turn = ImageDraw.Draw(image), -90.0
+    for k, share in enumerate(shares / shares.sum()):
+        if share > 0:
+            draw.pieslice((1, 1, _RING - 2, _RING - 2), turn, turn + 360 * share, COLOURS[k % len(COLOURS)], "white")
+        turn += 360 * share
+    edge = (_RING - _HOLE) / 2
+    draw.ellipse((edge, edge, _RING - edge, _RING - edge), "white")
+    return np.asarray(image)
+
+
+# --- texts -----------------------------------------------------------------------------------------------------------
+
+_WORDS, _TEXTS = 12, 4
+"""Words, or texts, that are kept of a player at one moment."""
 
 
 def written(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> dict[str, list[str]]:
@@ -282,136 +422,3 @@ def _texts(batch: Batch | None, examiner: Examiner | None) -> list[str]:
 
 def _text_variable(batch: Batch | None) -> Variable | None:
     return None if batch is None else next(filter(is_text, batch.space), None)
-
-
-_STORY = "story"
-"""Where a run directory holds its pictures."""
-
-_MOST_IN_STORY, _MOST_CLASSES = 60, 30
-"""Players and classes up to which single ones can be told apart."""
-
-_PICTURES = 30
-"""Moments that are kept, about."""
-
-_ROWS = 300
-"""Rows that are drawn from the mean parameters of a player."""
-
-_LARGEST = 28
-"""Pixels of the side of an image, at most."""
-
-_COARSE = 12
-"""Pixels of the side up to which single images cannot be recognised, so that their mean is drawn."""
-
-_RING, _HOLE = 128, 52
-"""Pixels of a ring of class shares, and of the hole in it."""
-
-Pixels = NDArray[np.uint8]
-
-
-class Story:
-    """Draws what players generate while a run goes on, and keeps some thirty pictures of it, more of its beginning.
-
-    A player that generates images has a place for the image of each class, which it fills as it learns to generate that
-    class. Where there are no images a ring shows the share of each class. Only what may be published is drawn.
-
-    Arguments:
-        examiner: tells the classes of what is generated.
-        moves: length of the run, in moves per player.
-        run: its directory.
-    """
-
-    def __init__(self, game: Game | FleetGame, examiner: Examiner | None, moves: float, run: RunPath) -> None:
-        self._run, self._moves, self._last = run, moves, -math.inf
-        self._growth = max(moves, 2.0) ** (1 / _PICTURES)
-        self._game = game if isinstance(game, Game) and len(game.players) <= _MOST_IN_STORY else None
-        self._examiner = examiner or (None if self._game is None else Examiner(self._game))
-
-    def add(self, observed: Observation) -> None:
-        """Keeps a picture of this moment, if it is time for one and what players generate can be drawn.
-
-        After an error no more pictures are drawn.
-        """
-        due = max(self._last * self._growth, self._last + 0.5)
-        if self._game is None or self._examiner is None or observed.time < min(due, self._moves):
-            return
-        game, self._game = self._game, None  # restored below, unless drawing raises
-        samples = observed.samples or _from_means(game, observed)
-        cells = [_cell(batch, self._examiner) for batch in samples.values()]
-        if shapes := [cell.shape for cell in cells if cell is not None]:
-            canvas = np.full((len(cells), *np.max(shapes, axis=0)), 255, np.uint8)  # [players, height, width, 3]
-            for k, cell in enumerate(cells):
-                if cell is not None:
-                    canvas[k, : cell.shape[0], : cell.shape[1]] = cell
-            write_sheet(sheet_of(observed.time, tuple(samples), np.concatenate(canvas)), self._run, _STORY)
-        self._game, self._last = game, observed.time
-
-
-def read_story(run: RunPath | str) -> list[Sheet]:
-    """The pictures of a story by time. In each the players stand below each other, all as high."""
-    return read_sheets(run, _STORY)
-
-
-def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | None]:
-    """Rows of exponential families, sampled from their recorded mean parameters without asking the players."""
-    rng = np.random.default_rng(round(1000 * observed.time))
-    samples: dict[Hashable, Batch | None] = dict.fromkeys(game.players)
-    for player, view in zip(game.players, observed.players, strict=True):
-        family, mean = game.specs[player].family, view.mean
-        if family is not None and mean is not None and mean.shape == (family.size,) and np.isfinite(mean).all():
-            samples[player] = family.sample(mean, _ROWS, rng)
-    return samples
-
-
-def _cell(batch: Batch | None, examiner: Examiner) -> Pixels | None:
-    """The picture of a player; None where nothing tells the class of what it publishes."""
-    space = None if batch is None else batch.space.publishable()
-    if batch is None or space is None:
-        return None
-    batch = batch.restrict(space)
-    shares, image = examiner.shares(batch), image_variable(batch)
-    if shares is None or not 1 < len(shares) <= _MOST_CLASSES:
-        return None
-    if image is None:
-        return _ring(shares)
-    classes = examiner.classes(batch)
-    return None if classes is None else _class_grid(batch[image], np.asarray(classes), shares)
-
-
-def _class_grid(images: NDArray[np.generic], classes: NDArray[np.int64], shares: NDArray[np.float64]) -> Pixels:
-    """A place for each class: an image of it, the stronger the larger its share; empty if it is hardly generated.
-
-    Of tiny images it is the mean of all that are generated of the class.
-    """
-    pixels = images.astype(np.float64).clip(0, 1)
-    pixels = 1 - np.stack([pixels] * 3, axis=-1) if pixels.ndim == 3 else pixels.transpose(0, 2, 3, 1)
-    thin = -(-max(pixels.shape[1:3]) // _LARGEST)
-    pixels = pixels[:, ::thin, ::thin]
-    height, width, count = pixels.shape[1] + 1, pixels.shape[2] + 1, len(shares)
-    lines = max(1, round(math.sqrt(count / 2)))
-    across = -(-count // lines)
-    shown = np.ones((lines * height, across * width, 3))
-    for k in np.flatnonzero(shares >= CAN_GENERATE):
-        of_class = np.flatnonzero(classes == k)
-        if len(of_class):
-            drawn = pixels[of_class].mean(axis=0) if max(height, width) <= _COARSE else pixels[of_class[0]]
-            top, left = k // across * height, k % across * width
-            strength = min(1.0, math.sqrt(count * shares[k]))
-            shown[top : top + height - 1, left : left + width - 1] = 1 - strength * (1 - drawn)
-    return (255 * shown).round().astype(np.uint8)
-
-
-def _ring(shares: NDArray[np.float64]) -> Pixels:
-    """The share of each class as a part of a ring."""
-    from PIL import Image, ImageDraw  # few runs need it, and matplotlib, by which figures are drawn
-
-    from ..evaluation.pictures import COLOURS
-
-    image = Image.new("RGB", (_RING, _RING), "white")
-    draw, turn = ImageDraw.Draw(image), -90.0
-    for k, share in enumerate(shares / shares.sum()):
-        if share > 0:
-            draw.pieslice((1, 1, _RING - 2, _RING - 2), turn, turn + 360 * share, COLOURS[k % len(COLOURS)], "white")
-        turn += 360 * share
-    edge = (_RING - _HOLE) / 2
-    draw.ellipse((edge, edge, _RING - edge, _RING - edge), "white")
-    return np.asarray(image)

@@ -26,8 +26,6 @@ from ..experiments.experiment import Experiment, ExperimentError, ObserveSection
 from ..playing import Step
 from ..storage.paths import RunPath, flat, is_local, without_credentials
 
-_PACKAGES = {"tensorboard": "tensorboardX", "mlflow": "mlflow", "wandb": "wandb"}
-
 
 class MissingExtraError(ValueError):
     """An observer was asked for whose package is not installed.
@@ -101,7 +99,7 @@ def require_observers(section: ObserveSection, directory: RunPath | None = None)
         MissingExtraError: the package of an observer that is asked for is not installed.
         ExperimentError: the directory is on another storage; their packages write to local files.
     """
-    for name, package in _PACKAGES.items():
+    for name, (package, _) in _TRACKERS.items():
         if not getattr(section, name).enabled:
             continue
         if find_spec(package) is None:
@@ -137,18 +135,18 @@ def open_observers(
     require_observers(plan.observe, directory)
     if not isinstance(directory, Path):
         return Observers(more)
-    kinds: dict[str, type[TensorBoardObserver | MlflowObserver | WandbObserver]] = {
-        "tensorboard": TensorBoardObserver,
-        "mlflow": MlflowObserver,
-        "wandb": WandbObserver,
-    }
     observers: list[Observer] = []
-    for kind in (kind for name, kind in kinds.items() if getattr(plan.observe, name).enabled):
+    for name, (_, kind) in _TRACKERS.items():
+        if not getattr(plan.observe, name).enabled:
+            continue
         try:
             observers.append(kind(plan, directory, players))
         except (Exception, SystemExit) as error:
             _warn(kind.__name__, error)
     return Observers([*observers, *more])
+
+
+# --- the figures that are tracked ------------------------------------------------------------------------------------
 
 
 def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str, float]:
@@ -228,6 +226,9 @@ def _safe_names(names: Iterable[str]) -> list[str]:
         short if short == name or many[short] == 1 else f"{short}-{hashlib.sha256(name.encode()).hexdigest()[:8]}"
         for name, short in zip(names, plain, strict=True)
     ]
+
+
+# --- TensorBoard, MLflow, and Weights & Biases -----------------------------------------------------------------------
 
 
 @final
@@ -403,6 +404,16 @@ class WandbObserver:
         self._run.finish(exit_code=1 if outcome is None else 0)
 
 
+_TRACKERS: dict[str, tuple[str, Callable[[Experiment, Path, Sequence[Hashable]], Observer]]] = {
+    "tensorboard": ("tensorboardX", TensorBoardObserver),
+    "mlflow": ("mlflow", MlflowObserver),
+    "wandb": ("wandb", WandbObserver),
+}
+"""Key of the section `observe` → the package that it needs, and its observer."""
+
+
+# --- Ray's metrics ---------------------------------------------------------------------------------------------------
+
 _GAUGES = {
     "nashgossip_regret_nats": "What a player gains by its best response, in nats.",
     "nashgossip_utility_nats": "A player's utility up to the mean of its base measure, in nats.",
@@ -423,8 +434,8 @@ _GAUGES = {
     "nashgossip_run_bytes": "Bytes of the values of all messages.",
 }
 
-
 _EVERY_S = 2.0
+"""Least seconds between two updates of the gauges."""
 
 
 @final

@@ -33,7 +33,7 @@ class CheckpointError(ValueError):
     """
 
 
-def _log(error: CheckpointError) -> None:
+def _warn_of(error: CheckpointError) -> None:
     logging.getLogger(__name__).warning("%s", error)
 
 
@@ -89,7 +89,7 @@ class CheckpointStore:
         """
         if number < 0:
             raise ValueError(f"number is {number}, expected a number from 0")
-        data = _packed(tree)
+        data = _encode_tree(tree)
         self.folder.mkdir(parents=True, exist_ok=True)
         write_whole(self._file(number), data)
         numbers = self.numbers()
@@ -107,7 +107,7 @@ class CheckpointStore:
         Raises:
             TypeError, OSError: as `save`.
         """
-        write_whole(self._file(number), _packed(tree))
+        write_whole(self._file(number), _encode_tree(tree))
 
     def load(self, number: int) -> Any:
         """The tree of a checkpoint. Nothing in it can be executed, and it cannot grow beyond what is in the file.
@@ -121,13 +121,13 @@ class CheckpointStore:
             tensors = load(file.read_bytes())
             stored = tensors.pop(_FORMAT, None)  # earlier versions wrote none
             require_readable(file, None if stored is None else int(stored.item()))
-            return _unpacked(tensors)
+            return _decode_tree(tensors)
         except NewerVersionError:
             raise
         except Exception as error:  # whatever damaged bytes lead to
             raise CheckpointError(f"checkpoint {file} cannot be read: {error or type(error).__name__}") from None
 
-    def latest(self, on_damaged: Callable[[CheckpointError], None] = _log) -> tuple[int, Any] | None:
+    def latest(self, on_damaged: Callable[[CheckpointError], None] = _warn_of) -> tuple[int, Any] | None:
         """The number and the tree of the newest checkpoint that can be read; None where none was ever saved.
 
         Arguments:
@@ -172,7 +172,7 @@ def stores_in(folder: RunPath) -> list[CheckpointStore]:
     return [CheckpointStore(path.parent, path.name) for path in folders]
 
 
-def _packed(tree: Any) -> bytes:
+def _encode_tree(tree: Any) -> bytes:
     arrays: _Arrays = {}
     text = json.dumps(_flatten(tree, arrays)).encode()
     tensors = {name: np.concatenate([a.reshape(-1) for a in group]) for name, group in arrays.items()}
@@ -208,7 +208,7 @@ def _flatten(value: Any, arrays: _Arrays) -> Any:
     raise TypeError(f"a checkpoint cannot hold {type(value).__name__}; give arrays, numbers, strings, booleans or None")
 
 
-def _unpacked(tensors: dict[str, NDArray[Any]]) -> Any:
+def _decode_tree(tensors: dict[str, NDArray[Any]]) -> Any:
     checksum = tensors.pop(_SUM, None)  # checkpoints of earlier versions have none
     if checksum is not None and not np.array_equal(checksum, _checksum(tensors)):
         raise ValueError("its checksum is another one than that of its values")

@@ -18,8 +18,10 @@ from upath import UPath
 
 from .paths import DRAFT, RunPath, StorageError, listing, reaching, write_whole
 
+# --- notes in about.json ---------------------------------------------------------------------------------------------
+
 FORMAT = 3
-"""What this version writes. `runs.upgrade` brings runs of earlier formats up to it.
+"""What this version writes. `runs.checkpointing.upgrade_run` brings runs of earlier formats up to it.
 
 1: records in numbered parts (`run-00000.parquet`, …), measurements as `looks`. 2: a file for each table, and `moves`.
 3: the number itself, in `about.json`, `audit.json` and checkpoints.
@@ -94,7 +96,9 @@ def _write_note(folder: RunPath, key: str, value: int) -> None:
     write_whole(file, (json.dumps({**about, key: value}, indent=2) + "\n").encode())
 
 
-_NAME = ".lock"
+# --- one writer ------------------------------------------------------------------------------------------------------
+
+_LOCK = ".lock"
 
 _RENEWED_S = 10.0
 """Between two renewals of a lock on storage without locks."""
@@ -126,12 +130,12 @@ def only_writer(folder: RunPath) -> Iterator[None]:
             cannot be written to.
     """
     if not isinstance(folder, Path):
-        with _leased(folder / _NAME):
+        with _leased(folder / _LOCK):
             yield
         return
     _require_inside(folder)
     try:
-        lock = FileLock(folder / _NAME, timeout=0, thread_local=False).acquire()
+        lock = FileLock(folder / _LOCK, timeout=0, thread_local=False).acquire()
     except Timeout:
         raise _busy(folder) from None
     with lock:
@@ -140,7 +144,7 @@ def only_writer(folder: RunPath) -> Iterator[None]:
 
 def is_vacant(folder: RunPath) -> bool:
     """Whether a directory is free for a new run or study: there is none, or it holds only what a killed one left."""
-    return all(file.name == _NAME or file.suffix == DRAFT for file in listing(folder))
+    return all(file.name == _LOCK or file.suffix == DRAFT for file in listing(folder))
 
 
 def _busy(folder: RunPath) -> BusyError:
@@ -169,7 +173,7 @@ def _leased(lock: UPath) -> Iterator[None]:
         storage.pipe_file(lock.path, f"{token} {time.time()}".encode(), **options)
 
     def taken_by_another() -> bool:
-        return token.encode() not in (_read(lock) or token.encode())
+        return token.encode() not in (_lease(lock) or token.encode())
 
     def keep_renewing() -> None:
         while not ended.wait(_RENEWED_S):
@@ -204,21 +208,24 @@ def _leased(lock: UPath) -> Iterator[None]:
 
 def _is_renewed(lock: UPath) -> bool:
     """Whether a process still renews a lock. Waits up to half a minute for a renewal."""
-    content, until = _read(lock), time.monotonic() + _SILENT_S
+    content, until = _lease(lock), time.monotonic() + _SILENT_S
     while time.monotonic() < until:
         time.sleep(_RENEWED_S / 10)
-        if _read(lock) != content:
+        if _lease(lock) != content:
             return True
     return False
 
 
-def _read(lock: UPath) -> bytes | None:
+def _lease(lock: UPath) -> bytes | None:
+    """The token of the holder of a lock and the time of its last renewal; None if there is no lock."""
     lock.fs.invalidate_cache()
     try:
         return lock.read_bytes()
     except FileNotFoundError:
         return None
 
+
+# --- the local copy of a directory at a URL --------------------------------------------------------------------------
 
 _ATTEMPTS = 10
 """Times that a folder is copied which changes meanwhile."""
@@ -252,13 +259,11 @@ class Mirror:
             StorageError: the storage cannot be read.
         """
         with reaching(self._url, "read"):
-            for attempt in range(_ATTEMPTS):
-                try:
+            for _ in range(_ATTEMPTS - 1):
+                with contextlib.suppress(FileNotFoundError):  # a file was replaced at this moment
                     self._fetch()
-                    break
-                except FileNotFoundError:  # it was replaced at this moment
-                    if attempt == _ATTEMPTS - 1:
-                        raise
+                    return
+            self._fetch()
 
     def _fetch(self) -> None:
         self._storage.invalidate_cache()
@@ -270,7 +275,7 @@ class Mirror:
             self._remote.pop(name, None)
         # the table `run` comes before that of the players, whose rows a run writes first
         for name in sorted(remote, reverse=True):
-            if remote[name] != self._remote.get(name) and Path(name).name != ".lock":
+            if remote[name] != self._remote.get(name) and Path(name).name != _LOCK:
                 file = self.folder / name
                 file.parent.mkdir(parents=True, exist_ok=True)
                 self._storage.get_file(f"{self._root}/{name}", str(file))

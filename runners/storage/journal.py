@@ -68,11 +68,11 @@ class Journal:
         now = datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         head = {"time": now, "level": level, "event": event, "player": None if player is None else str(player)}
         try:
-            line = _json(head | fields)
+            line = _json_line(head | fields)
         except (TypeError, ValueError):  # keys that are no text, or a value that holds itself
-            line = _json(head | {name: str(value) for name, value in fields.items()})
+            line = _json_line(head | {name: str(value) for name, value in fields.items()})
         if len(line) > _LONGEST:
-            line = _json(head | {"cut": str(fields)[: _LONGEST // 10]})
+            line = _json_line(head | {"cut": str(fields)[: _LONGEST // 10]})
         with _LOCK:
             self._append(line.encode() + b"\n")
 
@@ -85,7 +85,7 @@ class Journal:
     def _append(self, line: bytes) -> None:
         self.path.parent.mkdir(parents=True, exist_ok=True)
         if not isinstance(self.path, Path):
-            before = b"".join(line.rstrip() + b"\n" for line in _read(self.path).splitlines())
+            before = b"".join(line.rstrip() + b"\n" for line in _content(self.path).splitlines())
             if len(before) + len(line) > self.largest:
                 write_whole(_older(self.path), before)
                 before = b""
@@ -113,8 +113,8 @@ def read_journal(path: RunPath | str) -> Iterator[dict[str, Any]]:
     """
     where = run_path(path)
     listing(where.parent)  # clears the cache of other storage
-    newest = _read(where)  # read first, because it can become the older file meanwhile
-    older = _read(_older(where))
+    newest = _content(where)  # read first, because it can become the older file meanwhile
+    older = _content(_older(where))
     for line in (newest if older == newest else older + newest).splitlines(keepends=True):
         try:
             if line.endswith(b"\n"):
@@ -127,18 +127,18 @@ def _older(path: RunPath) -> RunPath:
     return path.with_name(path.name + ".1")
 
 
-def _read(path: RunPath) -> bytes:
+def _content(path: RunPath) -> bytes:
     try:
         return path.read_bytes()
     except FileNotFoundError:
         return b""
 
 
-def _json(entry: dict[str, Any]) -> str:
+def _json_line(entry: dict[str, Any]) -> str:
     """An event as one JSON object in ASCII, in which newlines are escaped."""
-    plain = without_credentials(json.loads(json.dumps(entry, default=_plain)))
+    plain = without_credentials(json.loads(json.dumps(entry, default=_serialisable)))
     return json.dumps(finite(plain), allow_nan=False)
 
 
-def _plain(value: Any) -> Any:
+def _serialisable(value: Any) -> Any:
     return value.tolist() if isinstance(value, np.generic | np.ndarray) else str(value)

@@ -18,106 +18,7 @@ from urllib.parse import unquote, urlsplit
 from fsspec import get_filesystem_class
 from upath import UPath
 
-_LARGEST_TEXT = 1 << 26
-
-
-def flat(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """A tree of dictionaries as one, by dotted names.
-
-    >>> flat({"play": {"moves": 10}, "seed": 1})
-    {'play.moves': 10, 'seed': 1}
-    """
-    leaves: dict[str, Any] = {}
-    for name, value in tree.items():
-        leaves |= flat(value, f"{prefix}{name}.") if isinstance(value, Mapping) else {f"{prefix}{name}": value}
-    return leaves
-
-
-def finite(value: Any) -> Any:
-    """The same tree of dictionaries and lists, with None for numbers that are not finite.
-
-    >>> finite({"a": [1.5, float("inf")]})
-    {'a': [1.5, None]}
-    """
-    if isinstance(value, dict):
-        return {key: finite(inner) for key, inner in value.items()}
-    if isinstance(value, list):
-        return [finite(inner) for inner in value]
-    return None if isinstance(value, float) and not math.isfinite(value) else value
-
-
-_LOGIN = re.compile(
-    r"""://(?:[^\s/@:"'<>]{0,200}:(?!\d{1,5}[/?#])(?:[^\s/"'<>]{0,1000}|[^\s@"'<>]{0,1000})@"""
-    r"""|(?:(?<=http://)|(?<=https://))[^\s/@"'<>]{1,1000}@)""",
-    re.IGNORECASE,
-)
-"""User and password in a URL. A password may hold `/`, as in the URL of a database; a port is none.
-
-A user alone stays, since it can name a container (`abfs://container@account`); before a web server it can be a token.
-"""
-
-_KEY = re.compile(
-    r"""((?:[?&]|&amp;|\\u0026)(?:[\w.-]*(?:token|secret|password|passwd|pwd|signature|credential)|"""
-    r"""(?:[\w.-]*[_-])?(?:api)?(?:sig|key|auth))=)[^&#\s"'<>\\]+""",
-    re.IGNORECASE,
-)
-"""What signs a URL, such as `?token=…` or `&sig=…`."""
-
-
-def without_credentials(value: Any) -> Any:
-    """The same text, or tree of dictionaries, lists and tuples, without the passwords and tokens of its URLs.
-
-    Whatever is written or shown goes through here; what is opened does not.
-
-    >>> without_credentials(["s3://me:secret@bucket/run", "https://host/data.npz?v=2&sig=abc"])
-    ['s3://bucket/run', 'https://host/data.npz?v=2&sig=***']
-    """
-    if isinstance(value, str):
-        return _KEY.sub(r"\1***", _LOGIN.sub("://", value)) if "://" in value else value
-    if isinstance(value, dict):
-        return {key: without_credentials(inner) for key, inner in value.items()}
-    if isinstance(value, list | tuple):
-        return type(value)(map(without_credentials, value))
-    return value
-
-
-_ALLOWED, _BYTES = "-_.", 80
-"""Signs that names of files may hold, and their length."""
-
-_LONGEST, _LONGEST_PATH = 255, 4000
-"""Bytes of a name, and of a path, that file systems take."""
-
-
-def readable(name: str) -> str:
-    """A text reduced to what is safe in a file name: letters, digits, `-`, `_`, and dots inside.
-
-    At most 80 bytes of UTF-8, and maybe nothing.
-
-    >>> readable("a b/c"), readable("..")
-    ('a_b_c', '')
-    """
-    plain = unicodedata.normalize("NFC", name)
-    kept = "".join(c if c.isalnum() or c in _ALLOWED else "_" for c in plain).strip(_ALLOWED)
-    return kept.encode()[:_BYTES].decode(errors="ignore").rstrip(_ALLOWED)
-
-
-def require_file_name(name: str) -> str:
-    """The name again, if it names an entry of a folder and nothing else.
-
-    Raises:
-        ValueError: it is empty, hidden, too long, or leads elsewhere.
-    """
-    try:
-        long = len(name.encode()) > _LONGEST
-    except UnicodeEncodeError:
-        long = True
-    if not name or long or name.startswith(".") or any(c in "/\\" or not c.isprintable() for c in name):
-        raise ValueError(
-            f"{name!r:.80} is no file name, expected 1 to {_LONGEST} bytes without separators, control characters or a "
-            "dot at the front; choose another name"
-        )
-    return name
-
+# --- paths -----------------------------------------------------------------------------------------------------------
 
 RunPath: TypeAlias = Path | UPath
 """A plain local path, or a path on another storage: both join by `/`, and read and write alike."""
@@ -188,6 +89,34 @@ def is_local(path: RunPath) -> bool:
     return isinstance(path, Path)
 
 
+def _remote(text: str, protocol: str) -> UPath:
+    """The path of a URL, with user and password moved to the options of its storage."""
+    shown = without_credentials(text)
+    try:
+        get_filesystem_class(protocol)
+    except ValueError:
+        raise StorageError(
+            f"{shown} is on a storage {protocol!r} that is unknown here, expected a local path or a URL such as "
+            "s3://bucket/run; install the package that brings this protocol to fsspec, or mend the URL"
+        ) from None
+    except ImportError as error:
+        raise StorageError(f"{shown} is on a storage {protocol!r} whose package is not installed: {error}") from None
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", UserWarning)  # that upath knows nothing special of a protocol
+        try:
+            path = UPath(text)
+            if protocol in _WEB or "::" in text or not _LOGIN.search(str(path)):
+                return path
+            url = urlsplit(text)
+            login = {"username": unquote(url.username or ""), "password": unquote(url.password or "")}
+            return UPath(_LOGIN.sub("://", text), **login)
+        except (ValueError, TypeError) as error:
+            raise StorageError(f"{shown} is no URL of a storage {protocol!r}: {error}; mend it") from None
+
+
+# --- folders ---------------------------------------------------------------------------------------------------------
+
+
 def listing(folder: RunPath) -> list[RunPath]:
     """What is in a folder at this moment, by name; nothing where there is no such folder."""
     if isinstance(folder, UPath) and not is_local(folder):
@@ -239,6 +168,12 @@ def set_aside(source: Path, target: Path) -> None:
         source.unlink()
 
 
+# --- files that are written whole ------------------------------------------------------------------------------------
+
+DRAFT = ".draft"
+"""Suffix of a file while it is written."""
+
+
 def write_whole(path: RunPath, data: bytes) -> None:
     """Writes a file whole or not at all; its folder must exist.
 
@@ -250,10 +185,6 @@ def write_whole(path: RunPath, data: bytes) -> None:
         return
     with whole_file(path) as file:
         file.write(data)
-
-
-DRAFT = ".draft"
-"""Suffix of a file while it is written."""
 
 
 @contextmanager
@@ -273,6 +204,138 @@ def whole_file(path: Path) -> Iterator[IO[bytes]]:
         draft.unlink(missing_ok=True)
         raise
     synchronise(path.parent)
+
+
+def synchronise(folder: Path) -> None:
+    """Writes a folder to disk: from then on a loss of power takes none of its files, and undoes no renaming."""
+    handle = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(handle)
+    finally:
+        os.close(handle)
+
+
+# --- names of files --------------------------------------------------------------------------------------------------
+
+_ALLOWED, _BYTES = "-_.", 80
+"""Signs that names of files may hold, and their length."""
+
+_LONGEST, _LONGEST_PATH = 255, 4000
+"""Bytes of a name, and of a path, that file systems take."""
+
+
+def readable(name: str) -> str:
+    """A text reduced to what is safe in a file name: letters, digits, `-`, `_`, and dots inside.
+
+    At most 80 bytes of UTF-8, and maybe nothing.
+
+    >>> readable("a b/c"), readable("..")
+    ('a_b_c', '')
+    """
+    plain = unicodedata.normalize("NFC", name)
+    kept = "".join(c if c.isalnum() or c in _ALLOWED else "_" for c in plain).strip(_ALLOWED)
+    return kept.encode()[:_BYTES].decode(errors="ignore").rstrip(_ALLOWED)
+
+
+def require_file_name(name: str) -> str:
+    """The name again, if it names an entry of a folder and nothing else.
+
+    Raises:
+        ValueError: it is empty, hidden, too long, or leads elsewhere.
+    """
+    try:
+        long = len(name.encode()) > _LONGEST
+    except UnicodeEncodeError:
+        long = True
+    if not name or long or name.startswith(".") or any(c in "/\\" or not c.isprintable() for c in name):
+        raise ValueError(
+            f"{name!r:.80} is no file name, expected 1 to {_LONGEST} bytes without separators, control characters or a "
+            "dot at the front; choose another name"
+        )
+    return name
+
+
+def _require_valid(text: str) -> str:
+    """Refuses a local path that no file system accepts."""
+    try:
+        name = os.fsencode(text)
+    except UnicodeEncodeError:
+        name = b"\0"
+    if b"\0" in name or len(name) > _LONGEST_PATH or any(len(part) > _LONGEST for part in name.split(b"/")):
+        raise StorageError(
+            f"{text!r:.80} can name no file, expected names of at most {_LONGEST} bytes without NUL; mend the path"
+        )
+    return text
+
+
+# --- texts without credentials ---------------------------------------------------------------------------------------
+
+_LOGIN = re.compile(
+    r"""://(?:[^\s/@:"'<>]{0,200}:(?!\d{1,5}[/?#])(?:[^\s/"'<>]{0,1000}|[^\s@"'<>]{0,1000})@"""
+    r"""|(?:(?<=http://)|(?<=https://))[^\s/@"'<>]{1,1000}@)""",
+    re.IGNORECASE,
+)
+"""User and password in a URL. A password may hold `/`, as in the URL of a database; a port is none.
+
+A user alone stays, since it can name a container (`abfs://container@account`); before a web server it can be a token.
+"""
+
+_KEY = re.compile(
+    r"""((?:[?&]|&amp;|\\u0026)(?:[\w.-]*(?:token|secret|password|passwd|pwd|signature|credential)|"""
+    r"""(?:[\w.-]*[_-])?(?:api)?(?:sig|key|auth))=)[^&#\s"'<>\\]+""",
+    re.IGNORECASE,
+)
+"""What signs a URL, such as `?token=…` or `&sig=…`."""
+
+
+def without_credentials(value: Any) -> Any:
+    """The same text, or tree of dictionaries, lists and tuples, without the passwords and tokens of its URLs.
+
+    Whatever is written or shown goes through here; what is opened does not.
+
+    >>> without_credentials(["s3://me:secret@bucket/run", "https://host/data.npz?v=2&sig=abc"])
+    ['s3://bucket/run', 'https://host/data.npz?v=2&sig=***']
+    """
+    if isinstance(value, str):
+        return _KEY.sub(r"\1***", _LOGIN.sub("://", value)) if "://" in value else value
+    if isinstance(value, dict):
+        return {key: without_credentials(inner) for key, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return type(value)(map(without_credentials, value))
+    return value
+
+
+# --- trees of plain values -------------------------------------------------------------------------------------------
+
+
+def flat(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
+    """A tree of dictionaries as one, by dotted names.
+
+    >>> flat({"play": {"moves": 10}, "seed": 1})
+    {'play.moves': 10, 'seed': 1}
+    """
+    leaves: dict[str, Any] = {}
+    for name, value in tree.items():
+        leaves |= flat(value, f"{prefix}{name}.") if isinstance(value, Mapping) else {f"{prefix}{name}": value}
+    return leaves
+
+
+def finite(value: Any) -> Any:
+    """The same tree of dictionaries and lists, with None for numbers that are not finite.
+
+    >>> finite({"a": [1.5, float("inf")]})
+    {'a': [1.5, None]}
+    """
+    if isinstance(value, dict):
+        return {key: finite(inner) for key, inner in value.items()}
+    if isinstance(value, list):
+        return [finite(inner) for inner in value]
+    return None if isinstance(value, float) and not math.isfinite(value) else value
+
+
+# --- a user's file of times ------------------------------------------------------------------------------------------
+
+_LARGEST_TEXT = 1 << 26
 
 
 def read_times(file: Path, *columns: str) -> list[tuple[Any, ...]]:
@@ -299,50 +362,3 @@ def read_times(file: Path, *columns: str) -> list[tuple[Any, ...]]:
         except ValueError:
             raise ValueError(f"{file} has {time.strip()!r} where a time is expected") from None
     return entries
-
-
-def synchronise(folder: Path) -> None:
-    """Writes a folder to disk: from then on a loss of power takes none of its files, and undoes no renaming."""
-    handle = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
-
-
-def _require_valid(text: str) -> str:
-    """Refuses a local path that no file system accepts."""
-    try:
-        name = os.fsencode(text)
-    except UnicodeEncodeError:
-        name = b"\0"
-    if b"\0" in name or len(name) > _LONGEST_PATH or any(len(part) > _LONGEST for part in name.split(b"/")):
-        raise StorageError(
-            f"{text!r:.80} can name no file, expected names of at most {_LONGEST} bytes without NUL; mend the path"
-        )
-    return text
-
-
-def _remote(text: str, protocol: str) -> UPath:
-    """The path of a URL, with user and password moved to the options of its storage."""
-    shown = without_credentials(text)
-    try:
-        get_filesystem_class(protocol)
-    except ValueError:
-        raise StorageError(
-            f"{shown} is on a storage {protocol!r} that is unknown here, expected a local path or a URL such as "
-            "s3://bucket/run; install the package that brings this protocol to fsspec, or mend the URL"
-        ) from None
-    except ImportError as error:
-        raise StorageError(f"{shown} is on a storage {protocol!r} whose package is not installed: {error}") from None
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", UserWarning)  # that upath knows nothing special of a protocol
-        try:
-            path = UPath(text)
-            if protocol in _WEB or "::" in text or not _LOGIN.search(str(path)):
-                return path
-            url = urlsplit(text)
-            login = {"username": unquote(url.username or ""), "password": unquote(url.password or "")}
-            return UPath(_LOGIN.sub("://", text), **login)
-        except (ValueError, TypeError) as error:
-            raise StorageError(f"{shown} is no URL of a storage {protocol!r}: {error}; mend it") from None

@@ -10,7 +10,7 @@ from typing import IO, Any, final
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from .paths import RunPath, StorageError, listing, synchronise, whole_file
+from .paths import DRAFT, RunPath, StorageError, listing, synchronise, whole_file
 
 _STREAM, _PARQUET = ".arrows", ".parquet"
 
@@ -56,7 +56,7 @@ class GrowingTable:
         if not isinstance(directory, Path):
             raise StorageError(f"{directory} cannot be appended to; write to a local folder, and copy that")
         self._path, self._schema, self._rows = directory / (name + _STREAM), schema, 0
-        for draft in directory.glob(f".{name}.*.draft"):  # that a killed process left
+        for draft in directory.glob(f".{name}.*{DRAFT}"):  # that a killed process left
             draft.unlink()
         if rows != 0 and (before := _files(directory, name)):
             with whole_file(self._path) as file:
@@ -70,7 +70,9 @@ class GrowingTable:
             raise RecordsError(
                 f"records {name!r} in {directory} have {self._rows} rows, expected {rows}; put back what the run wrote"
             )
-        parts = reversed(_numbered(listing(directory), name).values())  # so that the first one is there to the last
+        parts = reversed(
+            _numbered_parts(listing(directory), name).values()
+        )  # so that the first one is there to the last
         for path in (*parts, directory / (name + _PARQUET), *([self._path] if rows == 0 else [])):
             path.unlink(missing_ok=True)
         self._file: IO[bytes] | None = None
@@ -163,13 +165,13 @@ def _files(directory: RunPath, name: str) -> list[RunPath]:
     were not removed yet; others hold what came after it, of a run that had moved to another storage.
     """
     there = {path.name: path for path in listing(directory)}
-    whole, parts = there.get(name + _STREAM) or there.get(name + _PARQUET), _numbered(there.values(), name)
+    whole, parts = there.get(name + _STREAM) or there.get(name + _PARQUET), _numbered_parts(there.values(), name)
     if whole is None:
         return list(parts.values())
     return [whole] if 0 in parts else [whole, *parts.values()]
 
 
-def _numbered(paths: Iterable[RunPath], name: str) -> dict[int, RunPath]:
+def _numbered_parts(paths: Iterable[RunPath], name: str) -> dict[int, RunPath]:
     """Number → part of a table. The first release wrote a log of what came after the last part, and other names."""
     names = "|".join(re.escape(one) for one in (name, *_EARLIER.get(name, ())))
     parts: dict[int, RunPath] = {}

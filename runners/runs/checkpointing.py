@@ -249,8 +249,7 @@ def _upgrade_store(store: CheckpointStore, records: Path) -> None:
 def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> dict[str, Any]:
     """A checkpoint of a simulation, a supervisor on Ray or an actor in today's format; `tree` itself if it has that.
 
-    Arguments:
-        records: the folder of records, from which the checkpoint's `rows` are counted; None leaves them out.
+    The checkpoint's `rows` are counted in the folder `records`; None leaves them out.
     """
     if "parts" not in tree and "wiring" not in tree.get("ensemble", {}):
         return tree

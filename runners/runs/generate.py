@@ -66,10 +66,7 @@ def keep_columns(run: RunPath, game: Game | FleetGame) -> None:
 def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None:
     """Writes the model of each player, and the variables that it is made for, to `models/`.
 
-    Arguments:
-        run: the directory.
-        game: what was played.
-        last: the last observation, with the players' states; of a game of arrays their mean parameters are enough.
+    `last` is the last observation, with the players' states; of a game of arrays their mean parameters are enough.
     """
     spaces: dict[Space, int] = {}
     players = []

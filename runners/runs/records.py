@@ -38,12 +38,8 @@ RUN_SCHEMA = pa.schema(
     [
         ("time", pa.float64()),
         ("seconds", pa.float64()),
-        ("messages", pa.int64()),
-        ("bytes", pa.int64()),
-        ("undelivered", pa.int64()),
-        ("nash_gap", pa.float64()),
-        ("error_rms", pa.float64()),
-        ("amplitude", pa.float64()),
+        *((name, pa.int64()) for name in ("messages", "bytes", "undelivered")),
+        *((name, pa.float64()) for name in ("nash_gap", "error_rms", "amplitude")),
     ]
 )
 """Of `run`: a row a record."""
@@ -75,9 +71,7 @@ MEASUREMENT_SCHEMA = pa.schema(
 )
 """Of `measurements`: a row a measurement and player."""
 
-SHARE_SCHEMA = pa.schema(
-    [("time", pa.float64()), ("listener", pa.string()), ("sender", pa.string()), ("share", pa.float64())]
-)
+SHARE_SCHEMA = pa.schema({"time": pa.float64(), "listener": pa.string(), "sender": pa.string(), "share": pa.float64()})
 """Of `shares`: a row a record, listener with a defence and neighbour."""
 
 MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))])
@@ -87,9 +81,7 @@ MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))
 `agents.measures.take_moves` makes them. It is null where the engine does not tell.
 """
 
-EXPECTED_SCHEMA = pa.schema(
-    [("time", pa.float64()), ("player", pa.string()), *((name, pa.float64()) for name in _BAND)]
-)
+EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(_BAND, pa.float64())})
 """Of `expected`, written at the end: the RMS error that theory expects of the moves that were made, and 2 standard
 deviations around it; a row a record and player, and one with an empty name for all of them together."""
 
@@ -381,10 +373,7 @@ def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
 def unrecorded_moves(directory: RunPath) -> pa.Table | None:
     """The table `moves` of a run of format 1, whose records are in parts and do not say what moves learned from.
 
-    None of runs that have this table, or records in one file.
-
-    Arguments:
-        directory: the folder of records.
+    None of runs that have this table, or records in one file. `directory` is the folder of records.
     """
     names = [path.name for path in listing(directory)]
     if any(name.startswith("moves") for name in names) or not any(name.startswith("run-") for name in names):
@@ -512,12 +501,7 @@ def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
 def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table | None:
     """The table `expected` of a run; None where its moves or their effect are not known.
 
-    It has at most 100,000 rows: of more players there are fewer times.
-
-    Arguments:
-        replay: what theory expects.
-        players: their names.
-        times: of the records of the replay, `[T]`.
+    It has at most 100,000 rows: of more players there are fewer times. `times`: of the records of the replay, `[T]`.
     """
     if replay is None:
         return None

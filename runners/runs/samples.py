@@ -85,14 +85,7 @@ def read_story(run: RunPath | str) -> list[Sheet]:
 
 
 def _encode_sheet(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8], *, enlarge: int = 0) -> Sheet:
-    """Encodes pixels as a sheet.
-
-    Arguments:
-        time: moves per player.
-        players: their names, from the top.
-        pixels: `[rows, columns]`, or `[rows, columns, 3]`.
-        enlarge: width up to which it is enlarged, in pixels.
-    """
+    """Encodes pixels, `[rows, columns]` or `[rows, columns, 3]`, enlarged up to a width of `enlarge` pixels."""
     from PIL import Image, PngImagePlugin  # few runs generate images
 
     image = Image.fromarray(pixels)
@@ -120,10 +113,7 @@ _FEW_LINES = 6
 def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> Sheet | None:
     """A line or more of draws of each player, as many of each class as fit; None if no player generates images.
 
-    Arguments:
-        time: moves per player.
-        samples: what each generated, in the order of the graph.
-        examiner: tells classes apart, so that lines are ordered by them.
+    `time` is in moves per player; the layout is that of `plan_sheet`.
     """
     plan = plan_sheet(samples, examiner)
     if plan is None:
@@ -185,12 +175,7 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
     Where players have different images, those with the same colour image, else with the same image as the first. Rows
     that hold another categorical variable besides the class, such as a style, have a line for each of its values.
 
-    Arguments:
-        samples: what each player generated, in the order of the graph.
-        examiner: tells the classes apart.
-
-    Returns:
-        None if players generate no images.
+    Players keep the order of `samples`, and the examiner tells the classes apart. None if players generate no images.
     """
     batches = {player: batch for player, batch in samples.items() if batch is not None}
     images = {player: name for player, batch in batches.items() if (name := image_variable(batch))}
@@ -307,8 +292,7 @@ def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | Non
 
 def _player_picture(batch: Batch | None, examiner: Examiner) -> Pixels | None:
     """The picture of a player; None where nothing tells the class of what it publishes."""
-    space = None if batch is None else batch.space.publishable()
-    if batch is None or space is None:
+    if batch is None or (space := batch.space.publishable()) is None:
         return None
     batch = batch.restrict(space)
     shares, image = examiner.shares(batch), image_variable(batch)
@@ -391,10 +375,10 @@ def word_sheet(outcome: Outcome, before: Mapping[str, list[str]] | None = None) 
         return None  # it was made up from records alone
     if not (examiner and examiner.alphabets) and not any(map(_text_variable, outcome.after.values())):
         return None  # before the players are looked at: a fleet has millions
+    stored = {} if outcome.before or before is None else before
     lines = []
     for name in (player.player for player in outcome.players):
-        stored = None if outcome.before or before is None else before.get(str(name))
-        lines += stored or _paragraphs(name, "before", outcome.before.get(name), examiner)
+        lines += stored.get(str(name)) or _paragraphs(name, "before", outcome.before.get(name), examiner)
         lines += [*_paragraphs(name, "after", outcome.after.get(name), examiner), ""]
     return "\n".join(lines) if any(lines) else None
 

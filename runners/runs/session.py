@@ -73,10 +73,7 @@ def run_experiment(
 def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
     """A new run directory that describes an experiment, and that this process alone writes to.
 
-    It is removed again if the run fails before its first record.
-
-    Arguments:
-        out: where it is; in `runs` if left out.
+    It is at `out`, or else in `runs`, and is removed again if the run fails before its first record.
     """
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
     with run.writing():
@@ -315,10 +312,9 @@ class Session:
         """The observer that sets Ray's metrics, where the run is on Ray and they are wanted."""
         if self._plan.play.runner != "ray" or not self._plan.cluster.metrics or not isinstance(self._game, Game):
             return []
-        try:
-            closed_form: ClosedForm | None = ClosedForm.of(self._game)
-        except NoClosedFormError:
-            closed_form = None
+        closed_form = None
+        with contextlib.suppress(NoClosedFormError):
+            closed_form = ClosedForm.of(self._game)
         return [PlayerMetrics(options["deployment"].run, self._game.players, closed_form)]
 
 

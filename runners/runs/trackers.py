@@ -89,11 +89,7 @@ def _warn(observer: str, error: BaseException) -> None:
 
 
 def require_observers(section: ObserveSection, directory: RunPath | None = None) -> None:
-    """Refuses observers that could not write.
-
-    Arguments:
-        section: the observers that are asked for.
-        directory: of the run, once it is known.
+    """Refuses observers that could not write; `directory` is that of the run, once it is known.
 
     Raises:
         MissingExtraError: the package of an observer that is asked for is not installed.

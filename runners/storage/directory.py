@@ -41,15 +41,7 @@ def format_of(folder: RunPath) -> int | None:
 
 
 def require_readable(where: RunPath, stored: int | None) -> None:
-    """Refuses what a newer version stored.
-
-    Arguments:
-        where: is named in the error.
-        stored: its format; None where it says none.
-
-    Raises:
-        NewerVersionError: the format is above `FORMAT`.
-    """
+    """Raises `NewerVersionError` if the format `stored` at `where` is above `FORMAT`; None stands for no number."""
     if stored is not None and stored > FORMAT:
         raise NewerVersionError(
             f"{where} was made by a newer nashgossip: it has format {stored}, and this version reads formats up to "
@@ -116,13 +108,10 @@ class BusyError(ValueError):
 
 @contextlib.contextmanager
 def only_writer(folder: RunPath) -> Iterator[None]:
-    """Holds a directory for writing, until the block or this process ends, however it ends.
+    """Holds an existing directory for writing, until the block or this process ends, however it ends.
 
     On a file system the operating system holds the lock, on NFS as well. Other storage has no locks: there a small
     object stands for one. It is renewed every 10 seconds, and is free after 30 seconds without renewal.
-
-    Arguments:
-        folder: the directory of a run or a study; it exists.
 
     Raises:
         BusyError: another process holds it.
@@ -235,13 +224,8 @@ _ATTEMPTS = 10
 class Mirror:
     """A local folder with the files of a folder at a URL.
 
-    The local one is removed together with the mirror, at the latest when the process exits.
-
-    Arguments:
-        url: the folder on the other storage; it need not exist.
-
-    Attributes:
-        folder: the local one.
+    The local one, `folder`, is removed together with the mirror, at the latest when the process exits. The one at the
+    URL need not exist.
     """
 
     def __init__(self, url: UPath) -> None:

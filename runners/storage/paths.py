@@ -67,12 +67,7 @@ def run_path(text: str | RunPath) -> RunPath:
 def reaching(path: RunPath, what: str) -> Iterator[None]:
     """Names the storage in errors of the block: storages raise errors of their own kinds, which have no common base.
 
-    Arguments:
-        path: what the block asks for; of a local one errors stay as they are.
-        what: is done to it, such as `read`.
-
-    Raises:
-        StorageError: the block failed on another storage.
+    They become a `StorageError`, which says that `path` cannot be `what`, such as `read`. Errors of a local path stay.
     """
     try:
         yield
@@ -119,7 +114,7 @@ def _remote(text: str, protocol: str) -> UPath:
 
 def listing(folder: RunPath) -> list[RunPath]:
     """What is in a folder at this moment, by name; nothing where there is no such folder."""
-    if isinstance(folder, UPath) and not is_local(folder):
+    if not isinstance(folder, Path):
         folder.fs.invalidate_cache(folder.path)  # others may have written since it was last looked at
     try:
         return sorted(folder.iterdir(), key=lambda path: path.name)

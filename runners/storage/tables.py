@@ -122,15 +122,12 @@ class GrowingTable:
 def read_table(
     directory: RunPath, name: str, schema: pa.Schema, keep: Callable[[pa.Table, int], pa.Table] | None = None
 ) -> tuple[pa.Table | None, int]:
-    """All rows of a table, which may be growing at this moment.
+    """All rows of the table `name` in a folder, which may be growing at this moment.
 
     The columns are those of the schema, in its order and of its types, and then others that the files have. What
     earlier versions did not record is null.
 
     Arguments:
-        directory: the folder of records.
-        name: of the table.
-        schema: that the rows are to fit.
         keep: called with a part of the table and the number of its first row, says what is kept of it; all by default.
 
     Returns:

@@ -28,7 +28,6 @@ _QUIET_S = 3.0
 _LONG_S = 60.0
 """Total seconds of learning above which an estimate is announced."""
 
-
 _CONTROLS = {code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160)) if chr(code) not in "\n\t"}
 """Control character → its escape."""
 
@@ -136,7 +135,7 @@ class _Silent:
 
 
 @contextlib.contextmanager
-def showing_play(progress: Progress, plan: "Experiment", players: int) -> Iterator[Callable[[float, str], None]]:
+def showing_play(display: Progress, plan: "Experiment", players: int) -> Iterator[Callable[[float, str], None]]:
     """Yields a function that shows the time of a record, in moves per player, and a line about it.
 
     While no record arrives, a thread shows what the models do.
@@ -150,7 +149,7 @@ def showing_play(progress: Progress, plan: "Experiment", players: int) -> Iterat
         nonlocal done
         done = min(now, moves)
         arrived.set()
-        progress(done, moves, line)
+        display(done, moves, line)
 
     def watch() -> None:
         announced = False
@@ -161,11 +160,11 @@ def showing_play(progress: Progress, plan: "Experiment", players: int) -> Iterat
                 if not announced and (seconds := _learning_seconds(steps[0], plan, players)) > _LONG_S:
                     announced = True
                     duration = timedelta(seconds=round(seconds))
-                    progress.say(f"the models will learn for about {duration} in all, and write besides")
-                progress(done, moves, _learning_line(steps))
+                    display.say(f"the models will learn for about {duration} in all, and write besides")
+                display(done, moves, _learning_line(steps))
             elif names := sorted(map(str, busy_players())):
                 others = f" and {len(names) - 1} others" if len(names) > 1 else ""
-                progress(done, moves, f"waiting for player {names[0]}{others}")
+                display(done, moves, f"waiting for player {names[0]}{others}")
 
     thread = threading.Thread(target=watch, name="meanwhile", daemon=True)
     thread.start()

@@ -1,11 +1,18 @@
 """Progress of long commands: a bar in a terminal, and lines in a log."""
 
 import io
+import queue
+from types import SimpleNamespace
+from typing import Any
 
+import pytest
 from rich.console import Console
 from rich.table import Table
 
-from nashgossip.runners.runs.progress import ProgressDisplay, Screen
+from nashgossip.agents.models import protocol
+from nashgossip.runners import load_experiment
+from nashgossip.runners.runs import progress as module
+from nashgossip.runners.runs.progress import ProgressDisplay, Screen, showing_play
 
 
 def test_a_log_has_a_line_from_time_to_time_with_the_time_left() -> None:
@@ -47,3 +54,43 @@ def test_a_text_of_a_stranger_cannot_command_the_terminal() -> None:
     assert "fine\\x1b[1;1Hforged\\x9b2J\\x0d" in written.getvalue()
     assert "a\\x1b[2Jb" in written.getvalue()
     assert "\x1b[2J" not in written.getvalue()
+
+
+class Lines:
+    """A `Progress` that keeps what it is told."""
+
+    def __init__(self) -> None:
+        self.shown: queue.Queue[tuple[float, float, str]] = queue.Queue()
+        self.said: list[str] = []
+
+    def __call__(self, done: float, total: float, words: str) -> None:
+        self.shown.put((done, total, words))
+
+    def say(self, sentence: str, *, warning: bool = False) -> None:
+        self.said.append(sentence)
+
+
+LEARNING = protocol.Step("a", SimpleNamespace(planned_steps=lambda moves: 10 * moves), 4, 10, 2.0)
+
+
+@pytest.mark.parametrize(
+    ("steps", "line", "said"),
+    [
+        ([], "waiting for player a and 2 others", []),
+        (
+            [LEARNING, LEARNING],
+            "player a learns: step 4 of 10, about 0:00:12 left; 1 more learn",
+            ["the models will learn for about 0:05:00 in all, and write besides"],
+        ),
+    ],
+)
+def test_between_records_a_run_shows_what_its_models_do(
+    steps: list[Any], line: str, said: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(module, "_QUIET_S", 0.001)
+    monkeypatch.setattr(protocol, "steps_taken", lambda: steps)
+    monkeypatch.setattr(protocol, "busy_players", lambda: ["b", "a", "c"])
+    lines = Lines()
+    with showing_play(lines, load_experiment("ring", ["moves=5"]), 3):
+        assert [lines.shown.get(timeout=60) for _ in range(2)] == [(0.0, 5, line)] * 2
+    assert lines.said == said

@@ -270,7 +270,8 @@ class Run:
         Returns:
             A sentence for each file that could not be written; the others are.
         """
-        files = {**_RESULTS, _WORDS: lambda outcome: word_sheet(outcome, before=self._read(_FIRST_WORDS))}
+        files = dict(_RESULTS)
+        files[_WORDS] = lambda outcome: word_sheet(outcome, before=self._read(_FIRST_WORDS))
         failures = []
         for name, make in files.items():
             try:

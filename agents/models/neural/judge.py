@@ -27,7 +27,7 @@ _SMALLEST = 6
 _CHUNK = 1000
 """Images judged at a time: their activations stay in the cache."""
 
-_VERSION = 2
+_VERSION = 1
 """Change it when the network, its name or the training change, so that judges kept on disk are trained anew."""
 
 
@@ -57,7 +57,7 @@ class Judge:
     [0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1, 0.1]
     """
 
-    def __init__(self, network: "_ImageClassifier", accuracy: float) -> None:
+    def __init__(self, network: "_Network", accuracy: float) -> None:
         self._network = network.eval()
         self.accuracy = accuracy
 
@@ -88,7 +88,7 @@ class Judge:
         order = np.random.default_rng(seed).permutation(len(pictures))
         held, kept = order[: len(order) // 10], order[len(order) // 10 :]
         with initial_weights(seed):
-            network = _ImageClassifier(pictures.shape[1], pictures.shape[2], classes)
+            network = _Network(pictures.shape[1], pictures.shape[2], classes)
         network.centre.fill_(float(pictures[kept].mean(dtype=np.float64)))
         network.spread.fill_(float(pictures[kept].std(dtype=np.float64)) or 1.0)
         steps = -(-len(kept) // _BATCH)
@@ -157,7 +157,7 @@ class Judge:
             ArchitectureError: the weights are those of another network.
         """
         with initial_weights(0):
-            network = _ImageClassifier(int(state["rows"]), int(state["columns"]), int(state["classes"]))
+            network = _Network(int(state["rows"]), int(state["columns"]), int(state["classes"]))
         load_arrays(network, state["module"])
         return cls(network, float(state["accuracy"]))
 
@@ -177,7 +177,7 @@ def _trained(images: ArrayLike, labels: ArrayLike, classes: int, seed: int, epoc
     return Judge.train(images, labels, classes=classes, seed=seed, epochs=epochs)
 
 
-class _ImageClassifier(nn.Module):
+class _Network(nn.Module):
     """Images `[n, rows, columns]` → logits `[n, classes]`; the images are brought to mean 0 and variance 1 first."""
 
     width = 64

@@ -176,7 +176,7 @@ _MODULES: dict[str, str] = {
     "runners.reports.animation": "runners.reports.figures",
     "runners.reports.layout": "runners.reports.figures",
     "runners.reports.live": "runners.reports.run_page",
-    "runners.runs.meanwhile": "runners.runs.session",
+    "runners.runs.meanwhile": "runners.runs.progress",
     "runners.runs.story": "runners.runs.samples",
     "runners.runs.upgrade": "runners.runs.checkpointing",
     "runners.storage.formats": "runners.storage.directory",

@@ -332,7 +332,7 @@ def busy_players() -> list[Hashable]:
     return [player for waiting in list(_WAITING.values()) for player in waiting.players()]
 
 
-class Step(NamedTuple):
+class LearningProgress(NamedTuple):
     """The progress of a call of `learn`.
 
     Arguments:
@@ -356,13 +356,15 @@ def took_step(number: int, steps: int) -> None:
         waiting.number, waiting.steps = number, steps
 
 
-def steps_taken() -> list[Step]:
+def steps_taken() -> list[LearningProgress]:
     """The progress of the models that learn in this process now and have taken a step; see `took_step`."""
     progress = []
     for waiting in list(_WAITING.values()):
         if waiting.number and waiting.model is not None:
             seconds = (perf_counter() - waiting.begun) / (waiting.number + 0.5)
-            progress += [Step(p, waiting.model, waiting.number, waiting.steps, seconds) for p in waiting.players()]
+            progress += [
+                LearningProgress(p, waiting.model, waiting.number, waiting.steps, seconds) for p in waiting.players()
+            ]
     return progress
 
 

@@ -494,7 +494,7 @@ def _block_rows(n: int) -> list[slice]:
 
 
 @final
-class Streams:
+class BlockStreams:
     """One random stream for each block, spawned from a seed and a purpose when it is first wanted.
 
     Arguments:

@@ -30,10 +30,10 @@ class Terminal:
     """Writes messages to standard error, and results to standard output."""
 
     def __init__(self, output: Any, *, as_json: bool) -> None:
-        from ..runs.progress import Screen  # help and errors of typing come without it
+        from ..runs.progress import SafeConsole  # help and errors of typing come without it
 
-        self._as_json, self._output, self._results = as_json, output, Screen(file=output)
-        self.console = Screen(stderr=True)  # texts come from files and players, too
+        self._as_json, self._output, self._results = as_json, output, SafeConsole(file=output)
+        self.console = SafeConsole(stderr=True)  # texts come from files and players, too
 
     @property
     def width(self) -> int:

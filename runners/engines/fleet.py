@@ -14,7 +14,7 @@ from scipy import sparse as sp
 
 from ...games import Batch, BoundaryError, FleetGame, Game, Gossip
 from ...games.families.base import ExponentialFamily
-from ...games.fleet.game import Blocks, Streams, aligned, edge_noise, law_of
+from ...games.fleet.game import Blocks, BlockStreams, aligned, edge_noise, law_of
 from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.prediction import Schedule
 from ...topology.old_names import takes_old
@@ -196,7 +196,7 @@ class Rounds:
         self._listening = game.listening.astype(dtype)
         self._anchored = aligned(self.mean.shape, dtype)
         self._law = law_of(game.family, dtype)
-        self._rngs = Streams(seed, _NOISE).upto(game.size)
+        self._rngs = BlockStreams(seed, _NOISE).upto(game.size)
         self._fresh = fresh
         self._edge_noise = edge_noise(game.family, game.listening, game.samples, dtype) if fresh else None
         # Listeners read `_current`: y, or μ itself where each draws batches of its own. Blocks write the values of the
@@ -379,7 +379,7 @@ class Clocks:
         w = game.listening
         self._weights, self._speakers, self._in_starts = w.data.astype(dtype), w.indices, w.indptr.astype(np.int64)
         self._law = law_of(game.family, dtype)
-        self._streams = Streams(seed, _CLOCK_NOISE)
+        self._streams = BlockStreams(seed, _CLOCK_NOISE)
         self._rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_EVENTS,)))
         self._listeners = np.bincount(w.indices, minlength=game.size)
         # Where all listeners hear the same, one held message for each speaker will do: N rows instead of E.

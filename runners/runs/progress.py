@@ -16,7 +16,7 @@ from rich.text import Text
 from ..storage.paths import without_credentials
 
 if TYPE_CHECKING:  # every command imports this file, also those that need no models
-    from ...agents.models.protocol import Step
+    from ...agents.models.protocol import LearningProgress
     from ..experiments.experiment import Experiment
 
 _SECONDS = 10.0
@@ -33,7 +33,7 @@ _CONTROLS = {code: f"\\x{code:02x}" for code in (*range(32), *range(127, 160)) i
 
 
 @final
-class Screen(Console):
+class SafeConsole(Console):
     """A console that escapes control characters, so that untrusted text cannot clear the screen or forge a line."""
 
     def __init__(self, **options: Any) -> None:
@@ -114,7 +114,7 @@ class ProgressDisplay:
 
 def optional_display(*, wanted: bool) -> contextlib.AbstractContextManager[Progress]:
     """A `ProgressDisplay` if it is wanted and there is a terminal or a notebook; else only warnings are logged."""
-    console = Screen(stderr=True)
+    console = SafeConsole(stderr=True)
     if wanted and (console.is_terminal or console.is_jupyter):
         return ProgressDisplay(console)
     return contextlib.nullcontext(_Silent())
@@ -176,7 +176,7 @@ def showing_play(display: Progress, plan: "Experiment", players: int) -> Iterato
         thread.join()
 
 
-def _learning_seconds(step: "Step", plan: "Experiment", players: int) -> float:
+def _learning_seconds(step: "LearningProgress", plan: "Experiment", players: int) -> float:
     """Seconds that all learning of the run takes if all steps are like this one; 0 where that is not known."""
     planned = getattr(step.model, "planned_steps", None)
     total = None if planned is None else planned(plan.play.moves)
@@ -185,7 +185,7 @@ def _learning_seconds(step: "Step", plan: "Experiment", players: int) -> float:
     return float(step.seconds * total * players / min(plan.play.workers or 1, players))
 
 
-def _learning_line(steps: "Sequence[Step]") -> str:
+def _learning_line(steps: "Sequence[LearningProgress]") -> str:
     """A line about the players that learn, the first of them in detail."""
     step = steps[0]
     left = timedelta(seconds=round((step.steps - step.number) * step.seconds))

@@ -12,7 +12,7 @@ from rich.table import Table
 from nashgossip.agents.models import protocol
 from nashgossip.runners import load_experiment
 from nashgossip.runners.runs import progress as module
-from nashgossip.runners.runs.progress import ProgressDisplay, Screen, showing_play
+from nashgossip.runners.runs.progress import ProgressDisplay, SafeConsole, showing_play
 
 
 def test_a_log_has_a_line_from_time_to_time_with_the_time_left() -> None:
@@ -46,7 +46,7 @@ def test_a_terminal_has_a_bar() -> None:
 
 def test_a_text_of_a_stranger_cannot_command_the_terminal() -> None:
     written = io.StringIO()
-    screen = Screen(file=written, force_terminal=True, width=80)
+    screen = SafeConsole(file=written, force_terminal=True, width=80)
     table = Table("player")
     table.add_row("a\x1b[2Jb")
     screen.print("fine\x1b[1;1Hforged\x9b2J\r")
@@ -70,7 +70,7 @@ class Lines:
         self.said.append(sentence)
 
 
-LEARNING = protocol.Step("a", SimpleNamespace(planned_steps=lambda moves: 10 * moves), 4, 10, 2.0)
+LEARNING = protocol.LearningProgress("a", SimpleNamespace(planned_steps=lambda moves: 10 * moves), 4, 10, 2.0)
 
 
 @pytest.mark.parametrize(

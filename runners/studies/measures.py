@@ -17,6 +17,7 @@ from ...games.theory.costs import equilibrium_with, predict_privacy, wanted_dist
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.tables import closed_form_of
 from ...topology import UnanchoredError, fates, homogenisation, influence, require_name, self_weights
+from ..evaluation.examiner import Measurement
 from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Number, Outcome, PlayerOutcome
 from ..experiments.experiment import Experiment
 from ..storage.paths import flat
@@ -24,15 +25,6 @@ from .study import FigureSection, StudyError, StudyFile
 
 Figures: TypeAlias = dict[str, Any]
 """Column → value; None where it is not known."""
-
-MEASURED_CURVES = ("bits_per_byte", "bits_together")
-"""Columns of curves that measurements fill, where there is one at the time of a record."""
-
-CURVE_COLUMNS = ("trial", "time", "messages", "bytes", "nash_gap", "error_rms", "amplitude", *MEASURED_CURVES)
-"""Of `curves.parquet`."""
-
-CURVE_POINTS = 100
-"""Of the curve of a trial, at most."""
 
 _SUMMARY = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name != "seconds"}
 """Figure of a run → its column. Seconds are those of the whole trial."""
@@ -177,6 +169,34 @@ def _run_columns(figures: Mapping[str, Any]) -> Figures:
     row = {column: figures[name] for name, column in _SUMMARY.items() if name in figures}
     rate, predicted = row["measured_rate"], row["predicted_rate"]
     return row | {"rate_ratio": rate / predicted if rate is not None and predicted else None}
+
+
+CURVE_POINTS = 100
+"""Records in the curve of a trial, at most."""
+
+RECORDED_CURVES = ("time", "messages", "bytes", "nash_gap", "error_rms", "amplitude")
+"""Columns of a curve that records fill."""
+
+_MEASURED_CURVES: dict[str, Callable[[Measurement], float | None]] = {
+    "bits_per_byte": lambda measurement: measurement.bits_per_byte,
+    "bits_together": lambda measurement: measurement.bits_together,
+    "total_variation": lambda measurement: mean_or_none(measurement.total_variations),
+    "accuracy": lambda measurement: mean_or_none(measurement.accuracies),
+}
+"""Columns of a curve that measurements fill, besides the mean of each of `agents.measures`."""
+
+CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *_MEASURED_CURVES, *(measure.name for measure in PLAYER_MEASURES))
+"""Of `curves.parquet`."""
+
+
+def curve_of(records: Iterable[Mapping[str, Any]], measurements: Iterable[Measurement]) -> dict[str, list[Any]]:
+    """The curve of a trial: column → its value at each time of a record or a measurement, None where it has none."""
+    rows = {record["time"]: dict(record) for record in records}
+    for measurement in measurements:
+        row = rows.setdefault(measurement.time, {"time": measurement.time})
+        row |= {name: read(measurement) for name, read in _MEASURED_CURVES.items()}
+        row |= {measure.name: mean_or_none(measurement.figure(measure.name)) for measure in PLAYER_MEASURES}
+    return {name: [rows[time].get(name) for time in sorted(rows)] for name in CURVE_COLUMNS[1:]}
 
 
 def mean_or_none(values: Iterable[float | None]) -> float | None:

@@ -30,11 +30,10 @@ from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run
 from ..storage.paths import RunPath, finite, run_path, without_credentials
 from .measures import (
-    CURVE_COLUMNS,
     CURVE_POINTS,
-    MEASURED_CURVES,
+    RECORDED_CURVES,
     Played,
-    mean_or_none,
+    curve_of,
     measured,
     require_figures,
     require_measures,
@@ -253,11 +252,11 @@ def _play(base: Mapping[str, Any], trial: Trial) -> Played:
 
 
 def _curve(outcome: Outcome) -> dict[str, list[Any]]:
-    trace = outcome.trace
-    records = [trace[int(k)].without_players() for k in evenly_spaced(len(trace), CURVE_POINTS)]
-    by_time = {measurement.time: measurement for measurement in outcome.measurements}
-    curve = {name: [getattr(r, name) for r in records] for name in CURVE_COLUMNS[1:] if name not in MEASURED_CURVES}
-    return curve | {name: [getattr(by_time.get(r.time), name, None) for r in records] for name in MEASURED_CURVES}
+    """The curve of a trial, of evenly spaced records and the measurements at their times."""
+    records = [outcome.trace[int(k)].without_players() for k in evenly_spaced(len(outcome.trace), CURVE_POINTS)]
+    times = {record.time for record in records}
+    rows = [{name: getattr(record, name) for name in RECORDED_CURVES} for record in records]
+    return curve_of(rows, [measurement for measurement in outcome.measurements if measurement.time in times])
 
 
 # --- which settings and seed each trial has ---------------------------------------------------------------------------
@@ -447,7 +446,8 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
     alone = len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float | bool) for one in settings)
     key, values = (keys[0], [one[keys[0]] for one in settings]) if alone else ("run", names)
     variants = {"run": {name: {k: one[k] for k in keys if k in one} for name, one in zip(names, settings, strict=True)}}
-    curves = [_stored_curve(run) for run in read]
+    records = [run.run.take(evenly_spaced(len(run.run), CURVE_POINTS)).to_pylist() for run in read]
+    curves = [curve_of(rows, run.measurements) for rows, run in zip(records, read, strict=True)]
     file = StudyFile(
         name="compare",
         description=f"{len(read)} runs side by side.",
@@ -485,26 +485,8 @@ def _flat(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]
             yield f"{prefix}{name}", value
 
 
-def _stored_curve(run: Run) -> dict[str, list[Any]]:
-    """Records and measurements of a run over time; None where a figure is missing."""
-    rows: dict[float, dict[str, Any]] = {}
-    for row in run.run.take(evenly_spaced(len(run.run), CURVE_POINTS)).to_pylist():
-        rows[row["time"]] = {name: row[name] for name in ("messages", "bytes", "nash_gap", "error_rms")}
-    for measurement in run.measurements:
-        means = {
-            "total_variation": mean_or_none(measurement.total_variations),
-            "bits_per_byte": mean_or_none(s.bits_per_byte for s in measurement.scores if s is not None),
-            "accuracy": mean_or_none(measurement.accuracies),
-            **{m.name: mean_or_none(measurement.figure(m.name)) for m in MEASURES},
-        }
-        rows.setdefault(measurement.time, {}).update({name: mean for name, mean in means.items() if mean is not None})
-    times = sorted(rows)
-    names = dict.fromkeys(name for row in rows.values() for name in row)
-    return {"time": times, **{name: [rows[time].get(name) for time in times] for name in names}}
-
-
 def _figures(curves: Sequence[Mapping[str, list[Any]]], by: str | None) -> dict[str, FigureSection]:
-    names = [name for name in _CURVES if all(sum(v is not None for v in curve.get(name, ())) > 1 for curve in curves)]
+    names = [name for name in _CURVES if all(sum(v is not None for v in curve[name]) > 1 for curve in curves)]
     return {
         name: FigureSection(kind="curves", y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear")
         for name in names

@@ -46,6 +46,23 @@ def test_runs_that_differ_in_much_keep_their_names(runs, tmp_path):
     assert "<svg" in (tmp_path / "both" / "report.html").read_text("utf-8")
 
 
+def test_runs_whose_measurements_are_drawn_can_be_gone_on_with(tmp_path):
+    for seed in ("1", "2"):
+        changes = ["--runner", "rounds", "--moves", "2", "--seed", seed]
+        assert CliRunner().invoke(app, ["run", "digits", *changes, "--out", str(tmp_path / seed)]).exit_code == 0
+    found = compare([tmp_path / "1", tmp_path / "2"], out=tmp_path / "both")
+    assert "total_variation" in found.figures
+    assert study(tmp_path / "both").table.equals(found.table)
+
+
+def test_a_run_has_the_same_curve_whether_it_is_compared_or_played_as_a_trial(runs, tmp_path):
+    content = {"experiment": "ring", "set": {"alpha.self_weight": 0.2, "play.moves": 8}, "seeds": [1, 2]}
+    played = study(content, out=tmp_path / "played", jobs=1).curves
+    stored = compare(runs[:2], out=tmp_path / "stored").curves
+    assert stored.column_names == played.column_names
+    assert stored["error_rms"].to_pylist() == pytest.approx(played["error_rms"].to_pylist())
+
+
 def test_what_cannot_be_compared_is_refused(runs, tmp_path):
     with pytest.raises(StudyError, match="1 runs were given, expected two or more"):
         compare(runs[:1])

@@ -15,7 +15,7 @@ from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, 
 from ..reports.figures import save_figure
 from ..storage.paths import RunPath
 from .measures import axis_title, column_title, mean_or_none, require_columns, selecting_columns
-from .results import Rows, Study, grouped, successful_trials
+from .results import Rows, Study, rows_by, successful_trials
 from .study import FigureSection, StudyError
 
 _LINES: Sequence[Any] = ("-", "--", ":", "-.")
@@ -68,8 +68,20 @@ def draw_figure(found: Study, name: str) -> Picture | None:
     if section is None:
         names = ", ".join(found.figures) or "none"
         raise StudyError(f"study {found.file.name} has no figure {name!r}, expected one of: {names}")
-    drawers = {"curves": draw_curves, "dots": draw_dots, "lines": draw_lines, "map": draw_map, "scatter": draw_scatter}
-    return drawers[section.kind](found, section)
+    draw, _ = _KINDS[section.kind]
+    return draw(found, section)
+
+
+def caption_of(section: FigureSection) -> str:
+    """The title of a figure, or else its columns in words, and what a figure of its kind shows."""
+    shown, over = " and ".join(map(column_title, section.y)), column_title(section.x or "time")
+    by = f", by {column_title(section.by)}" if section.by else ""
+    title = section.title or f"{shown} over {over}{by}"
+    _, meaning = _KINDS[section.kind]
+    return f"{title[0].upper()}{title[1:]}: {meaning}."
+
+
+# --- lines ------------------------------------------------------------------------------------------------------------
 
 
 @plain_texts
@@ -98,11 +110,12 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
             colour = COLOURS[(k if section.by else m) % len(COLOURS)]
             words = [*([label] if section.by else []), *([y_labels[m]] if several else [])]
             style: dict[str, Any] = {"color": colour, "markersize": 4, "label": " · ".join(words)}
+            mark = MARKS[k % len(MARKS)]
             if places:
-                panel.plot(x, mean, linestyle="none", marker=MARKS[k % 7], **style)
+                panel.plot(x, mean, linestyle="none", marker=mark, **style)
                 panel.errorbar(x, mean, yerr=[mean - low, high - mean], fmt="none", color=colour, capsize=3)
             else:
-                marker = None if y.startswith("predicted") else MARKS[k % 7]
+                marker = None if y.startswith("predicted") else mark
                 panel.plot(x, mean, linestyle=_LINES[m % 4] if section.by else "-", marker=marker, **style)
                 panel.fill_between(x, low, high, color=colour, alpha=0.18, linewidth=0)
             own_baselines = [row for row in baselines if section.by is None or str(row[section.by]) == label]
@@ -118,6 +131,37 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
         place = BESIDE if len(entries[1]) > _MOST_INSIDE else {"fontsize": 8}
         panel.legend(*entries, title=column_title(section.by or ""), title_fontsize=8, **place)
     return figure
+
+
+def _split_numbers(rows: Rows, x: str) -> tuple[Rows, Rows]:
+    """Rows whose `x` is a number, also where it is written as the name of a variant, and the others; all if few are."""
+    numeric, others = Rows(), Rows()
+    for row in rows:
+        try:
+            numeric.append(row | {x: float(row[x])})
+        except (TypeError, ValueError):
+            others.append(row)
+    return (numeric, others) if len({row[x] for row in numeric}) > 1 else (rows, [])
+
+
+def _means(rows: Rows, x: str, y: str, places: dict[Any, int], log: bool) -> list[tuple[float, ...]]:
+    """x, mean, and the ends of its interval, for each value of x at which all trials have y."""
+    points = []
+    for (value,), trials in rows_by(rows, x).items():
+        values = [row[y] for row in trials]
+        if None not in values and (min(values) > 0 or not log):
+            stack = np.log(values) if log else np.array(values, float)
+            points.append((places.get(value, value), *_mean_and_interval(stack, log)))
+    return sorted(points)
+
+
+def _draw_baselines(panel: Axes, rows: Rows, x: str, y: str, colour: str) -> None:
+    """A horizontal line at the mean of each value of `x`, unless there is one at that height already."""
+    for (name,), trials in rows_by(rows, x).items():
+        height = mean_or_none(row[y] for row in trials)
+        drawn = [np.asarray(line.get_ydata())[0] for line in panel.lines if line.get_linestyle() == ":"]
+        if height is not None and height not in drawn:
+            panel.axhline(height, color=colour, linestyle=":", linewidth=1.2, label=str(name))
 
 
 def _colours_and_styles(handles: list[Any], labels: list[str], columns: Sequence[str]) -> tuple[list[Any], list[str]]:
@@ -139,6 +183,9 @@ def _split_titles(columns: Sequence[str]) -> tuple[str, list[str]]:
     labels = [" ".join(word for word in title.split() if word not in shared) or title for title in titles]
     axis_titles = {axis_title(column) for column in columns}
     return axis_titles.pop() if len(axis_titles) == 1 else " ".join(shared), labels
+
+
+# --- every trial as a dot ---------------------------------------------------------------------------------------------
 
 
 @plain_texts
@@ -197,7 +244,7 @@ def _dots(study: Study, section: FigureSection, panel: Axes) -> Any:
         if points:
             drawn += points
             x, y = np.array(points, float).T
-            colour, mark = COLOURS[k % len(COLOURS)], MARKS[k // len(COLOURS) % 7]
+            colour, mark = COLOURS[k % len(COLOURS)], MARKS[k // len(COLOURS) % len(MARKS)]
             panel.scatter(x, y, s=26, color=colour, marker=mark, alpha=0.85, linewidth=0, label=label, zorder=3)
     labels = column_title(section.x), ", ".join(map(column_title, section.y))
     panel.set(xlabel="−" * minus + labels[0], ylabel="−" * minus + labels[1])
@@ -206,6 +253,9 @@ def _dots(study: Study, section: FigureSection, panel: Axes) -> Any:
 
 def _log(section: FigureSection) -> bool:
     return "log" in (section.x_scale, section.y_scale)
+
+
+# --- curves and maps --------------------------------------------------------------------------------------------------
 
 
 @plain_texts
@@ -272,7 +322,7 @@ def draw_map(found: Study, section: FigureSection) -> Picture | None:
     figure, panels = new_picture(3.6, 3.2, len(parts))
     dots: dict[str, Any] = {"s": 60, "edgecolor": "black", "linewidth": 0.4, "zorder": 3, "clip_on": False}
     for panel, (label, trials) in zip(panels, parts, strict=True):
-        places = grouped(trials, section.x, height)
+        places = rows_by(trials, section.x, height)
         x, y = np.array(list(places), float).T
         means = [np.mean([row[measured] for row in seeds]) for seeds in places.values()]
         shades = panel.scatter(x, y, c=means, cmap="RdYlBu", vmin=0, vmax=2 * section.level, **dots)
@@ -303,6 +353,19 @@ def _draw_level(panel: Axes, expected: dict[tuple[float, float], list[Any]], sec
     panel.contour(*drawn, heights.T, levels=[section.level], colors="black", linewidths=1.6)
 
 
+_KINDS = {
+    "lines": (draw_lines, "means over seeds with their 95 % confidence bands"),
+    "scatter": (draw_scatter, "every trial, beside the diagonal and a band of ±5 %"),
+    "dots": (draw_dots, "every trial"),
+    "curves": (draw_curves, "means over seeds with their 95 % confidence bands"),
+    "map": (draw_map, "each setting shaded by its mean over seeds, with a contour line of the prediction"),
+}
+"""Kind of figure → the function that draws it, and what its caption says that it shows."""
+
+
+# --- what all kinds share ---------------------------------------------------------------------------------------------
+
+
 def _panel(section: FigureSection, size: tuple[float, float] = (6.4, 4.4)) -> tuple[Picture, Axes]:
     figure, (panel,) = new_picture(*size)
     panel.set(xscale=section.x_scale, yscale=section.y_scale)
@@ -327,14 +390,14 @@ def _rows(study: Study, section: FigureSection, x: str = "", *y: str) -> Rows:
         _require_numbers(study.table, y)
     rows = [row for row in rows if all(row[name] == value for name, value in section.where.items())]
     for key, column in section.best.items():
-        settings = grouped(rows, *(name for name in study.varied if name != key))
+        settings = rows_by(rows, *(name for name in study.varied if name != key))
         rows = [row for trials in settings.values() for row in _best(trials, key, column)]
     return [row | {name: _drawable(row[name]) for name in names} for row in rows]
 
 
 def _best(rows: Rows, key: str, column: str) -> Rows:
     """The rows of that value of `key` which has the largest mean of a column."""
-    groups = list(grouped(rows, key).values())
+    groups = list(rows_by(rows, key).values())
     means = [mean_or_none(row[column] for row in group) for group in groups]
     return groups[np.argmax([-np.inf if mean is None else mean for mean in means])]
 
@@ -354,27 +417,7 @@ def _series(rows: Rows, by: str | None) -> list[tuple[str, Rows]]:
     """Rows that share a value of `by`, in the order in which these come."""
     if by is None:
         return [("trials", rows)]
-    return [(str(value), trials) for (value,), trials in grouped(rows, by).items()][:_MOST_SERIES]
-
-
-def _draw_baselines(panel: Axes, rows: Rows, x: str, y: str, colour: str) -> None:
-    """A horizontal line at the mean of each value of `x`, unless there is one at that height already."""
-    for (name,), trials in grouped(rows, x).items():
-        height = mean_or_none(row[y] for row in trials)
-        drawn = [np.asarray(line.get_ydata())[0] for line in panel.lines if line.get_linestyle() == ":"]
-        if height is not None and height not in drawn:
-            panel.axhline(height, color=colour, linestyle=":", linewidth=1.2, label=str(name))
-
-
-def _split_numbers(rows: Rows, x: str) -> tuple[Rows, Rows]:
-    """Rows whose `x` is a number, also where it is written as the name of a variant, and the others; all if few are."""
-    numeric, others = Rows(), Rows()
-    for row in rows:
-        try:
-            numeric.append(row | {x: float(row[x])})
-        except (TypeError, ValueError):
-            others.append(row)
-    return (numeric, others) if len({row[x] for row in numeric}) > 1 else (rows, [])
+    return [(str(value), trials) for (value,), trials in rows_by(rows, by).items()][:_MOST_SERIES]
 
 
 def _places(rows: Rows, x: str) -> dict[Any, int]:
@@ -387,17 +430,6 @@ def _name_places(panel: Axes, places: dict[Any, int]) -> None:
     if places:
         texts = [str(value)[:_LONGEST] for value in places]
         panel.set_xticks(list(places.values()), texts, rotation=30, ha="right", fontsize=8)
-
-
-def _means(rows: Rows, x: str, y: str, places: dict[Any, int], log: bool) -> list[tuple[float, ...]]:
-    """x, mean, and the ends of its interval, for each value of x at which all trials have y."""
-    points = []
-    for (value,), trials in grouped(rows, x).items():
-        values = [row[y] for row in trials]
-        if None not in values and (min(values) > 0 or not log):
-            stack = np.log(values) if log else np.array(values, float)
-            points.append((places.get(value, value), *_mean_and_interval(stack, log)))
-    return sorted(points)
 
 
 def _mean_and_interval(stack: Any, log: bool) -> list[Any]:

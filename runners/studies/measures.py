@@ -1,4 +1,8 @@
-"""What is measured of a trial, and the columns that it fills."""
+"""What is measured of a trial, and the columns that it fills.
+
+Every trial has the single figures of `RUN_COLUMNS` (in `evaluation/outcome.py`) and a curve. Any other column is named
+in the `@_measure(...)` above the function that computes it, at the end of this file.
+"""
 
 import difflib
 import inspect
@@ -10,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.distance import pdist
 
-from ...agents.measures import MEASURES as PLAYER_MEASURES
+from ...agents.measures import MEASURES
 from ...games import ExponentialFamily, FleetGame, Game
 from ...games.theory.collapse import location_statistics, predict_collapse
 from ...games.theory.costs import equilibrium_with, predict_privacy, wanted_distances
@@ -29,64 +33,11 @@ Figures: TypeAlias = dict[str, Any]
 _SUMMARY = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name != "seconds"}
 """Figure of a run → its column. Seconds are those of the whole trial."""
 
-_TITLES = {_SUMMARY[c.name]: c.meaning for c in RUN_COLUMNS if c.name in _SUMMARY} | {
-    "rate_ratio": "measured ÷ predicted slope",
-    "mean_frechet_own": "Fréchet distance to own classes",
-    "mean_frechet_other": "Fréchet distance to other classes",
-    "mean_frechet_all": "Fréchet distance to all classes",
-    "bits_per_byte": "bits per byte",
-    "bits_together": "bits per byte together",
-    "time": "moves per player",
-}
-
-
-def column_title(name: str) -> str:
-    """The display title of a study column; keys of the experiment stay as they are.
-
-    >>> column_title("predicted_noise_floor_rms"), column_title("alpha.self_weight")
-    ('predicted distance', 'alpha.self_weight')
-    """
-    return name if "." in name else _TITLES.get(name, name.replace("_", " "))
-
-
-_SLOPE = "slope of the log-distance (a move)"
-
-_AXES = {
-    "measured_rate": _SLOPE,
-    "predicted_rate": _SLOPE,
-    "alpha.self_weight": "weight of own data",
-    "play.samples": "rows in a message",
-    "play.moves": "moves per player",
-    "error_rms": "distance to the equilibrium (RMS)",
-    "nash_gap": "largest regret (nats)",
-    "total_variation": "total variation (mean of the players)",
-    "accuracy": "accuracy (mean of the players)",
-    **{measure.name: measure.title for measure in PLAYER_MEASURES},
-    "bits_per_byte": "bits per byte of real texts (mean of the models)",
-    "bits_together": "bits per byte of real texts (predictions averaged)",
-}
-
-
-def axis_title(name: str) -> str:
-    """The title of a column at an axis, where common keys are put into words too.
-
-    >>> axis_title("accuracy_2")
-    'accuracy of player 2'
-    """
-    figure, _, player = name.rpartition("_")
-    if figure in _PLAYER_NUMBERS and player.isdigit():
-        return f"{column_title(figure)} of player {player}"
-    return _AXES.get(name) or column_title(name)
-
-
 _PLAYER_NUMBERS: dict[str, Callable[[PlayerOutcome], float | None]] = {
     **{column.name: column.read for column in PLAYER_COLUMNS if column.kind == Number},
     "regret_estimate": lambda player: None if player.regret_estimate is None else player.regret_estimate.gain,
 }
 """What the measure `players` reads of each player."""
-
-_MOST_ROUNDS = 100_000
-"""Of averaging, before it counts as never reaching its target."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -133,14 +84,14 @@ class Played:
 
 
 @dataclass(frozen=True)
-class Measure:
+class TrialMeasure:
     """Columns that a study can ask for. `read(played, **options)` returns their values, in order or by name."""
 
     columns: tuple[str, ...]
     read: Callable[..., Sequence[Any] | Figures]
 
 
-MEASURES: dict[str, Measure] = {}
+TRIAL_MEASURES: dict[str, TrialMeasure] = {}
 """The measures that a study may ask for, by name."""
 
 
@@ -148,7 +99,7 @@ def measured(played: Played, measures: Mapping[str, Mapping[str, Any]]) -> Figur
     """The figures of the run, which every trial has, and those of the measures (name → options)."""
     row = _run_columns(played.outcome.figures())
     for name, options in measures.items():
-        measure = MEASURES[name]
+        measure = TRIAL_MEASURES[name]
         try:
             values = measure.read(played, **options)
         except NoClosedFormError:  # the trial counts all the same, with None where theory has no prediction
@@ -171,6 +122,14 @@ def _run_columns(figures: Mapping[str, Any]) -> Figures:
     return row | {"rate_ratio": rate / predicted if rate is not None and predicted else None}
 
 
+def mean_or_none(values: Iterable[float | None]) -> float | None:
+    """The mean of the values that are not None; None if there are none."""
+    numbers = [value for value in values if value is not None]
+    return float(np.mean(numbers)) if numbers else None
+
+
+# --- the curve of a trial ---------------------------------------------------------------------------------------------
+
 CURVE_POINTS = 100
 """Records in the curve of a trial, at most."""
 
@@ -185,7 +144,7 @@ _MEASURED_CURVES: dict[str, Callable[[Measurement], float | None]] = {
 }
 """Columns of a curve that measurements fill, besides the mean of each of `agents.measures`."""
 
-CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *_MEASURED_CURVES, *(measure.name for measure in PLAYER_MEASURES))
+CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *_MEASURED_CURVES, *(measure.name for measure in MEASURES))
 """Of `curves.parquet`."""
 
 
@@ -195,25 +154,73 @@ def curve_of(records: Iterable[Mapping[str, Any]], measurements: Iterable[Measur
     for measurement in measurements:
         row = rows.setdefault(measurement.time, {"time": measurement.time})
         row |= {name: read(measurement) for name, read in _MEASURED_CURVES.items()}
-        row |= {measure.name: mean_or_none(measurement.figure(measure.name)) for measure in PLAYER_MEASURES}
+        row |= {measure.name: mean_or_none(measurement.figure(measure.name)) for measure in MEASURES}
     return {name: [rows[time].get(name) for time in sorted(rows)] for name in CURVE_COLUMNS[1:]}
 
 
-def mean_or_none(values: Iterable[float | None]) -> float | None:
-    """The mean of the values that are not None; None if there are none."""
-    numbers = [value for value in values if value is not None]
-    return float(np.mean(numbers)) if numbers else None
+# --- titles of columns ------------------------------------------------------------------------------------------------
+
+_TITLES = {_SUMMARY[c.name]: c.meaning for c in RUN_COLUMNS if c.name in _SUMMARY} | {
+    "rate_ratio": "measured ÷ predicted slope",
+    "mean_frechet_own": "Fréchet distance to own classes",
+    "mean_frechet_other": "Fréchet distance to other classes",
+    "mean_frechet_all": "Fréchet distance to all classes",
+    "bits_per_byte": "bits per byte",
+    "bits_together": "bits per byte together",
+    "time": "moves per player",
+}
+
+_SLOPE = "slope of the log-distance (a move)"
+
+_AXES = {
+    "measured_rate": _SLOPE,
+    "predicted_rate": _SLOPE,
+    "alpha.self_weight": "weight of own data",
+    "play.samples": "rows in a message",
+    "play.moves": "moves per player",
+    "error_rms": "distance to the equilibrium (RMS)",
+    "nash_gap": "largest regret (nats)",
+    "total_variation": "total variation (mean of the players)",
+    "accuracy": "accuracy (mean of the players)",
+    **{measure.name: measure.title for measure in MEASURES},
+    "bits_per_byte": "bits per byte of real texts (mean of the models)",
+    "bits_together": "bits per byte of real texts (predictions averaged)",
+}
+
+
+def column_title(name: str) -> str:
+    """The display title of a study column; keys of the experiment stay as they are.
+
+    >>> column_title("predicted_noise_floor_rms"), column_title("alpha.self_weight")
+    ('predicted distance', 'alpha.self_weight')
+    """
+    return name if "." in name else _TITLES.get(name, name.replace("_", " "))
+
+
+def axis_title(name: str) -> str:
+    """The title of a column at an axis, where common keys are put into words too.
+
+    >>> axis_title("accuracy_2")
+    'accuracy of player 2'
+    """
+    figure, _, player = name.rpartition("_")
+    if figure in _PLAYER_NUMBERS and player.isdigit():
+        return f"{column_title(figure)} of player {player}"
+    return _AXES.get(name) or column_title(name)
+
+
+# --- checks before anything is played ---------------------------------------------------------------------------------
 
 
 def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
-    """Checks names and options of measures before anything is played.
+    """Checks names and options of measures.
 
     Raises:
         UnknownNameError: there is no such measure.
         StudyError: it does not take such options.
     """
     for name, options in measures.items():
-        signature = inspect.signature(MEASURES[require_name("measure", name, MEASURES)].read)
+        signature = inspect.signature(TRIAL_MEASURES[require_name("measure", name, TRIAL_MEASURES)].read)
         try:
             signature.bind(None, **options)
         except TypeError as error:
@@ -233,12 +240,12 @@ def table_columns(study: StudyFile) -> list[str]:
     built.
     """
     of_trial = ["trial", "point", "replicate", *study.vary, "seed", "outcome", "error", "seconds"]
-    of_measures = [column for name in study.measure for column in MEASURES[name].columns]
+    of_measures = [column for name in study.measure for column in TRIAL_MEASURES[name].columns]
     return list(dict.fromkeys([*of_trial, *summary_columns({}), *of_measures]))
 
 
 def require_figures(study: StudyFile) -> None:
-    """Checks the columns of all figures, and of a claim, before anything is played.
+    """Checks the columns of all figures, and of a claim.
 
     Raises:
         StudyError: a figure has no `x`, or asks for a column that will not exist; the nearest one is suggested.
@@ -278,11 +285,14 @@ def require_columns(columns: Sequence[str], names: Sequence[str], where: str, wh
             raise StudyError(f"{who} asks for column {name!r}, which {where} has not; {hint}")
 
 
+# --- the measures -----------------------------------------------------------------------------------------------------
+
+
 def _measure(*columns: str) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
     """Registers a function that returns the values of these columns, under its own name."""
 
     def register(read: Callable[..., Any]) -> Callable[..., Any]:
-        MEASURES[read.__name__.removeprefix("_")] = Measure(columns, read)
+        TRIAL_MEASURES[read.__name__.removeprefix("_")] = TrialMeasure(columns, read)
         return read
 
     return register
@@ -314,8 +324,8 @@ def _likeness(played: Played) -> Sequence[Any]:
     over records of the last quarter; sampled rows add their noise to it.
     """
     closed_form = played.closed_form
-    own = _distance(closed_form.anchors)
-    now = None if played.late is None else float(np.mean([_distance(means) for means in played.late]))
+    own = _mean_distance(closed_form.anchors)
+    now = None if played.late is None else float(np.mean([_mean_distance(means) for means in played.late]))
     likeness = None if now is None or own == 0 else 1 - now / own
     return own, homogenisation(played.require_players().graph, closed_form.anchors), now, likeness
 
@@ -332,6 +342,7 @@ def _reading(played: Played) -> Sequence[Any]:
 
 
 _GROUPS = 10
+"""Groups of test rows that have a column."""
 
 
 @_measure(*(f"accuracy_group_{k}" for k in range(_GROUPS)))
@@ -356,6 +367,10 @@ def _reach(
             first = trace[k - hold]
             return limit, True, first.time, first.messages, first.bytes
     return limit, False, None, None, None
+
+
+_MOST_ROUNDS = 100_000
+"""Of averaging, before it counts as never reaching its target."""
 
 
 @_measure("averaging_rounds", "averaging_bytes")
@@ -547,8 +562,9 @@ def _players(played: Played, *, single: bool = False) -> Figures:
 
 
 def _private_means(game: Game) -> NDArray[np.float64]:
+    """Mean parameters of each player's own data, `[N, d]`."""
     return np.stack([game.specs[p].private_mean() for p in game.players])
 
 
-def _distance(points: NDArray[np.float64]) -> float:
+def _mean_distance(points: NDArray[np.float64]) -> float:
     return float(pdist(points).mean()) if len(points) > 1 else 0.0

@@ -10,23 +10,22 @@ from matplotlib.text import Text
 
 from ..evaluation.outcome import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
-from ..reports import figures as run_figures
+from ..reports.figures import (
+    draw_convergence,
+    draw_influence,
+    draw_measurements,
+    draw_mixtures,
+    draw_resemblance,
+    save_figure,
+)
 from ..reports.frame import MOST_FAILURES, MOST_ROWS, render_page, svg_markup, write_page
 from ..reports.numbers import MISSING
 from ..runs.run import Run, read_run
 from ..storage.paths import RunPath, run_path, write_whole
-from .figures import draw_figure
+from .figures import caption_of, draw_figure
 from .measures import axis_title, column_title
 from .results import FAILED, MAIN_COLUMNS, Study, figure_columns, mean_words, read_study
 from .study import StudyError, finding_cells
-
-_KINDS = {
-    "dots": "every trial",
-    "scatter": "every trial, beside the diagonal and a band of ±5 %",
-    "lines": "means over seeds with their 95 % confidence bands",
-    "curves": "means over seeds with their 95 % confidence bands",
-    "map": "each setting shaded by its mean over seeds, with a contour line of the prediction",
-}
 
 
 def write_study_report(study: RunPath | str | Study, out: RunPath | str | None = None) -> RunPath:
@@ -74,7 +73,7 @@ def render_study(found: Study) -> str:
         studied=[
             file.description or f"The study {file.name}.",
             f"Varied: {', '.join(found.varied)} ({mode})." if found.varied else "Nothing is varied but the seed.",
-            f"{found.planned // file.replicates} points, each played with {file.replicates} seeds.",
+            f"{file.points} points, each played with {file.replicates} seeds.",
         ],
         happened=_happened(found, rows),
         failures=[(row["trial"], str(row["error"])) for row in failed[:MOST_FAILURES]],
@@ -111,12 +110,9 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
             notes.append(f"figure {name!r} is left out: {error}")
             continue
         if figure is None:
-            notes.append(f"figure {name!r} is left out: no trial knows anything of it")
+            notes.append(f"figure {name!r} is left out: no trial has values for it")
             continue
-        shown, over = " and ".join(map(column_title, section.y)), column_title(section.x or "time")
-        by = f", by {column_title(section.by)}" if section.by else ""
-        title = section.title or f"{shown} over {over}{by}"
-        caption = f"{title[0].upper()}{title[1:]}: {_KINDS[section.kind]}."
+        caption = caption_of(section)
         drawn.append((caption, svg_markup(figure, caption, f"{study.file.name} {name}")))
     return drawn, notes
 
@@ -141,15 +137,19 @@ def _cell(row: dict[str, Any], name: str) -> dict[str, str]:
     return {"text": text, "value": "" if text == MISSING else repr(float(value)) if number else text}
 
 
+# --- files for a paper ------------------------------------------------------------------------------------------------
+
 _COLUMN, _PAGE = 3.35, 6.9
 """Inches of one column of a paper, and of two."""
 
 _LETTERS = 7.0
 """Points of the largest letters in a figure."""
 
-
-_MOST = 8
+_MOST_COLUMNS = 8
 """Columns of a table in LaTeX."""
+
+_Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]
+"""Figures and tables by name. A table is two pandas frames: all of it for CSV, and what fits into a paper."""
 
 
 def save_for_paper(source: RunPath | str | Run, folder: RunPath | str) -> list[RunPath]:
@@ -165,43 +165,51 @@ def save_for_paper(source: RunPath | str | Run, folder: RunPath | str) -> list[R
     Raises:
         ValueError: it is no such directory.
     """
-    import pandas as pd
-
-    figures: dict[str, Picture | None]
-    tables: dict[str, tuple[Any, Any]]  # all figures, and those that fit into a paper
-    if not isinstance(source, Run) and (run_path(source) / "study.yaml").is_file():
-        study = read_study(source)
-        figures = {name: draw_figure(study, name) for name in study.figures}
-        points = study.points.to_pylist()
-        shown = [name for name in (*study.varied, *MAIN_COLUMNS) if any(row.get(name) is not None for row in points)]
-        shown = shown[: max(_MOST, len(study.varied))]
-        words = pd.DataFrame([[mean_words(row, name) for name in shown] for row in points], columns=shown)
-        tables = {"points": (study.frame("points"), words.rename(columns=axis_title))}
+    if isinstance(source, Run):
+        figures, tables = _of_run(source)
+    elif (run_path(source) / "study.yaml").is_file():
+        figures, tables = _of_study(read_study(source))
     else:
-        run = source if isinstance(source, Run) else read_run(source)
-        figures = {
-            "convergence": run_figures.draw_convergence(run),
-            "measurements": run_figures.draw_measurements(run),
-            "mixtures": run_figures.draw_mixtures(run),
-            "influence": run_figures.draw_influence(run),
-            "resemblance": run_figures.draw_resemblance(run),
-        }
-        frame = run.frame("outcome").dropna(axis="columns", how="all") if run.ended else pd.DataFrame()
-        meanings = {column.name: column.meaning for column in PLAYER_COLUMNS}
-        numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"][:_MOST]
-        tables = {"players": (frame, frame[numbers].rename(columns=meanings))} if run.ended else {}
+        figures, tables = _of_run(read_run(source))
     where, written = run_path(folder), list[RunPath]()
     where.mkdir(parents=True, exist_ok=True)
     for name, figure in figures.items():
         if figure is not None:
             _fit(figure)
-            written += run_figures.save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
+            written += save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
     for name, (everything, excerpt) in tables.items():
         csv, latex = where / f"{name}.csv", where / f"{name}.tex"
         write_whole(csv, everything.dropna(axis="columns", how="all").to_csv(index=False).encode())
         write_whole(latex, excerpt.to_latex(index=False, escape=True, float_format="%.4g", na_rep="–").encode())
         written += [csv, latex]
     return written
+
+
+def _of_study(study: Study) -> _Material:
+    import pandas as pd  # slow to import, and pages need none of it
+
+    figures = {name: draw_figure(study, name) for name in study.figures}
+    points = study.points.to_pylist()
+    shown = [name for name in (*study.varied, *MAIN_COLUMNS) if any(row.get(name) is not None for row in points)]
+    shown = shown[: max(_MOST_COLUMNS, len(study.varied))]
+    words = pd.DataFrame([[mean_words(row, name) for name in shown] for row in points], columns=shown)
+    return figures, {"points": (study.frame("points"), words.rename(columns=axis_title))}
+
+
+def _of_run(run: Run) -> _Material:
+    figures = {
+        "convergence": draw_convergence(run),
+        "measurements": draw_measurements(run),
+        "mixtures": draw_mixtures(run),
+        "influence": draw_influence(run),
+        "resemblance": draw_resemblance(run),
+    }
+    if not run.ended:
+        return figures, {}
+    frame = run.frame("outcome").dropna(axis="columns", how="all")
+    meanings = {column.name: column.meaning for column in PLAYER_COLUMNS}
+    numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"][:_MOST_COLUMNS]
+    return figures, {"players": (frame, frame[numbers].rename(columns=meanings))}
 
 
 def _fit(figure: Picture) -> None:

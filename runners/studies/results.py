@@ -1,4 +1,4 @@
-"""The directory and the tables of a study."""
+"""What a study found, as tables of its trials and their means, and the directory that holds it."""
 
 import json
 import logging
@@ -21,7 +21,7 @@ from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
 from ..storage.directory import format_of, is_vacant, only_writer, write_format
 from ..storage.paths import RunPath, listing, new_folder, readable, run_path, write_whole
-from .study import FigureSection, Finding, StudyError, StudyFile, compare, dump_study, load_study, parse_study
+from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study
 
 FAILED = "failed"
 """The outcome of a trial that raised, or whose process died."""
@@ -48,9 +48,6 @@ _GOALS = {
 }
 """Columns by which a setting can be the best → the sign of what is better, and what the best one has."""
 
-_LAST = ("seconds", "error")
-"""Columns that come after all others."""
-
 _PLAIN = ("trial", "point", "replicate", "seed")
 """Columns of numbers that name a trial, and are no figures."""
 
@@ -64,11 +61,14 @@ _MAIN_FIGURES = {
 }
 """Figures of a study that asks for none → their columns, of which the first must be known."""
 
-_SURE = 0.01
-"""Probability by chance below which a difference counts as sure."""
+_SIGNIFICANT = 0.01
+"""The p-value up to which a difference is not put down to chance."""
 
 Rows = list[dict[str, Any]]
 """Of a table: column → value each."""
+
+Result = dict[str, Any]
+"""Of a trial, as its file holds it: `row`, column → figure, and `curve`, column → values over time, or None."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -119,7 +119,7 @@ class Study:
                 continue
             best, second, *_ = sorted(candidates, key=lambda p: -sign * p[name])
             first, then = (", ".join(f"{key}={point[key]}" for key in self.varied) for point in (best, second))
-            doubt = "; the difference can be chance" if _chance(best, second, name) > _SURE else ""
+            doubt = "; the difference can be chance" if _welch_p(best, second, name) > _SIGNIFICANT else ""
             return (
                 f"{first} has {having}, {mean_words(best, name)}. "
                 f"Next is {then} with {mean_words(second, name)}{doubt}."
@@ -127,9 +127,9 @@ class Study:
         return None
 
     @cached_property
-    def findings(self) -> list[Finding]:
+    def findings(self) -> list[ClaimFinding]:
         """What a published claim expects beside what was measured; nothing where the study tests none."""
-        return [] if self.file.claim is None else compare(self.file.claim, self.points.to_pylist())
+        return [] if self.file.claim is None else check_claim(self.file.claim, self.points.to_pylist())
 
     @property
     def verdict(self) -> str | None:
@@ -187,7 +187,7 @@ class Study:
         The mean is over the trials that have the figure; `FIGURE_count` is their number, and `FIGURE_error` the
         standard error of the mean. Null if no trial has it; the error is null for a single trial.
         """
-        return _table([self._mean(rows) for rows in grouped(successful_trials(self), "point").values()])
+        return _table([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
 
     def differences(self, key: str, value: Any) -> pa.Table:
         """Each point less the one that differs from it in this varied key alone, seed by seed, of a `paired` study.
@@ -205,7 +205,7 @@ class Study:
         """
         if not self.file.paired and isinstance(self.file.seeds, int):
             raise StudyError(f"study {self.file.name} has other seeds at every point; play it with paired: true")
-        points = grouped(successful_trials(self), "point").values()
+        points = rows_by(successful_trials(self), "point").values()
         if not any(trials[0].get(key) == value for trials in points) or key not in self.varied:
             raise StudyError(
                 f"no trial has {key} = {value!r}, expected a varied key ({', '.join(self.varied)}) and a value of it"
@@ -248,7 +248,7 @@ class Study:
         return {
             "study": self.file.name,
             "trials": self.planned,
-            "points": self.planned // self.file.replicates,
+            "points": self.file.points,
             "seeds": self.file.replicates,
             "seed": self.file.seed,
             "finished": len(rows),
@@ -290,7 +290,7 @@ def successful_trials(study: Study) -> Rows:
     return [row for row in study.table.to_pylist() if row["outcome"] != FAILED]
 
 
-def grouped(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
+def rows_by(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
     """Values of these columns → the rows that have them, in the order of first appearance."""
     groups: dict[tuple[Any, ...], Rows] = {}
     for row in rows:
@@ -298,8 +298,8 @@ def grouped(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
     return groups
 
 
-def _chance(one: Mapping[str, Any], other: Mapping[str, Any], name: str) -> float:
-    """Probability that the means of two points differ as much by chance (Welch's test); 1 where seeds are too few."""
+def _welch_p(one: Mapping[str, Any], other: Mapping[str, Any], name: str) -> float:
+    """The p-value of Welch's test that two points have the same mean; 1 where seeds are too few."""
     if None in (one[f"{name}_error"], other[f"{name}_error"]):
         return 1.0
     counts = [point[f"{name}_count"] for point in (one, other)]
@@ -314,28 +314,6 @@ def _chance(one: Mapping[str, Any], other: Mapping[str, Any], name: str) -> floa
 
 def _less(one: float | None, other: float | None) -> float | None:
     return None if one is None or other is None else one - other
-
-
-def read_study(path: RunPath | str) -> Study:
-    """Reads the directory of a study, ended, going on or killed: all trials that are finished.
-
-    A trial whose file cannot be read counts as not played, which `Study.notes` and a warning say.
-
-    Arguments:
-        path: the directory, or its URL.
-
-    Raises:
-        StudyError: it is no directory of a study, or its study.yaml is damaged.
-        NewerVersionError: a newer version of the program wrote it.
-        StorageError: nothing here can reach the storage of the URL.
-    """
-    where = run_path(path)
-    file = where / "study.yaml"
-    if not file.is_file():
-        raise StudyError(f"{where} is no directory of a study: it holds no study.yaml")
-    study = load_study(file)
-    trials, notes = read_trials(where, study)
-    return Study(where, study, study.planned, *tabulate(trials[number] for number in sorted(trials)), notes)
 
 
 def figure_columns(names: Sequence[str]) -> list[str]:
@@ -376,67 +354,95 @@ def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
     return text if count is None or count == row["trials"] else f"{text} ({count} of {row['trials']})"
 
 
-class StudyStore:
-    """`study.yaml`, `about.json`, `trials/NUMBER.json`, and the tables `table`, `points` and `curves`, as Parquet.
+# --- the directory ----------------------------------------------------------------------------------------------------
 
-    A trial is finished when its file is there. Every file is written whole or not at all, so that a process that is
-    killed at any moment leaves a study that can be gone on with.
+
+def read_study(path: RunPath | str) -> Study:
+    """Reads the directory of a study, ended, going on or killed: all trials that are finished.
+
+    A trial whose file cannot be read counts as not played, which `Study.notes` and a warning say.
 
     Arguments:
-        path: the directory, or its URL; another study in it is refused.
+        path: the directory, or its URL.
+
+    Raises:
+        StudyError: it is no directory of a study, or its study.yaml is damaged.
+        NewerVersionError: a newer version of the program wrote it.
+        StorageError: nothing here can reach the storage of the URL.
+    """
+    where = run_path(path)
+    if not (where / "study.yaml").is_file():
+        raise StudyError(f"{where} is no directory of a study: it holds no study.yaml")
+    file = load_study(where / "study.yaml")
+    results, notes = read_trials(where, file)
+    return Study(where, file, file.planned, *tabulate(results), notes)
+
+
+def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[str, ...]]:
+    """The results of all finished trials, and a sentence for each file that cannot be read."""
+    results, notes = dict[int, Result](), list[str]()
+    for file in listing(where / "trials"):
+        if file.suffix != ".json":
+            continue
+        try:
+            result = json.loads(file.read_text("utf-8"))
+            row = {renewed_column(name, study.vary): value for name, value in result["row"].items()}
+            results[row["trial"]] = {**result, "row": row}
+        except (ValueError, LookupError, TypeError) as error:
+            notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
+            logging.getLogger(__name__).warning(notes[-1])
+    return list(results.values()), tuple(notes)
+
+
+@contextmanager
+def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath]:
+    """Opens the directory of a study, old or new, for writing; until the block ends no other process can.
+
+    It holds `study.yaml`, `about.json`, `trials/NUMBER.json`, and the tables `table`, `points` and `curves` as Parquet.
+    A trial is finished when its file is there. Every file is written whole or not at all, so that a study can be gone
+    on with whenever its process was killed.
+
+    Arguments:
+        path: the directory, or its URL; a new directory `runs/study-NAME-TIME` if None.
         study: what is studied, with its experiment written out.
 
     Raises:
-        StudyError: the directory holds another study, or cannot be written to.
-        StorageError: nothing here can reach the storage of the URL.
+        StudyError: the directory holds another study, or something that is no study, or cannot be written to.
+        BusyError: another process plays this study.
+        StorageError: nothing here can reach the storage of the URL, or a link leads out of the directory.
     """
-
-    def __init__(self, path: RunPath | str, study: StudyFile) -> None:
-        self.path, self._study = run_path(path), study
-        file, text = self.path / "study.yaml", dump_study(study)
+    if path is None:
+        path = new_folder(Path("runs"), f"study-{readable(study.name)}-{datetime.now(UTC):%Y%m%d-%H%M%S}")
+    where = run_path(path)
+    file, text = where / "study.yaml", dump_study(study)
+    if not file.is_file() and not is_vacant(where):
+        raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
+    with _writing(where):
+        where.mkdir(parents=True, exist_ok=True)
+    with only_writer(where):
         if file.is_file():
             _require_same(file, parse_study(text))
         if not file.is_file() or file.read_text("utf-8") != text:  # other words or figures of the same trials
             _write(file, text.encode())
-        if not (self.path / "about.json").is_file():
-            _write(self.path / "about.json", _json(about(study.seed)))
-        elif format_of(self.path) is None:  # an earlier version began it
-            write_format(self.path)
+        if not (where / "about.json").is_file():
+            _write(where / "about.json", _json(about(study.seed)))
+        elif format_of(where) is None:  # an earlier version began it
+            write_format(where)
+        yield where
 
-    @classmethod
-    @contextmanager
-    def opened(cls, path: RunPath | str | None, study: StudyFile) -> Iterator["StudyStore"]:
-        """Opens the directory of a study, old or new, for writing; until the block ends no other process can.
 
-        Without a path it is a new directory `runs/study-NAME-TIME`.
+def write_trial(where: RunPath, result: Result) -> None:
+    """Writes the file of a trial that has been played."""
+    _write(where / "trials" / f"{result['row']['trial']:06d}.json", _json(result))
 
-        Raises:
-            StudyError: see `StudyStore`; or the directory holds something that is no study.
-            BusyError: another process plays this study.
-            StorageError: see `StudyStore`; or a link leads out of the directory.
-        """
-        if path is None:
-            path = new_folder(Path("runs"), f"study-{readable(study.name)}-{datetime.now(UTC):%Y%m%d-%H%M%S}")
-        where = run_path(path)
-        if not (where / "study.yaml").is_file() and not is_vacant(where):
-            raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
-        with _writing(where):
-            where.mkdir(parents=True, exist_ok=True)
-        with only_writer(where):
-            yield cls(where, study)
 
-    def finish(self, number: int, result: Mapping[str, Any]) -> None:
-        """Writes a trial that has been played."""
-        _write(self.path / "trials" / f"{number:06d}.json", _json(result))
-
-    def tabulate(self, trials: Mapping[int, Mapping[str, Any]]) -> Study:
-        """Writes the tables anew: a row a trial, in their order, the means over seeds, and the points of all curves."""
-        table, curves = tabulate(trials[number] for number in sorted(trials))
-        study = Study(self.path, self._study, self._study.planned, table, curves)
-        for name, rows in (("table", table), ("curves", curves), ("points", study.points)):
-            if (content := parquet_bytes(rows)) is not None:
-                _write(self.path / f"{name}.parquet", content)
-        return study
+def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> Study:
+    """Writes the tables of a study anew, and returns what they hold."""
+    study = Study(where, file, file.planned, *tabulate(results))
+    for name, table in (("table", study.table), ("curves", study.curves), ("points", study.points)):
+        if (content := parquet_bytes(table)) is not None:
+            _write(where / f"{name}.parquet", content)
+    return study
 
 
 def _write(file: RunPath, content: bytes) -> None:
@@ -469,29 +475,19 @@ def _require_same(file: RunPath, study: StudyFile) -> None:
         )
 
 
-def read_trials(where: RunPath, study: StudyFile) -> tuple[dict[int, dict[str, Any]], tuple[str, ...]]:
-    """Number → result, of all finished trials, and which files cannot be read, in sentences."""
-    trials, notes = dict[int, dict[str, Any]](), list[str]()
-    for file in listing(where / "trials"):
-        if file.suffix != ".json":
-            continue
-        try:
-            trial = json.loads(file.read_text("utf-8"))
-            row = {renewed_column(name, study.vary): value for name, value in trial["row"].items()}
-            trials[row["trial"]] = {**trial, "row": row}
-        except (ValueError, LookupError, TypeError) as error:
-            notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
-            logging.getLogger(__name__).warning(notes[-1])
-    return trials, tuple(notes)
-
-
 def _json(value: Any) -> bytes:
     return (json.dumps(value, allow_nan=False) + "\n").encode()
 
 
-def tabulate(results: Iterable[Mapping[str, Any]]) -> tuple[pa.Table, pa.Table | None]:
-    """The table of trials, and that of their curves if there are any: `trial` and the columns of the curves."""
-    trials = list(results)
+# --- tables of Arrow --------------------------------------------------------------------------------------------------
+
+_LAST = ("seconds", "error")
+"""Columns that come after all others."""
+
+
+def tabulate(results: Iterable[Result]) -> tuple[pa.Table, pa.Table | None]:
+    """The table of trials, by number, and that of their curves if there are any: `trial` and the curves' columns."""
+    trials = sorted(results, key=lambda result: result["row"]["trial"])
     table = _table([trial["row"] for trial in trials])
     curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]
     if not curves:

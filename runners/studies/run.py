@@ -39,51 +39,11 @@ from .measures import (
     require_measures,
     summary_columns,
 )
-from .results import FAILED, Study, StudyStore, read_trials
+from .results import FAILED, Result, Study, open_study, read_trials, write_tables, write_trial
 from .study import FigureSection, StudyError, StudyFile, load_study, parse_study
-
-_LATE = 0.75
-"""Share of a run after which mean parameters are kept for the measures."""
-
-_MOST_LATE, _MOST_NUMBERS = 50, 5_000_000
-"""Records of them that are kept, and numbers in these."""
 
 _SECONDS = 5.0
 """Between two writings of the tables while trials are played."""
-
-Draw: TypeAlias = Callable[[np.random.Generator], Any]
-
-_SAMPLE, _REPLICATE = 0x5A, 0x5E
-"""Keys of the random streams for sampled points and for the seeds of trials."""
-
-_ENGINES = ("fleet", "rounds", "virtual")
-_MOST_TRIALS = 100_000
-
-
-@dataclass(frozen=True)
-class Trial:
-    """One run of a study.
-
-    Arguments:
-        number: of the trial, from 0.
-        point: of its settings, from 0.
-        replicate: which of the seeds of this point, from 0.
-        seed: of the run, spawned from that of the study.
-        values: the varied keys → their values at this point.
-        settings: what is applied to the experiment, `key=value` each, the seed included.
-    """
-
-    number: int
-    point: int
-    replicate: int
-    seed: int
-    values: Mapping[str, Any]
-    settings: tuple[str, ...]
-
-    def row(self, error: str | None = None) -> dict[str, Any]:
-        """Its row in the table of the study before anything is measured of it: it counts as failed."""
-        names = {"trial": self.number, "point": self.point, "replicate": self.replicate}
-        return {**names, **self.values, "seed": self.seed, "outcome": FAILED, "error": error}
 
 
 def study(
@@ -134,132 +94,65 @@ def study(
     require_figures(file)
     if out is None and not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
         out = source  # the study goes on
-    with StudyStore.opened(out, file) as store:
-        stored, _ = read_trials(store.path, file)
-        finished = {number: trial for number, trial in stored.items() if trial["row"]["outcome"] != FAILED}
-        pending = [trial for trial in trials if trial.number not in finished]
+    with open_study(out, file) as where:
+        stored, _ = read_trials(where, file)
+        finished = [result for result in stored if result["row"]["outcome"] != FAILED]
+        numbers = {result["row"]["trial"] for result in finished}
+        pending = [trial for trial in trials if trial.number not in numbers]
         if on_start is not None:
-            on_start(store.path, len(finished), len(pending))
+            on_start(where, len(finished), len(pending))
         written = time.monotonic()
         try:
             with contextlib.closing(_play_all(file, base, pending, jobs or joblib.cpu_count())) as results:
-                for number, result in results:
-                    finished[number] = result
-                    store.finish(number, result)
+                for result in results:
+                    finished.append(result)
+                    write_trial(where, result)
                     if on_trial is not None:
                         on_trial(result["row"])
                     if time.monotonic() - written > _SECONDS:
-                        store.tabulate(finished)
+                        write_tables(where, file, finished)
                         written = time.monotonic()
         except KeyboardInterrupt:
-            store.tabulate(finished)
-            raise KeyboardInterrupt(f"go on with: nashgossip study {store.path}") from None
-        return store.tabulate(finished)
-
-
-def _play_all(
-    file: StudyFile, base: Mapping[str, Any], trials: Sequence[Trial], jobs: int
-) -> Generator[tuple[int, dict[str, Any]]]:
-    """Plays trials, `jobs` at a time, and gives the number and the result of each as it ends.
-
-    One job plays in this process, more play as tasks of Ray. Ray's session is the one that is open, or one of this
-    machine that ends with the study. A trial that raises, or whose process dies, has failed, and the others go on.
-
-    Raises:
-        ConnectionError: there is no cluster at RAY_ADDRESS.
-    """
-    if min(jobs, len(trials)) <= 1:
-        for trial in trials:
-            yield trial.number, play_trial(base, trial, file.measure, curves=file.curves)
-        return
-    import ray  # not at import: one job needs none of it
-
-    from ..engines.cluster.deployment import Deployment
-    from ..engines.cluster.session import ray_session
-
-    with ray_session(Deployment(workers=min(jobs, len(trials)))):
-        task: Any = ray.remote(num_cpus=1, max_retries=0)(trusting(play_trial))
-        shared, folder = [ray.put(dict(base)), ray.put(dict(file.measure))], os.getcwd()
-        waiting, running = iter(trials), dict[Any, Trial]()
-
-        def start(count: int) -> None:
-            for trial in itertools.islice(waiting, count):
-                running[task.remote(shared[0], trial, shared[1], curves=file.curves, folder=folder)] = trial
-
-        start(jobs)
-        try:
-            while running:
-                (done,), _ = ray.wait(list(running))
-                trial = running.pop(done)
-                start(1)
-                try:
-                    result = ray.get(done)
-                except ray.exceptions.RayError as error:
-                    died = isinstance(error, ray.exceptions.WorkerCrashedError)
-                    why = "its process died" if died else f"{type(error).__name__}: {' '.join(str(error).split())}"
-                    result = without_credentials({"row": {**trial.row(why), "seconds": 0.0}, "curve": None})
-                yield trial.number, result
-        finally:
-            for left in running:
-                ray.cancel(left, force=True)
-
-
-def play_trial(
-    base: Mapping[str, Any],
-    trial: Trial,
-    measures: Mapping[str, Mapping[str, Any]],
-    *,
-    curves: bool = True,
-    folder: str = ".",
-) -> dict[str, Any]:
-    """Plays a trial, and measures what is asked for; an exception becomes the row's `error`.
-
-    Arguments:
-        base: the experiment of the study.
-        measures: name → options.
-        curves: whether a curve is wanted.
-        folder: where relative paths begin, if this machine has it: another process may have started elsewhere.
-
-    Returns:
-        For JSON: `row`, column → figure, and `curve`, column → at most 100 values, or None.
-    """
-    begun, row, curve = time.perf_counter(), trial.row(), None
-    try:
-        here = contextlib.chdir(folder) if os.path.isdir(folder) else contextlib.nullcontext()
-        with here, threadpool_limits(1):  # the same numbers, to the last bit, whatever plays beside it
-            played = _play(base, trial)
-            row |= measured(played, measures)
-        curve = _curve(played.outcome) if curves else None
-    except Exception as error:
-        row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
-    row["seconds"] = round(time.perf_counter() - begun, 4)
-    result: dict[str, Any] = without_credentials(finite({"row": row, "curve": curve}))
-    return result
-
-
-def _play(base: Mapping[str, Any], trial: Trial) -> Played:
-    plan = experiment_of(dict(base), settings=trial.settings)
-    ready = prepare(plan)
-    steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
-    for step in steps:
-        if step.record.time >= _LATE * plan.play.moves and isinstance(ready.game, Game):
-            means = [view.mean for view in step.record.players if view.mean is not None]
-            if len(means) == len(step.record.players) and len({mean.shape for mean in means}) == 1:
-                late.append(np.stack(means))
-                while len(late) > 1 and len(late) * late[0].size > _MOST_NUMBERS:
-                    late.popleft()
-    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None)
-
-
-def _curve(outcome: Outcome) -> dict[str, list[Any]]:
-    """The curve of a trial, of evenly spaced records and the measurements at their times."""
-    records = [outcome.trace[int(k)].without_players() for k in evenly_spaced(len(outcome.trace), CURVE_POINTS)]
-    times = {record.time for record in records}
-    rows = [{name: getattr(record, name) for name in RECORDED_CURVES} for record in records]
-    return curve_of(rows, [measurement for measurement in outcome.measurements if measurement.time in times])
+            write_tables(where, file, finished)
+            raise KeyboardInterrupt(f"go on with: nashgossip study {where}") from None
+        return write_tables(where, file, finished)
 
 
 # --- which settings and seed each trial has ---------------------------------------------------------------------------
+
+_SAMPLE, _REPLICATE = 0x5A, 0x5E
+"""Keys of the random streams for sampled points and for the seeds of trials."""
+
+_ENGINES = ("fleet", "rounds", "virtual")
+_MOST_TRIALS = 100_000
+
+Draw: TypeAlias = Callable[[np.random.Generator], Any]
+
+
+@dataclass(frozen=True)
+class Trial:
+    """One run of a study.
+
+    Arguments:
+        number: of the trial, from 0.
+        point: of its settings, from 0.
+        replicate: which of the seeds of this point, from 0.
+        seed: of the run, spawned from that of the study.
+        values: the varied keys → their values at this point.
+        settings: what is applied to the experiment, `key=value` each, the seed included.
+    """
+
+    number: int
+    point: int
+    replicate: int
+    seed: int
+    values: Mapping[str, Any]
+    settings: tuple[str, ...]
+
+    def row(self, error: str | None = None) -> dict[str, Any]:
+        """Its row in the table of the study before anything is measured of it: it counts as failed."""
+        names = {"trial": self.number, "point": self.point, "replicate": self.replicate}
+        return {**names, **self.values, "seed": self.seed, "outcome": FAILED, "error": error}
 
 
 def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
@@ -303,6 +196,7 @@ def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
 
 
 def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
+    """The experiment at one point, if it can be played as a trial."""
     plan = experiment_of(dict(base), f"study {study.name}", settings)
     if plan.play.runner not in _ENGINES:
         raise StudyError(
@@ -326,12 +220,13 @@ def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Seq
 
 
 def _setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:
+    """`key=value` as `experiment_of` takes it: the name of a variant as it is, any other value as YAML."""
     if key in variants:
         return f"{key}={value}"
     if key == "seed":
         raise ExperimentError("the seeds of trials come from that of the study; set `seed` and `seeds` of the study")
     text = yaml.safe_dump(value, default_flow_style=True, width=10**9, allow_unicode=True)
-    return f"{key}={text.removesuffix('...' + chr(10)).strip()}"
+    return f"{key}=" + text.removesuffix("...\n").strip()
 
 
 def _grid(study: StudyFile) -> list[dict[str, Any]]:
@@ -362,13 +257,12 @@ def _law(key: str, law: Any) -> Draw:
     """How a value is drawn: from a list with equal chances, or by a law such as `{uniform: [0.1, 0.9]}`."""
     if isinstance(law, list) and law:
         law = {"choice": law}
-    single: tuple[Any, Any] = next(iter(law.items())) if isinstance(law, dict) and len(law) == 1 else (None, None)
-    name, arguments = single
-    if name not in _LAWS:
+    if len(law) != 1 or next(iter(law)) not in _LAWS:
         raise StudyError(
             f"vary.{key} is {law!r:.60}, expected a list of values or one law of {', '.join(sorted(_LAWS))}, such as "
             "{uniform: [0.1, 0.9]}"
         )
+    ((name, arguments),) = law.items()
     try:
         draw = _LAWS[name](*arguments) if isinstance(arguments, list) else _LAWS[name](**arguments)
         draw(np.random.default_rng(0))
@@ -404,11 +298,120 @@ _LAWS: dict[str, Callable[..., Draw]] = {
 """How a value is drawn, by the names that study files use; upper limits of whole numbers are left out."""
 
 
+# --- playing trials ---------------------------------------------------------------------------------------------------
+
+_LATE = 0.75
+"""Share of a run after which mean parameters are kept for the measures."""
+
+_MOST_LATE, _MOST_NUMBERS = 50, 5_000_000
+"""Records of them that are kept, and numbers in these."""
+
+
+def _play_all(file: StudyFile, base: Mapping[str, Any], trials: Sequence[Trial], jobs: int) -> Generator[Result]:
+    """Plays trials, `jobs` at a time, and yields the result of each as it ends.
+
+    One job plays in this process, more play as tasks of Ray. Ray's session is the one that is open, or one of this
+    machine that ends with the study. A trial that raises, or whose process dies, has failed, and the others go on.
+
+    Raises:
+        ConnectionError: there is no cluster at RAY_ADDRESS.
+    """
+    if min(jobs, len(trials)) <= 1:
+        for trial in trials:
+            yield play_trial(base, trial, file.measure, curves=file.curves)
+        return
+    import ray  # not at import: one job needs none of it
+
+    from ..engines.cluster.deployment import Deployment
+    from ..engines.cluster.session import ray_session
+
+    with ray_session(Deployment(workers=min(jobs, len(trials)))):
+        task: Any = ray.remote(num_cpus=1, max_retries=0)(trusting(play_trial))
+        experiment, measures, folder = ray.put(dict(base)), ray.put(dict(file.measure)), os.getcwd()
+        waiting, running = iter(trials), dict[Any, Trial]()
+
+        def start(count: int) -> None:
+            for trial in itertools.islice(waiting, count):
+                running[task.remote(experiment, trial, measures, curves=file.curves, folder=folder)] = trial
+
+        start(jobs)
+        try:
+            while running:
+                (done,), _ = ray.wait(list(running))
+                trial = running.pop(done)
+                start(1)
+                try:
+                    result = ray.get(done)
+                except ray.exceptions.RayError as error:
+                    died = isinstance(error, ray.exceptions.WorkerCrashedError)
+                    why = "its process died" if died else f"{type(error).__name__}: {' '.join(str(error).split())}"
+                    result = without_credentials({"row": {**trial.row(why), "seconds": 0.0}, "curve": None})
+                yield result
+        finally:
+            for left in running:
+                ray.cancel(left, force=True)
+
+
+def play_trial(
+    base: Mapping[str, Any],
+    trial: Trial,
+    measures: Mapping[str, Mapping[str, Any]],
+    *,
+    curves: bool = True,
+    folder: str = ".",
+) -> Result:
+    """Plays a trial, and measures what is asked for; an exception becomes the row's `error`.
+
+    Arguments:
+        base: the experiment of the study.
+        measures: name → options.
+        curves: whether a curve is wanted.
+        folder: where relative paths begin, if this machine has it: another process may have started elsewhere.
+    """
+    begun, row, curve = time.perf_counter(), trial.row(), None
+    try:
+        here = contextlib.chdir(folder) if os.path.isdir(folder) else contextlib.nullcontext()
+        with here, threadpool_limits(1):  # the same numbers, to the last bit, whatever plays beside it
+            played = _play(base, trial)
+            row |= measured(played, measures)
+        curve = _curve(played.outcome) if curves else None
+    except Exception as error:
+        row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
+    row["seconds"] = round(time.perf_counter() - begun, 4)
+    result: Result = without_credentials(finite({"row": row, "curve": curve}))
+    return result
+
+
+def _play(base: Mapping[str, Any], trial: Trial) -> Played:
+    """Plays a trial, and keeps the mean parameters of its last quarter where all players have some of one shape."""
+    plan = experiment_of(dict(base), settings=trial.settings)
+    ready = prepare(plan)
+    steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
+    for step in steps:
+        if step.record.time >= _LATE * plan.play.moves and isinstance(ready.game, Game):
+            means = [view.mean for view in step.record.players if view.mean is not None]
+            if len(means) == len(step.record.players) and len({mean.shape for mean in means}) == 1:
+                late.append(np.stack(means))
+                while len(late) > 1 and len(late) * late[0].size > _MOST_NUMBERS:
+                    late.popleft()
+    return Played(plan, ready.game, steps.outcome(), np.stack(late) if late else None)
+
+
+def _curve(outcome: Outcome) -> dict[str, list[Any]]:
+    """The curve of a trial, of evenly spaced records and the measurements at their times."""
+    records = [outcome.trace[int(k)].without_players() for k in evenly_spaced(len(outcome.trace), CURVE_POINTS)]
+    times = {record.time for record in records}
+    rows = [{name: getattr(record, name) for name in RECORDED_CURVES} for record in records]
+    return curve_of(rows, [measurement for measurement in outcome.measurements if measurement.time in times])
+
+
+# --- runs that were played before -------------------------------------------------------------------------------------
+
 _APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
 """Sections of experiments by which runs are not told apart."""
 
 _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))
-"""What is drawn over time, if all runs have values for it."""
+"""Columns of curves that are drawn over time."""
 
 _LOGARITHMIC = ("error_rms", "nash_gap")
 
@@ -433,59 +436,67 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
         if run.summary is None:
             raise StudyError(f"{run.path} has not ended; go on with: nashgossip resume {run.path}")
     plans = [yaml.safe_load(without_credentials(dump_experiment(run.experiment))) for run in read]
-    settings = [dict(_flat({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
-    shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
-    keys = list(dict.fromkeys(key for one in settings for key in one if key not in shared))
-    points: dict[str, int] = {}
-    groups = [points.setdefault(repr([one.get(key) for key in keys]), len(points)) for one in settings]
-    # A point is named after the directory of its first run, and numbered if two points would have one name.
-    names = [Path(str(read[groups.index(group)].path)).name for group in groups]
-    if len(set(names)) < len(points):
-        names = [f"{name} ({group + 1})" for name, group in zip(names, groups, strict=True)]
-    # One differing key with plain values becomes the varied key. Otherwise each setting is a variant of `run`.
-    alone = len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float | bool) for one in settings)
-    key, values = (keys[0], [one[keys[0]] for one in settings]) if alone else ("run", names)
-    variants = {"run": {name: {k: one[k] for k in keys if k in one} for name, one in zip(names, settings, strict=True)}}
-    records = [run.run.take(evenly_spaced(len(run.run), CURVE_POINTS)).to_pylist() for run in read]
-    curves = [curve_of(rows, run.measurements) for rows, run in zip(records, read, strict=True)]
+    values, variants = _differences(plans, [Path(str(run.path)).name for run in read])
+    points = [value for k, value in enumerate(values) if value not in values[:k]]
+    results = [
+        _result_of(run, Trial(k, points.index(value), values[:k].count(value), run.experiment.seed, value, ()))
+        for k, (run, value) in enumerate(zip(read, values, strict=True))
+    ]
     file = StudyFile(
         name="compare",
         description=f"{len(read)} runs side by side.",
         experiment=plans[0],
-        variants={} if alone or not keys else variants,
-        vary={key: list(dict.fromkeys(values))} if keys else {},
-        seeds=max(map(groups.count, groups)),
-        figures=_figures(curves, key if keys else None),
+        variants=variants,
+        vary={key: [point[key] for point in points] for key in points[0]},
+        seeds=max(map(values.count, points)),
+        figures=_curve_figures([result["curve"] for result in results], by=next(iter(points[0]), None)),
     )
-    trials = {}
-    for number, (run, group) in enumerate(zip(read, groups, strict=True)):
-        row = {
-            "trial": number,
-            "point": group,
-            "replicate": groups[:number].count(group),
-            **({key: values[number]} if keys else {}),
-            "seed": run.experiment.seed,
-            **summary_columns(run.summary or {}),
-            "seconds": (run.summary or {}).get("seconds"),
-            "error": None,
-        }
-        trials[number] = finite({"row": row, "curve": curves[number]})
-    with StudyStore.opened(out, file) as store:
-        for number, trial in trials.items():
-            store.finish(number, trial)
-        return store.tabulate(trials)
+    with open_study(out, file) as where:
+        for result in results:
+            write_trial(where, result)
+        return write_tables(where, file, results)
 
 
-def _flat(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Keys with dots and their values; lists and empty mappings are values."""
+def _differences(
+    plans: Sequence[Mapping[str, Any]], folders: Sequence[str]
+) -> tuple[list[dict[str, Any]], dict[str, Any]]:
+    """How the experiments of runs differ: for each run the varied key with its value, and the variants of the study.
+
+    If one key differs and has plain values, it is the varied key. Otherwise each setting is a variant of `run`, named
+    after the folder of its first run. If nothing differs, nothing is varied.
+    """
+    settings = [dict(_leaves({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
+    shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
+    keys = list(dict.fromkeys(key for one in settings for key in one if key not in shared))
+    own = [{key: one[key] for key in keys if key in one} for one in settings]
+    if not keys or (len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float) for one in own)):
+        return own, {}
+    points = [one for k, one in enumerate(own) if one not in own[:k]]
+    names = [folders[own.index(point)] for point in points]
+    if len(set(names)) < len(names):
+        names = [f"{name} ({number})" for number, name in enumerate(names, 1)]
+    return [{"run": names[points.index(one)]} for one in own], {"run": dict(zip(names, points, strict=True))}
+
+
+def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Dotted keys and their values. Unlike `paths.flat` it keeps empty mappings: a variant may have to set one."""
     for name, value in tree.items():
         if isinstance(value, Mapping) and value:
-            yield from _flat(value, f"{prefix}{name}.")
+            yield from _leaves(value, f"{prefix}{name}.")
         else:
             yield f"{prefix}{name}", value
 
 
-def _figures(curves: Sequence[Mapping[str, list[Any]]], by: str | None) -> dict[str, FigureSection]:
+def _result_of(run: Run, trial: Trial) -> Result:
+    """What `play_trial` would return of a run that has ended."""
+    summary, records = run.summary or {}, run.run.take(evenly_spaced(len(run.run), CURVE_POINTS)).to_pylist()
+    row = trial.row() | summary_columns(summary) | {"seconds": summary.get("seconds")}
+    result: Result = finite({"row": row, "curve": curve_of(records, run.measurements)})
+    return result
+
+
+def _curve_figures(curves: Sequence[Mapping[str, list[Any]]], by: str | None) -> dict[str, FigureSection]:
+    """A figure for each of `_CURVES` of which all runs have at least two values."""
     names = [name for name in _CURVES if all(sum(v is not None for v in curve[name]) > 1 for curve in curves)]
     return {
         name: FigureSection(kind="curves", y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear")

@@ -1,4 +1,4 @@
-"""Study files: the experiment, varied keys, seeds, figures and a published claim."""
+"""Study files: their keys, how they are read and written, and whether the claim that one quotes holds."""
 
 import difflib
 import math
@@ -38,12 +38,6 @@ from ..storage.directory import format_of, require_readable
 from ..storage.paths import RunPath, require_file_name, run_path, without_credentials
 
 _MOST_SEEDS = 10_000
-
-_OF_EXPERIMENTS = ("name", "description", "mode", "measure", "seed", "variants")
-"""Keys that experiments have too, or a section of them: of the experiment, when they are set from outside."""
-
-_MAPPINGS = ("measure", "variants")
-"""Those of them that hold keys in a study alone."""
 
 
 class StudyError(ValueError):
@@ -116,7 +110,7 @@ class Expectation(Section):
     def words(self) -> str:
         """What is expected, as text."""
         if self.other is not None:
-            return f"{'more' if self.rises else 'less'} than with {_setting(self.other)}"
+            return f"{'more' if self.rises else 'less'} than with {_setting_text(self.other)}"
         if self.near is not None:
             return f"{self.near:g}"
         return f"above {self.above:g}" if self.above is not None else f"below {self.below:g}"
@@ -189,7 +183,9 @@ class StudyFile(Section):
     @property
     def points(self) -> int:
         """Settings that are played, each with all seeds."""
-        return self.trials or 0 if self.mode == "sample" else math.prod(map(len, self.vary.values()))
+        if self.mode == "sample":
+            return self.trials or 0
+        return math.prod(map(len, self.vary.values()))
 
     @property
     def planned(self) -> int:
@@ -215,12 +211,25 @@ class StudyFile(Section):
         return self.model_copy(update={"experiment": self.base(), "variants": {}})
 
 
+# --- reading and writing ----------------------------------------------------------------------------------------------
+
 _KEYS = [field.alias or name for name, field in StudyFile.model_fields.items()]
+
+_OF_EXPERIMENTS = ("name", "description", "mode", "measure", "seed", "variants")
+"""Keys that experiments have too, or a section of them: of the experiment, when they are set from outside."""
+
+_MAPPINGS = ("measure", "variants")
+"""Those of them that hold keys in a study alone."""
 
 
 def study_names() -> dict[str, str]:
     """The built-in studies: name → description, sorted."""
     return built_in_names("studies")
+
+
+def claim_names() -> dict[str, str]:
+    """The built-in claims: name → what is claimed, sorted."""
+    return {name: claim for name, claim in study_names().items() if "\nclaim:\n" in built_in_text("studies", name)}
 
 
 def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile:
@@ -262,20 +271,6 @@ def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile
     raise UnknownNameError("study", source, [*names, *experiment_names()])
 
 
-def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
-    """The study in a file, or a study of the experiment in it; the text itself for `parse_study` to refuse."""
-    try:
-        content = read_yaml(text, stored=(where.parent / "about.json").is_file())
-    except YamlError:
-        return text
-    if not isinstance(content, dict):
-        return text
-    name = content.get("name", file_name(where))
-    if "experiment" not in content and "topology" in content:
-        return {"name": name, "experiment": str(where)}
-    return {"name": name, **content}
-
-
 def parse_study(content: str | Mapping[str, Any], source: str = "the study", settings: Sequence[str] = ()) -> StudyFile:
     """Parses a study from YAML text or from a mapping.
 
@@ -296,6 +291,45 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
         return StudyFile.model_validate(_renewed(tree))
     except ValidationError as error:
         raise StudyError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
+
+
+def dump_study(study: StudyFile) -> str:
+    """The study with every default written out, as YAML without the credentials in its URLs."""
+    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True)))
+
+
+def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
+    """The study in a file, or a study of the experiment in it; the text itself for `parse_study` to refuse."""
+    try:
+        content = read_yaml(text, stored=(where.parent / "about.json").is_file())
+    except YamlError:
+        return text
+    if not isinstance(content, dict):
+        return text
+    name = content.get("name", file_name(where))
+    if "experiment" not in content and "topology" in content:
+        return {"name": name, "experiment": str(where)}
+    return {"name": name, **content}
+
+
+def _apply_setting(tree: dict[str, Any], setting: str) -> None:
+    """Applies one `key=value` to a study; a key that only experiments have goes under `set`."""
+    key, equals, text = setting.partition("=")
+    if not equals:
+        raise StudyError(f"--set {setting!r} has no '='; expected key=value, such as seeds=5 or alpha.self_weight=0.1")
+    try:
+        value = read_yaml(text, key=f"set.{key.strip()}")
+    except YamlError as error:
+        raise StudyError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
+    key = key.strip()
+    first, _, rest = key.partition(".")
+    if first not in _KEYS or (first in _OF_EXPERIMENTS and not (rest and first in _MAPPINGS)):
+        first, rest = "set", key
+    if rest:
+        inner = _options_by_name(tree.get(first)) if first == "measure" else tree.get(first)
+        tree[first] = {**(inner if isinstance(inner, dict) else {}), rest: value}
+    else:
+        tree[first] = value
 
 
 def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
@@ -328,31 +362,8 @@ def _renewed_figure(vary: Mapping[str, Any], figure: Any) -> Any:
     return section
 
 
-def dump_study(study: StudyFile) -> str:
-    """The study with every default written out, as YAML without the credentials in its URLs."""
-    return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True)))
-
-
-def _apply_setting(tree: dict[str, Any], setting: str) -> None:
-    key, equals, text = setting.partition("=")
-    if not equals:
-        raise StudyError(f"--set {setting!r} has no '='; expected key=value, such as seeds=5 or alpha.self_weight=0.1")
-    try:
-        value = read_yaml(text, key=f"set.{key.strip()}")
-    except YamlError as error:
-        raise StudyError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
-    key = key.strip()
-    first, _, rest = key.partition(".")
-    if first not in _KEYS or (first in _OF_EXPERIMENTS and not (rest and first in _MAPPINGS)):
-        first, rest = "set", key
-    if rest:
-        inner = _options_by_name(tree.get(first)) if first == "measure" else tree.get(first)
-        tree[first] = {**(inner if isinstance(inner, dict) else {}), rest: value}
-    else:
-        tree[first] = value
-
-
 def _explain(error: Any) -> str:
+    """An error of pydantic as a sentence; for an unknown key the nearest one is suggested."""
     key = ".".join(str(part) for part in error["loc"] if part != "[key]")
     if error["type"] == "extra_forbidden":
         last = str(error["loc"][-1])
@@ -368,9 +379,10 @@ def _explain(error: Any) -> str:
     return f"{key or 'the study'}: {error['msg'].removeprefix('Value error, ')}{value}"
 
 
+# --- whether a claim holds --------------------------------------------------------------------------------------------
+
 _SURE = 2.0
 """Standard errors by which a mean has to be on one side of what it is compared with."""
-
 
 _SAME, _CLOSE = 3.0, 0.05
 """Standard errors, or share of a published number, within which a mean counts as that number."""
@@ -379,7 +391,7 @@ _Verdict = Literal["agrees", "does not agree", "undecided", "not measured"]
 
 
 @dataclass(frozen=True)
-class Finding:
+class ClaimFinding:
     """One expectation beside what was measured.
 
     Arguments:
@@ -399,7 +411,7 @@ class Finding:
     verdict: _Verdict
 
 
-def compare(claim: ClaimSection, points: list[dict[str, Any]]) -> list[Finding]:
+def check_claim(claim: ClaimSection, points: list[dict[str, Any]]) -> list[ClaimFinding]:
     """Compares the points of a study with a claim.
 
     A mean counts as above or below if it is so by two standard errors, and as near a number within three of them, or
@@ -423,21 +435,16 @@ def compare(claim: ClaimSection, points: list[dict[str, Any]]) -> list[Finding]:
             verdict = "agrees" if abs(mean - other) <= max(_SAME * spread, _CLOSE * abs(other)) else "does not agree"
         elif abs(mean - other) > _SURE * spread:
             verdict = "agrees" if (mean > other) == expected.rises else "does not agree"
-        setting = _setting(expected.where) or "every setting"
-        findings.append(Finding(setting, expected.of, expected.words, mean, error, verdict))
+        setting = _setting_text(expected.where) or "every setting"
+        findings.append(ClaimFinding(setting, expected.of, expected.words, mean, error, verdict))
     return findings
 
 
-def finding_cells(finding: Finding) -> tuple[str, str, str, str, str]:
+def finding_cells(finding: ClaimFinding) -> tuple[str, str, str, str, str]:
     """A finding as the cells of a table: setting, figure, what is claimed, what was measured, verdict."""
     error = "" if finding.error is None else f" ± {finding.error:.1g}"
     measured = number_text(finding.measured, ".3g") + error
     return finding.setting, finding.figure.replace("_", " "), finding.expected, measured, finding.verdict
-
-
-def claim_names() -> dict[str, str]:
-    """The built-in claims: name → what is claimed, sorted."""
-    return {name: claim for name, claim in study_names().items() if "\nclaim:\n" in built_in_text("studies", name)}
 
 
 def _mean(points: list[dict[str, Any]], where: Mapping[str, Any], column: str) -> tuple[float | None, float | None]:
@@ -450,5 +457,5 @@ def _mean(points: list[dict[str, Any]], where: Mapping[str, Any], column: str) -
     return sum(p[column] for p in points) / len(points), error
 
 
-def _setting(where: Mapping[str, Any]) -> str:
+def _setting_text(where: Mapping[str, Any]) -> str:
     return ", ".join(f"{key.rpartition('.')[2]}={value}" for key, value in where.items())

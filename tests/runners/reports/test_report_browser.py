@@ -7,16 +7,13 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.runners import Run, build_game, load_experiment, write_report
+from nashgossip.runners import Run, build_game, load_experiment, study, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.experiment import dump_experiment
 from nashgossip.runners.runs import RecordWriter
 from nashgossip.runners.studies import write_study_report
-from nashgossip.runners.studies.results import StudyStore
-from nashgossip.runners.studies.run import plan_trials, play_trial
-from nashgossip.runners.studies.study import parse_study
 
 from ...browsers import Seen, open_page
 
@@ -84,11 +81,8 @@ def test_a_study_sorts_by_numbers_and_fits(browser: Any, tmp_path: Path) -> None
     changes = {"play.moves": 6, "play.samples": 200, "play.measure": 0, "topology.arguments": {"n": 4}}
     content = {"experiment": "ring", "set": changes, "vary": {"alpha.self_weight": [0.2, 0.6, 0.4]}, "seeds": 2}
     figure = {"x": "alpha.self_weight", "y": ["equilibrium_error_rms"]}
-    file = parse_study({**content, "figures": {"errors": figure}}).whole()
-    base, store = file.base(), StudyStore(tmp_path / "study", file)
-    for trial in plan_trials(file, base):
-        store.finish(trial.number, play_trial(base, trial, file.measure))
-    written = Path(str(write_study_report(store.path)))
+    found = study({**content, "figures": {"errors": figure}}, out=tmp_path / "study", jobs=1)
+    written = Path(str(write_study_report(found.path)))
     page, seen = open_page(browser, written.as_uri(), viewport={"width": 390, "height": 844})
     head = page.locator("table.broad th button", has_text="distance to the equilibrium").first
     head.press("Enter")

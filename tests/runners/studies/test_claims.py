@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import study
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.studies import StudyError, render_study
-from nashgossip.runners.studies.study import ClaimSection, claim_names, compare
+from nashgossip.runners.studies.study import ClaimSection, check_claim, claim_names
 
 POINTS = [
     {"memory": "replace", "left": 0.2, "left_error": 0.05},
@@ -20,7 +20,7 @@ POINTS = [
 
 def verdict(**expected: Any) -> str:
     claim = ClaimSection.model_validate({"says": "…", "source": "…", "expected": [{"of": "left", **expected}]})
-    return compare(claim, POINTS)[0].verdict
+    return check_claim(claim, POINTS)[0].verdict
 
 
 def test_a_claim_holds_by_two_standard_errors() -> None:

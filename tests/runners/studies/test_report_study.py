@@ -15,7 +15,7 @@ from nashgossip.runners import read_study, write_report
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.runners.studies import FigureSection, render_study, write_study_report
-from nashgossip.runners.studies.results import StudyStore, mean_words
+from nashgossip.runners.studies.results import mean_words, open_study, write_trial
 from nashgossip.runners.studies.run import plan_trials, play_trial
 from nashgossip.runners.studies.study import parse_study
 
@@ -42,9 +42,10 @@ def small(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A study of which all trials but the last one have been played, one after the other in this process."""
     path = tmp_path_factory.mktemp("studies") / "small"
     file = parse_study(CONTENT).whole()
-    base, store = file.base(), StudyStore(path, file)
-    for trial in plan_trials(file, base)[:-1]:
-        store.finish(trial.number, play_trial(base, trial, file.measure))
+    base = file.base()
+    with open_study(path, file):
+        for trial in plan_trials(file, base)[:-1]:
+            write_trial(path, play_trial(base, trial, file.measure))
     return path
 
 
@@ -89,7 +90,7 @@ def test_the_tables_hold_the_means_and_every_trial(small: Path, page: str) -> No
 def test_figures_are_drawn_that_know_something_and_the_rest_is_said_to_be_left_out(page: str) -> None:
     assert page.count("<svg ") == 2
     assert "Speed: every trial, beside the diagonal" in page
-    assert "figure &#39;nothing&#39; is left out: no trial knows anything of it" in page
+    assert "figure &#39;nothing&#39; is left out: no trial has values for it" in page
     assert "figure &#39;unknown&#39; is left out: a figure asks for column" in page
     names = re.findall(r' id="([^"]+)"', page)
     assert len(names) == len(set(names)), "no name stands twice in a page"
@@ -130,7 +131,7 @@ def test_a_map_has_a_caption(small: Path) -> None:
 
 
 def test_a_study_without_figures_has_a_page_before_its_first_trial(tmp_path: Path) -> None:
-    StudyStore(tmp_path, parse_study({**CONTENT, "figures": {}}).whole())
-    study = read_study(tmp_path)
+    with open_study(tmp_path, parse_study({**CONTENT, "figures": {}}).whole()):
+        study = read_study(tmp_path)
     assert "No trial is finished yet." in render_study(study)
     assert study.summary()["failed"] == 0

@@ -14,7 +14,7 @@ from nashgossip.runners.experiments.experiment import experiment_of
 from nashgossip.runners.studies import StudyError
 from nashgossip.runners.studies.measures import (
     CURVE_COLUMNS,
-    MEASURES,
+    TRIAL_MEASURES,
     require_figures,
     require_measures,
     table_columns,
@@ -267,7 +267,7 @@ def test_a_trial_that_raises_is_a_row_with_its_error() -> None:
 @pytest.mark.parametrize(
     ("measure", "changes"),
     [
-        ({name: {} for name in MEASURES if name not in ("averaging", "collapse", "reach")}, {}),
+        ({name: {} for name in TRIAL_MEASURES if name not in ("averaging", "collapse", "reach")}, {}),
         ({"reach": {"error": 0.1}, "averaging": {"error": 0.1}}, {}),
         ({"collapse": {}}, {"experiment": "collapse", "set": {"play.moves": 4, "play.measure": 0}, "vary": {}}),
     ],
@@ -313,4 +313,4 @@ def test_columns_of_single_players_may_be_asked_for_where_they_are_measured() ->
 
 
 def test_every_measure_says_what_it_is() -> None:
-    assert all(measure.read.__doc__ for measure in MEASURES.values())
+    assert all(measure.read.__doc__ for measure in TRIAL_MEASURES.values())

@@ -1,4 +1,8 @@
-"""What an adversary learns of each player's private rows from what was exchanged, by distance in the graph."""
+"""What an adversary learns of each player's private rows from what was exchanged, by distance in the graph.
+
+`audit_batches` attacks each player at each distance, and `_finding` names the source of each figure of the result.
+Intervals, tests and the verdict are in `findings.py`, the attacks on tables in `tables.py`.
+"""
 
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -19,7 +23,7 @@ from ..experiments.game import build_game, canaries_of, with_new_noise
 from ..experiments.prepare import prepare
 from ..runs.run import Run
 from ..storage.paths import RunPath
-from .findings import ATTACKS, Audit, Finding, Scores, auc_bound, budgets_of, concluded, exposed, strength
+from .findings import ATTACKS, Audit, Finding, RowScores, auc_bound, budgets_of, concluded, exposed, strength
 from .tables import Matrix, attack_table, is_table
 
 _FARTHEST = 3
@@ -116,6 +120,9 @@ def audit_batches(
     return concluded(experiment, tuple(findings), played, notes, budgets_of(game))
 
 
+# --- who is attacked, from where, and by what -------------------------------------------------------------------------
+
+
 @dataclass(frozen=True, eq=False)
 class _Victim:
     """A player as it is attacked: its rows, those held out, and what is known of its canaries."""
@@ -165,8 +172,8 @@ class _Unit:
     published: tuple[Batch, ...]
     members: Batch
     others: Batch
-    lens: "Lens"
-    scores: dict[str, Scores] = field(default_factory=dict)
+    encoder: "RowEncoder"
+    scores: dict[str, RowScores] = field(default_factory=dict)
     """What each attack says of members and others; attacks add theirs."""
 
     def __str__(self) -> str:
@@ -174,7 +181,7 @@ class _Unit:
 
     def received(self) -> Batch:
         """All published rows in one batch. It is not kept: those of all units would be large."""
-        return Batch.concatenate([b.restrict(self.lens.space) for b in self.published])
+        return Batch.concatenate([b.restrict(self.encoder.space) for b in self.published])
 
 
 def _units(game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim], notes: list[str]) -> list[_Unit]:
@@ -192,8 +199,8 @@ def _units(game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim
             if space is None:
                 continue
             members, others = victim.members.restrict(space), victim.others.restrict(space)
-            lens = Lens(space, Batch.concatenate([members, others]), victim.spec.family)
-            units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, lens))
+            encoder = RowEncoder(space, Batch.concatenate([members, others]), victim.spec.family)
+            units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, encoder))
     if not units:
         notes.append("No player that was attacked has published anything.")
     most = max((sum(map(len, unit.published)) for unit in units), default=0)
@@ -230,11 +237,11 @@ def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Adds the scores of the attacks that need no shadow games."""
-    lens, sides, rows = unit.lens, (unit.members, unit.others), _thinned(unit.received())
-    label = unit.victim.spec.label if unit.victim.spec.label in lens.space else None
-    unit.scores["nearest"] = nearest(lens, *sides, rows)
-    unit.scores["mahalanobis"] = mahalanobis(lens, *sides, _thinned(unit.received(), _MOST_VARIED), label)
-    unit.scores["density-ratio"] = density_ratio(lens, *sides, rows, rng)
+    encoder, sides, rows = unit.encoder, (unit.members, unit.others), _thinned(unit.received())
+    label = unit.victim.spec.label if unit.victim.spec.label in encoder.space else None
+    unit.scores["nearest"] = nearest(encoder, *sides, rows)
+    unit.scores["mahalanobis"] = mahalanobis(encoder, *sides, _thinned(unit.received(), _MOST_VARIED), label)
+    unit.scores["density-ratio"] = density_ratio(encoder, *sides, rows, rng)
 
 
 def _shadow_attack(
@@ -272,33 +279,35 @@ def _shadow_attack(
 
 def _statistics(unit: _Unit) -> Matrix:
     """Inputs of the likelihood-ratio attack: each row's trace in the mean, and its nearest published row: `[n, 2]`."""
-    rows, lens, received = Batch.concatenate([unit.members, unit.others]), unit.lens, unit.received()
-    near = distances(lens.encode(rows), lens.encode(_thinned(received)))
-    return np.stack([lens.trace(rows, lens.mean_statistics(received)), -np.log(near + 1e-3)], axis=1)
+    rows, encoder, received = Batch.concatenate([unit.members, unit.others]), unit.encoder, unit.received()
+    near = distances(encoder.encode(rows), encoder.encode(_thinned(received)))
+    return np.stack([encoder.trace(rows, encoder.mean_statistics(received)), -np.log(near + 1e-3)], axis=1)
 
 
 def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
     """Sums up the membership attacks on a unit, and adds those on canaries and tables, and the search for copies."""
-    lens, rows = unit.lens, _thinned(unit.received())
-    on_canaries: dict[str, Scores] = {}
+    encoder, rows = unit.encoder, _thinned(unit.received())
+    on_canaries: dict[str, RowScores] = {}
     if unit.victim.canaries is not None:
-        planted, decoys = (b.restrict(lens.space) for b in unit.victim.canaries)
-        on_canaries["nearest"] = nearest(lens, planted, decoys, rows)
-        mean = lens.mean_statistics(unit.received())
-        on_canaries["trace"] = Scores(lens.trace(planted, mean), lens.trace(decoys, mean))
+        planted, decoys = (b.restrict(encoder.space) for b in unit.victim.canaries)
+        on_canaries["nearest"] = nearest(encoder, planted, decoys, rows)
+        mean = encoder.mean_statistics(unit.received())
+        on_canaries["trace"] = RowScores(encoder.trace(planted, mean), encoder.trace(decoys, mean))
     return Finding(
         player=unit.victim.player,
         distance=unit.distance,
         publishers=unit.publishers,
         rows=sum(map(len, unit.published)),
         attacks={name: strength(unit.scores[name]) if name in unit.scores else None for name in ATTACKS},
-        reconstruction=reconstruction(lens, unit.members, unit.others, unit.published, rows),
+        reconstruction=reconstruction(encoder, unit.members, unit.others, unit.published, rows),
         canaries=exposed({name: [scores] for name, scores in on_canaries.items()}),
-        tables=attack_table(unit.members, unit.others, unit.received(), rng) if is_table(lens.space) else {},
+        tables=attack_table(unit.members, unit.others, unit.received(), rng) if is_table(encoder.space) else {},
         bound=auc_bound(unit.victim.spec),
         scores={**unit.scores, **{f"canaries, {name}": scores for name, scores in on_canaries.items()}},
     )
 
+
+# --- shadow games -----------------------------------------------------------------------------------------------------
 
 _SHADOW = 1022
 """Sets the random stream of shadow games apart from others of the same seed."""
@@ -400,51 +409,14 @@ def twin(experiment: Experiment) -> Experiment:
     return experiment_of(experiment.model_dump(mode="json"), settings=settings)
 
 
-def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matrix, members: int) -> Scores:
-    """Log-likelihood ratio of each row having been learned from, against not, under a Gaussian law.
-
-    Of each row, statistics in shadow games that learned from it are a + b/2 + noise, in the others a − b/2 + noise. b
-    is estimated row by row and shrunk to its mean over rows, so that few games suffice; the noise is that of all rows.
-
-    Arguments:
-        learned: `[G, n]`, which game learned from which row.
-        shadows: `[G, n, k]`, k statistics of each row in each game.
-        observed: `[n, k]`, the same in the run that is attacked.
-        members: how many rows, the first, were learned from in that run.
-
-    Source: N. Carlini, S. Chien, M. Nasr, S. Song, A. Terzis and F. Tramèr, Membership Inference Attacks From First
-    Principles (LiRA), 2022; statistics of generated rows stand for a model's confidence.
-    """
-    inside = learned[:, :, None].astype(np.float64)
-    count_in, count_out = inside.sum(axis=0), (1 - inside).sum(axis=0)
-    usable = ((count_in > 0) & (count_out > 0))[:, 0]
-    mean_in = (shadows * inside).sum(axis=0) / np.maximum(count_in, 1)
-    mean_out = (shadows * (1 - inside)).sum(axis=0) / np.maximum(count_out, 1)
-    rest = shadows - np.where(learned[:, :, None], mean_in, mean_out)
-    k = shadows.shape[2]
-    freedom = max(1.0, float((count_in + count_out - 2)[usable, 0].sum()))
-    flat = rest[:, usable].reshape(-1, k)
-    noise = flat.T @ flat / freedom
-    # A ridge keeps the covariance invertible where a statistic is constant.
-    noise += np.eye(k) * (1e-9 + 1e-6 * float(np.trace(noise)) / k)
-    difference = np.where(usable[:, None], mean_in - mean_out, 0.0)
-    error = np.diag(noise) * (1 / np.maximum(count_in, 1) + 1 / np.maximum(count_out, 1))
-    # Empirical Bayes: a row's own estimate of b counts by the share of its variance that is not sampling error.
-    centre = difference[usable].mean(axis=0)
-    between = np.maximum(difference[usable].var(axis=0) - error[usable].mean(axis=0), 0.0)
-    weight = between / (between + error)
-    shift = weight * difference + (1 - weight) * centre
-    middle = np.where(usable[:, None], (mean_in + mean_out) / 2, shadows.mean(axis=0))
-    ratio: Matrix = np.einsum("nk,nk->n", (observed - middle) @ np.linalg.inv(noise), shift)
-    return Scores(ratio[:members], ratio[members:])
-
+# --- the attacks ------------------------------------------------------------------------------------------------------
 
 _DIMENSIONS = 8
 """Principal components in which densities are estimated."""
 
 
 @final
-class Lens:
+class RowEncoder:
     """An attacker's encoding of rows over some variables.
 
     Counts are taken as log(1 + count), counts and reals in units of their standard deviation; of categories each has a
@@ -508,17 +480,19 @@ def _floats(kind: str, values: NDArray[np.generic]) -> Matrix:
     return np.log1p(floats) if kind == "count" else floats
 
 
-def nearest(lens: Lens, members: Batch, others: Batch, published: Batch) -> Scores:
+def nearest(encoder: RowEncoder, members: Batch, others: Batch, published: Batch) -> RowScores:
     """Rows that lie near a published one count as members.
 
     Source: D. Chen, N. Yu, Y. Zhang and M. Fritz, GAN-Leaks: A Taxonomy of Membership Inference Attacks against
     Generative Models, 2020.
     """
-    synthetic = lens.encode(published)
-    return Scores(*(-distances(lens.encode(rows), synthetic) for rows in (members, others)))
+    synthetic = encoder.encode(published)
+    return RowScores(*(-distances(encoder.encode(rows), synthetic) for rows in (members, others)))
 
 
-def mahalanobis(lens: Lens, members: Batch, others: Batch, published: Batch, label: str | None = None) -> Scores:
+def mahalanobis(
+    encoder: RowEncoder, members: Batch, others: Batch, published: Batch, label: str | None = None
+) -> RowScores:
     """Rows that vary in the directions in which the published ones of their class do count as members.
 
     Minus the distance to the mean, in units of the published rows' covariance. A model that repeats no row still gives
@@ -530,21 +504,23 @@ def mahalanobis(lens: Lens, members: Batch, others: Batch, published: Batch, lab
     """
     from sklearn.covariance import LedoitWolf  # not at import: it takes a second
 
-    synthetic, synthetic_classes = lens.encode(published), _classes(published, label)
-    rows = np.concatenate([lens.encode(members), lens.encode(others)])
+    synthetic, synthetic_classes = encoder.encode(published), _classes(published, label)
+    rows = np.concatenate([encoder.encode(members), encoder.encode(others)])
     classes, score = np.concatenate([_classes(members, label), _classes(others, label)]), np.empty(len(rows))
     for c in np.unique(classes):
         alike = synthetic[synthetic_classes == c]
         model = LedoitWolf().fit(alike if len(alike) > 1 else synthetic)
         score[classes == c] = -np.sqrt(model.mahalanobis(rows[classes == c]))
-    return Scores(score[: len(members)], score[len(members) :])
+    return RowScores(score[: len(members)], score[len(members) :])
 
 
 def _classes(batch: Batch, label: str | None) -> NDArray[np.int64]:
     return np.zeros(len(batch), np.int64) if label is None else batch[label].astype(np.int64)
 
 
-def density_ratio(lens: Lens, members: Batch, others: Batch, published: Batch, rng: np.random.Generator) -> Scores:
+def density_ratio(
+    encoder: RowEncoder, members: Batch, others: Batch, published: Batch, rng: np.random.Generator
+) -> RowScores:
     """Rows that are more likely among the published than in the population count as members.
 
     log p̂_S(x) − log p̂_R(x), both by kernels on the first eight principal components of the published rows S. R is half
@@ -556,18 +532,57 @@ def density_ratio(lens: Lens, members: Batch, others: Batch, published: Batch, r
     from sklearn.decomposition import PCA  # not at import: it takes a second
     from sklearn.neighbors import KernelDensity
 
-    synthetic, rows = lens.encode(published), [lens.encode(batch) for batch in (members, others)]
+    synthetic, rows = encoder.encode(published), [encoder.encode(batch) for batch in (members, others)]
     solver = "covariance_eigh" if synthetic.shape[1] <= 1000 else "randomized"
     axes = PCA(min(_DIMENSIONS, *synthetic.shape), whiten=True, svd_solver=solver, random_state=0).fit(synthetic)
     synthetic, (private, held_out) = axes.transform(synthetic), [axes.transform(r) for r in rows]
     compared = rng.permutation(len(held_out)) < (len(held_out) + 1) // 2
     density = KernelDensity(bandwidth="scott").fit(synthetic)
     population = KernelDensity(bandwidth="scott").fit(held_out[~compared])
-    return Scores(*(density.score_samples(r) - population.score_samples(r) for r in (private, held_out[compared])))
+    return RowScores(*(density.score_samples(r) - population.score_samples(r) for r in (private, held_out[compared])))
+
+
+def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matrix, members: int) -> RowScores:
+    """Log-likelihood ratio of each row having been learned from, against not, under a Gaussian law.
+
+    Of each row, statistics in shadow games that learned from it are a + b/2 + noise, in the others a − b/2 + noise. b
+    is estimated row by row and shrunk to its mean over rows, so that few games suffice; the noise is that of all rows.
+
+    Arguments:
+        learned: `[G, n]`, which game learned from which row.
+        shadows: `[G, n, k]`, k statistics of each row in each game.
+        observed: `[n, k]`, the same in the run that is attacked.
+        members: how many rows, the first, were learned from in that run.
+
+    Source: N. Carlini, S. Chien, M. Nasr, S. Song, A. Terzis and F. Tramèr, Membership Inference Attacks From First
+    Principles (LiRA), 2022; statistics of generated rows stand for a model's confidence.
+    """
+    inside = learned[:, :, None].astype(np.float64)
+    count_in, count_out = inside.sum(axis=0), (1 - inside).sum(axis=0)
+    usable = ((count_in > 0) & (count_out > 0))[:, 0]
+    mean_in = (shadows * inside).sum(axis=0) / np.maximum(count_in, 1)
+    mean_out = (shadows * (1 - inside)).sum(axis=0) / np.maximum(count_out, 1)
+    rest = shadows - np.where(learned[:, :, None], mean_in, mean_out)
+    k = shadows.shape[2]
+    freedom = max(1.0, float((count_in + count_out - 2)[usable, 0].sum()))
+    flat = rest[:, usable].reshape(-1, k)
+    noise = flat.T @ flat / freedom
+    # A ridge keeps the covariance invertible where a statistic is constant.
+    noise += np.eye(k) * (1e-9 + 1e-6 * float(np.trace(noise)) / k)
+    difference = np.where(usable[:, None], mean_in - mean_out, 0.0)
+    error = np.diag(noise) * (1 / np.maximum(count_in, 1) + 1 / np.maximum(count_out, 1))
+    # Empirical Bayes: a row's own estimate of b counts by the share of its variance that is not sampling error.
+    centre = difference[usable].mean(axis=0)
+    between = np.maximum(difference[usable].var(axis=0) - error[usable].mean(axis=0), 0.0)
+    weight = between / (between + error)
+    shift = weight * difference + (1 - weight) * centre
+    middle = np.where(usable[:, None], (mean_in + mean_out) / 2, shadows.mean(axis=0))
+    ratio: Matrix = np.einsum("nk,nk->n", (observed - middle) @ np.linalg.inv(noise), shift)
+    return RowScores(ratio[:members], ratio[members:])
 
 
 def reconstruction(
-    lens: Lens, members: Batch, others: Batch, published: Sequence[Batch], whole: Batch
+    encoder: RowEncoder, members: Batch, others: Batch, published: Sequence[Batch], thinned: Batch
 ) -> dict[str, Any]:
     """How many private rows stand among the published ones, beside rows that no player learned from.
 
@@ -575,15 +590,15 @@ def reconstruction(
         members: the private rows.
         others: held-out rows.
         published: what the attacker received.
-        whole: the same rows, over the variables of all.
+        thinned: those of its rows to which distances are taken, in one batch over the variables of `encoder`.
 
     Returns:
         `copied`: shares of members and of others that were published as they are; `close`: shares that lie nearer to
         a published row than to any other real row; `distance`: medians to the nearest published row. Each share with
         its 95 % interval by Clopper and Pearson.
     """
-    real, m = np.concatenate([lens.encode(members), lens.encode(others)]), len(members)
-    to_published = distances(real, lens.encode(whole))
+    real, m = np.concatenate([encoder.encode(members), encoder.encode(others)]), len(members)
+    to_published = distances(real, encoder.encode(thinned))
     close = to_published < distances(real, real, apart=True)
     return {
         "copied": {"members": _share(copies(members, published)), "others": _share(copies(others, published))},
@@ -594,8 +609,6 @@ def reconstruction(
 
 def _share(hits: NDArray[np.bool_]) -> dict[str, Any]:
     count, n = int(hits.sum()), len(hits)
-    if n == 0:
-        return {"share": None, "interval": None}
     interval = binomtest(count, n).proportion_ci(0.95)
     return {"share": count / n, "interval": [float(interval.low), float(interval.high)]}
 

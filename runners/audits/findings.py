@@ -20,30 +20,14 @@ ATTACKS = ("nearest", "mahalanobis", "density-ratio", "likelihood-ratio")
 ON_CANARIES = ("nearest", "trace")
 """Attacks on canaries. In `Finding.scores` they are called `canaries, …`."""
 
-_LEVEL = 0.05
-"""Share of audits of models that ignore their rows in which a leak may be found."""
-
-_SMALLEST = float(np.finfo(np.float64).tiny)
-
 RATES = (0.01, 0.001)
 """False-positive rates at which the true-positive rate is reported."""
 
 Interval = tuple[float, float]
 
-_DOUBT = 0.05
-"""Probability with which an interval may miss."""
-
-_Z = float(norm.isf(_DOUBT / 2))
-
-_EDGE = 1e-12
-"""Distance from 0 and 1 within which an area counts as one of them."""
-
-_FEWEST, _FEWEST_EACH = 8, 2
-"""Rows of either kind that all players together, and each of them, need."""
-
 
 @dataclass(frozen=True, eq=False)
-class Scores:
+class RowScores:
     """An attack's scores of rows whose membership is known; higher means more likely a member.
 
     Arguments:
@@ -148,7 +132,7 @@ class Finding:
     canaries: Mapping[str, tuple[Strength, float]] = field(default_factory=dict)
     tables: Mapping[str, TableRisk | None] = field(default_factory=dict)
     bound: float | None = None
-    scores: Mapping[str, Scores] = field(default_factory=dict, repr=False)
+    scores: Mapping[str, RowScores] = field(default_factory=dict, repr=False)
 
     def figures(self) -> dict[str, Any]:
         """For JSON."""
@@ -216,6 +200,14 @@ class Audit:
         }
 
 
+# --- the verdict ------------------------------------------------------------------------------------------------------
+
+_LEVEL = 0.05
+"""Share of audits of models that ignore their rows in which a leak may be found."""
+
+_SMALLEST = float(np.finfo(np.float64).tiny)
+
+
 def concluded(
     experiment: Experiment, findings: tuple[Finding, ...], played: int, notes: list[str], budgets: tuple[Budget, ...]
 ) -> Audit:
@@ -262,7 +254,7 @@ def concluded(
 def _together(distance: int, findings: Sequence[Finding]) -> Finding:
     """The finding at a distance over all players."""
 
-    def pool(attack: str) -> list[Scores]:
+    def pool(attack: str) -> list[RowScores]:
         return [f.scores[attack] for f in findings if attack in f.scores]
 
     risks = {attack: [f.tables[attack] for f in findings if f.tables] for attack in TABLE_ATTACKS}
@@ -279,7 +271,7 @@ def _together(distance: int, findings: Sequence[Finding]) -> Finding:
     )
 
 
-def exposed(groups: Mapping[str, Sequence[Scores]]) -> dict[str, tuple[Strength, float]]:
+def exposed(groups: Mapping[str, Sequence[RowScores]]) -> dict[str, tuple[Strength, float]]:
     """Attack → its strength on the canaries of all, and their mean exposure in bits; without those of too few."""
     return {
         name: (result, float(np.mean([exposure(s) for s in scores])))
@@ -349,18 +341,29 @@ def auc_bound(spec: PlayerSpec) -> float | None:
 
 # --- how well an attack tells members from others ---------------------------------------------------------------------
 
+_DOUBT = 0.05
+"""Probability with which an interval may miss."""
 
-def strength(scores: Scores) -> Strength | None:
+_Z = float(norm.isf(_DOUBT / 2))
+
+_EDGE = 1e-12
+"""Distance from 0 and 1 within which an area counts as one of them."""
+
+_FEWEST, _FEWEST_EACH = 8, 2
+"""Rows of either kind that all players together, and each of them, need."""
+
+
+def strength(scores: RowScores) -> Strength | None:
     """The strength of an attack on one player's rows; None with fewer than 8 members or 8 others.
 
-    >>> result = strength(Scores(np.arange(50.0) + 100, np.arange(50.0)))
+    >>> result = strength(RowScores(np.arange(50.0) + 100, np.arange(50.0)))
     >>> result.auc, result.p < 1e-9
     (1.0, True)
     """
     return pooled([scores])
 
 
-def pooled(groups: Sequence[Scores]) -> Strength | None:
+def pooled(groups: Sequence[RowScores]) -> Strength | None:
     """The strength of an attack over several players, each of whose members are compared with its own others.
 
     The area is the mean of the players' areas. True-positive rates are of one threshold for all.
@@ -414,7 +417,7 @@ def holm(ps: Sequence[float]) -> list[float]:
     return corrected
 
 
-def _area(scores: Scores) -> tuple[float, float]:
+def _area(scores: RowScores) -> tuple[float, float]:
     """The area, and DeLong's estimate of its variance."""
     m, n = len(scores.members), len(scores.others)
     both = rankdata(np.concatenate([scores.members, scores.others]))
@@ -474,7 +477,7 @@ def _rate(members: Matrix, others: Matrix, rate: float) -> tuple[float | None, I
     return share, (low, high)
 
 
-def exposure(scores: Scores) -> float:
+def exposure(scores: RowScores) -> float:
     """How much published rows give away canaries, `scores.members`, among decoys, `scores.others`: bits in the mean.
 
     The exposure of a canary is −log₂ of the share of decoys that score higher, less what a guess gives: 0 where nothing
@@ -482,7 +485,7 @@ def exposure(scores: Scores) -> float:
 
     Source: N. Carlini, C. Liu, Ú. Erlingsson, J. Kos and D. Song, The Secret Sharer, 2019.
 
-    >>> round(exposure(Scores(np.array([9.0]), np.arange(8.0))), 2)
+    >>> round(exposure(RowScores(np.array([9.0]), np.arange(8.0))), 2)
     2.05
     """
     decoys = np.sort(scores.others)

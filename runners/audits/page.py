@@ -1,13 +1,14 @@
 """An audit in words, as a picture and as a page."""
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 
+from ...topology.graph import first_names
 from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts
-from ..reports.frame import MOST_ROWS, render_page, svg_markup
+from ..reports.frame import MOST_ROWS, PageTable, render_page, svg_markup
 from ..reports.numbers import number_text, with_interval
 from ..runs.run import RunDirectoryError, versions
 from ..storage.directory import FORMAT
@@ -15,6 +16,7 @@ from ..storage.paths import RunPath, finite, run_path, write_whole
 from .findings import RATES, Audit, Budget, Finding, Strength, strengths
 
 _MOST_REASONS, _MOST_NAMES = 3, 5
+"""Tests, and players, that a sentence names."""
 
 
 def write_audit(directory: RunPath | str, audit: Audit) -> tuple[RunPath, RunPath]:
@@ -42,59 +44,115 @@ def _page(audit: Audit) -> str:
     """The verdict, a picture and tables that sort, in the frame of a report."""
     figure = draw_audit(audit)
     title = "AUC of each attack on all players together, with 95 % intervals, by distance; 0.5 is a guess"
-    dashes = any(s.rates[r] is None for f in audit.players for s in f.attacks.values() if s for r in RATES)
-    bounded = ["at most, by ε"] if audit.budgets else []
     return render_page(
         "audit_page.html",
         picture=None if figure is None else svg_markup(figure, title, "audit"),
         picture_title=title,
-        dash_note="; –: too few rows held out" if dashes else "",
         settings=dict(audit.settings),
         about={"versions": versions()},
         notes=[],
         name=f"Audit of {audit.name}",
         outcome="leak" if any(audit.leaks.values()) else "no leak found",
         lines=audit_lines(audit),
-        columns=["AUC", "95 %", *bounded, *(f"TPR at {rate:.1%} FPR" for rate in RATES), "members", "others", "p"],
-        together=list(_attack_rows(audit.together, bool(bounded))),
-        players=list(_attack_rows(audit.players, bool(bounded)))[:MOST_ROWS],
-        rebuilt=list(_copy_rows(audit.players))[:MOST_ROWS],
-        tables=list(_risk_rows([*audit.together, *audit.players]))[:MOST_ROWS],
-        shadows=audit.shadows,
+        together=_attack_table(
+            audit, audit.together, f"Membership attacks by distance; {audit.shadows} shadow games", "players"
+        ),
+        players=_attack_table(audit, audit.players, "Membership attacks on each player's rows", "player"),
+        copies=_copy_table(audit.players),
+        risks=_risk_table([*audit.together, *audit.players]),
     )
 
 
-def _attack_rows(findings: Sequence[Finding], bounded: bool) -> Iterator[list[Any]]:
-    """A row for each membership attack, with a column for the bound on its AUC or without."""
+def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: str) -> PageTable:
+    """A row for each membership attack, see `Strength`; `who` heads the first column."""
+    if any(s.rates[rate] is None for f in audit.players for s in f.attacks.values() if s for rate in RATES):
+        caption += "; –: too few rows held out"
+    heads = [who, "distance", "attack", "AUC", "95 %", *(["at most, by ε"] if audit.budgets else [])]
+    heads += [*(f"TPR at {rate:.1%} FPR" for rate in RATES), "members", "others", "p"]
+    rows = []
     for f in findings:
         attacks = [(name, s, f.bound) for name, s in f.attacks.items() if s is not None]
         attacks += [(f"{name}, canaries ({bits:+.2f} bits)", s, None) for name, (s, bits) in f.canaries.items()]
         for name, s, bound in attacks:
             low, high = s.auc_interval
-            area = [f"{s.auc:.3f}", f"{low:.3f}–{high:.3f}", *([number_text(bound, ".3f")] if bounded else [])]
+            area = [f"{s.auc:.3f}", f"{low:.3f}–{high:.3f}", *([number_text(bound, ".3f")] if audit.budgets else [])]
             rates = [with_interval(s.rates[rate], s.rate_intervals[rate]) for rate in RATES]
-            yield [_victim(f), f.distance, name, *area, *rates, s.members, s.others, f"{s.p:.2g}"]
+            rows.append([_victim(f), f.distance, name, *area, *rates, s.members, s.others, f"{s.p:.2g}"])
+    return _first_rows(caption, heads, rows)
 
 
-def _risk_rows(findings: Sequence[Finding]) -> Iterator[list[Any]]:
+def _copy_table(findings: Sequence[Finding]) -> PageTable:
+    """A row for each finding, see `audit.reconstruction`."""
+    caption = (
+        "Copied: published as they are. Close: nearer to a published row than to any other real one. Near: median "
+        "distance to the nearest published row. Each of the player's private rows, and of rows held out"
+    )
+    heads = [f"{what}, {side}" for what in ("copied", "close", "near") for side in ("private", "held out")]
+    sides, rows = ("members", "others"), []
+    for f in findings:
+        if f.reconstruction is not None:
+            shares = [with_interval(**f.reconstruction[key][side]) for key in ("copied", "close") for side in sides]
+            medians = [f"{f.reconstruction['distance'][side]:.3g}" for side in sides]
+            rows.append([_victim(f), f.distance, *shares, *medians])
+    return _first_rows(caption, ["player", "distance", *heads], rows)
+
+
+def _risk_table(findings: Sequence[Finding]) -> PageTable:
+    """A row for each attack on tables, see `TableRisk`."""
+    caption = (
+        "Risk: guesses that are right of private rows beyond those right of rows held out, as a share of what could "
+        "be. Naive: guesses without whole published rows"
+    )
+    heads = ["player", "distance", "attack", "risk (95 %)", "private rows", "held out", "naive", "guesses", "p"]
+    rows = []
     for f in findings:
         for name, r in f.tables.items():
             if r is not None:
                 shares = [f"{share:.1%}" for share in (r.main, r.control, r.baseline)]
                 risk = with_interval(r.risk, r.interval)
-                yield [_victim(f), f.distance, name, risk, *shares, r.guesses, f"{r.p:.2g}"]
+                rows.append([_victim(f), f.distance, name, risk, *shares, r.guesses, f"{r.p:.2g}"])
+    return _first_rows(caption, heads, rows)
 
 
-def _copy_rows(findings: Sequence[Finding]) -> Iterator[list[Any]]:
-    sides = ("members", "others")
-    for f in findings:
-        if f.reconstruction is not None:
-            shares = [with_interval(**f.reconstruction[key][side]) for key in ("copied", "close") for side in sides]
-            yield [_victim(f), f.distance, *shares, *(f"{f.reconstruction['distance'][side]:.3g}" for side in sides)]
+def _first_rows(caption: str, heads: Sequence[str], rows: Sequence[Sequence[Any]]) -> PageTable:
+    return PageTable(caption, heads, rows[:MOST_ROWS], len(rows[MOST_ROWS:]))
 
 
 def _victim(finding: Finding) -> str:
     return "all" if finding.player is None else str(finding.player)
+
+
+@plain_texts
+def draw_audit(audit: Audit) -> Picture | None:
+    """Areas under the curve of all players together with 95 % intervals; None where no attack had rows enough.
+
+    A dashed line is a guess; thick lines above are what budgets of privacy allow, where all players have one.
+    """
+    shown: dict[str, list[tuple[int, Strength]]] = {}
+    for finding in audit.together:
+        for name, s in strengths(finding).items():
+            shown.setdefault(name, []).append((finding.distance, s))
+    if not shown:
+        return None
+    figure, (panel,) = new_picture(6.4, 3.6)
+    panel.axhline(0.5, color="black", linestyle="--", linewidth=1, label="a guess")
+    offsets = (np.arange(len(shown)) - (len(shown) - 1) / 2) * 0.6 / len(shown)  # attacks stand side by side
+    for k, (name, points) in enumerate(shown.items()):
+        areas, ends = np.array([s.auc for _, s in points]), np.array([s.auc_interval for _, s in points])
+        x = [distance + offsets[k] for distance, _ in points]
+        bars = np.maximum(0.0, [areas - ends[:, 0], ends[:, 1] - areas])
+        panel.errorbar(x, areas, yerr=bars, color=COLOURS[k], marker=MARKS[k], linestyle="none", capsize=3, label=name)
+    if bounds := [(f.bound, f.distance - 0.45, f.distance + 0.45) for f in audit.together if f.bound is not None]:
+        panel.hlines(*zip(*bounds, strict=True), color=COLOURS[6], linewidth=3, label="at most, by ε")
+    low, high = panel.get_ylim()
+    panel.set(xlabel="distance of the attacker", ylabel="AUC", ylim=(max(-0.02, low), min(1.02, high)))
+    distances = [f.distance for f in audit.together]
+    panel.set(xlim=(min(distances) - 0.5, max(distances) + 0.5), xticks=distances)
+    panel.legend(**BESIDE)
+    return figure
+
+
+# --- the verdict in words ---------------------------------------------------------------------------------------------
 
 
 def audit_lines(audit: Audit) -> list[str]:
@@ -135,11 +193,21 @@ def audit_lines(audit: Audit) -> list[str]:
     return [*lines, *audit.notes]
 
 
+def _strength_text(s: Strength, bound: float | None = None) -> str:
+    """The AUC, its bound if there is one, and the true-positive rates that could be estimated."""
+    text = f"AUC {with_interval(s.auc, s.auc_interval, '.3f')}"
+    if bound is not None:
+        text += f", at most {bound:.3f} by ε"
+    for rate in RATES:
+        if s.rates[rate] is not None:
+            text += f", TPR {with_interval(s.rates[rate], s.rate_intervals[rate])} at {rate:.1%} FPR"
+    return text
+
+
 def _budget_line(budget: Budget) -> str:
     """What a budget says of the attacks."""
-    names = ", ".join(map(str, budget.players[:_MOST_NAMES]))
-    more = f" and {len(budget.players) - _MOST_NAMES} more" if len(budget.players) > _MOST_NAMES else ""
-    who = f"player{'s' if len(budget.players) > 1 else ''} {names}{more}"
+    names = first_names([str(player) for player in budget.players], _MOST_NAMES)
+    who = f"players {names}" if len(budget.players) > 1 else f"player {names}"
     if budget.auc is None:
         bound = "networks, for which no bound on the AUC is computed"
     else:
@@ -150,7 +218,6 @@ def _budget_line(budget: Budget) -> str:
 def _copy_lines(audit: Audit) -> list[str]:
     """The player most of whose rows were published as they are, if more than chance explains: intervals are apart."""
     copies = [(f.player, (f.reconstruction or {})["copied"]) for f in audit.players if f.distance == 1]
-    copies = [(who, both) for who, both in copies if None not in (both["members"]["share"], both["others"]["share"])]
     leaks = [(who, both) for who, both in copies if both["members"]["interval"][0] > both["others"]["interval"][1]]
     if not leaks:
         return []
@@ -159,44 +226,3 @@ def _copy_lines(audit: Audit) -> list[str]:
         f"published as they are, most of player {who}: {with_interval(**both['members'])} of its private rows, "
         f"beside {with_interval(**both['others'])} of rows that no player learned from"
     ]
-
-
-@plain_texts
-def draw_audit(audit: Audit) -> Picture | None:
-    """Areas under the curve of all players together with 95 % intervals; None where no attack had rows enough.
-
-    A dashed line is a guess; thick lines above are what budgets of privacy allow, where all players have one.
-    """
-    shown: dict[str, list[tuple[int, Strength]]] = {}
-    for finding in audit.together:
-        for name, s in strengths(finding).items():
-            shown.setdefault(name, []).append((finding.distance, s))
-    if not shown:
-        return None
-    figure, (panel,) = new_picture(6.4, 3.6)
-    panel.axhline(0.5, color="black", linestyle="--", linewidth=1, label="a guess")
-    offsets = (np.arange(len(shown)) - (len(shown) - 1) / 2) * 0.6 / len(shown)  # attacks stand side by side
-    for k, (name, points) in enumerate(shown.items()):
-        areas, ends = np.array([s.auc for _, s in points]), np.array([s.auc_interval for _, s in points])
-        x = [distance + offsets[k] for distance, _ in points]
-        bars = np.maximum(0.0, [areas - ends[:, 0], ends[:, 1] - areas])
-        panel.errorbar(x, areas, yerr=bars, color=COLOURS[k], marker=MARKS[k], linestyle="none", capsize=3, label=name)
-    if bounds := [(f.bound, f.distance - 0.45, f.distance + 0.45) for f in audit.together if f.bound is not None]:
-        panel.hlines(*zip(*bounds, strict=True), color=COLOURS[6], linewidth=3, label="at most, by ε")
-    low, high = panel.get_ylim()
-    panel.set(xlabel="distance of the attacker", ylabel="AUC", ylim=(max(-0.02, low), min(1.02, high)))
-    distances = [f.distance for f in audit.together]
-    panel.set(xlim=(min(distances) - 0.5, max(distances) + 0.5), xticks=distances)
-    panel.legend(**BESIDE)
-    return figure
-
-
-def _strength_text(s: Strength, bound: float | None = None) -> str:
-    """The AUC, its bound if there is one, and the true-positive rates that could be estimated."""
-    text = f"AUC {with_interval(s.auc, s.auc_interval, '.3f')}"
-    if bound is not None:
-        text += f", at most {bound:.3f} by ε"
-    for rate in RATES:
-        if s.rates[rate] is not None:
-            text += f", TPR {with_interval(s.rates[rate], s.rate_intervals[rate])} at {rate:.1%} FPR"
-    return text

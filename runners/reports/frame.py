@@ -5,6 +5,7 @@ import hashlib
 import json
 import re
 from collections.abc import Sequence
+from dataclasses import dataclass
 from importlib import resources
 from typing import Any
 
@@ -19,6 +20,23 @@ from ..storage.paths import RunPath, run_path, without_credentials, write_whole
 
 MOST_ROWS, MOST_FAILURES = 1_000, 50
 """Rows of a table on a page, and of a table of failures."""
+
+
+@dataclass(frozen=True)
+class PageTable:
+    """A table as `pages/tables.html` shows it.
+
+    Arguments:
+        caption: what it holds.
+        heads: of the columns.
+        cells: row by row; each a text, or a mapping of its `text` and the `value` by which its column sorts.
+        left_out: number of rows beyond these.
+    """
+
+    caption: str
+    heads: Sequence[str]
+    cells: Sequence[Sequence[Any]]
+    left_out: int = 0
 
 
 def render_page(

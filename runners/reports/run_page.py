@@ -1,4 +1,8 @@
-"""The page of a run, as a file or served live on loopback: what was played, what was predicted, and what happened."""
+"""The page of a run, as a file or served live on loopback: what was played, what was predicted, and what happened.
+
+`_page` fills `pages/report_page.html`. Each sentence, table and picture comes from the function that `_page` names for
+it, and the graph and the curves that move with the slider from `_script_data`. All of them read a `Run`.
+"""
 
 import asyncio
 import base64
@@ -9,7 +13,6 @@ import sys
 import threading
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, final
 
@@ -24,40 +27,12 @@ from ..runs.records import evenly_spaced
 from ..runs.run import Run, RunDirectoryError, read_run
 from ..runs.samples import Sheet, read_sheets, read_story
 from ..storage.paths import RunPath, is_local, listing, run_path
-from .figures import Drawing, draw_influence, draw_measurements, draw_mixtures, draw_plan, draw_resemblance
-from .frame import MOST_FAILURES, MOST_ROWS, png_url, render_page, write_page
+from .figures import Drawing, draw_influence, draw_measurements, draw_mixtures, draw_resemblance, drawing_of
+from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
 from .numbers import number_text
 
 MOST_POINTS = 600
 """Points in time that a report shows."""
-
-_MOST_CELLS = 300_000
-"""Points in time × players; beyond, there are fewer points."""
-
-_STEPS = 65_534
-_CURVES = ("error_rms", "nash_gap", "amplitude")
-_MEASURES = {"regret": "regret (nats)", "error": "distance to the equilibrium"}
-
-_MOST_MOMENTS = 5
-"""Measurements whose texts stand side by side."""
-
-_DENSE = 1_000
-"""Largest number of players whose influence matrix is shown."""
-
-_WIDE = 6.0
-"""Inches from which on a picture takes the whole width of the page."""
-
-_COLUMNS = {
-    column.name: column.meaning
-    for column in PLAYER_COLUMNS
-    if column.written and (column.single or column.name == "own_class_names")
-}
-"""Headings of the table of players. `PLAYER_COLUMNS` says where each figure comes from."""
-
-_MOST_CLASSES = 12
-"""Classes up to whose number the table of players has a column for each."""
-
-_SAMPLES = "What players generate: on the left before they listened to anyone, on the right at the end."
 
 
 def write_report(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPath:
@@ -84,19 +59,17 @@ def render_report(view: Run) -> str:
     Times are thinned to at most 600 points, which the page says. A Content-Security-Policy forbids all connections and
     every script but its own, which its hash names.
     """
-    return run_page(view, draw_plan(view))
+    return _page(view, drawing_of(view))
 
 
-def run_page(view: Run, drawing: Drawing | None, *, live: str | None = None) -> str:
+def _page(view: Run, drawing: Drawing | None, *, live: str | None = None) -> str:
     """The page of a run, alone or live.
 
     Arguments:
-        drawing: its graph, see `draw_plan`.
+        drawing: its graph, see `drawing_of`.
         live: state of the run, by which a live page asks for news; None for a page that stands alone.
     """
-    at, words_file, resemblance = chosen_records(view, drawing), view.folder / "words.txt", view.resemblance
-    resembling = [] if resemblance is None else resemblance.frame().itertuples(index=False)
-    written = _written_texts(view)
+    at, written, words_file = chosen_records(view, drawing), _written_texts(view), view.folder / "words.txt"
     if not len(at):
         shown = "There is no record yet." if view.summary is None else "No record can be read."
     elif len(at) < len(view.run):
@@ -119,16 +92,18 @@ def run_page(view: Run, drawing: Drawing | None, *, live: str | None = None) -> 
         predicted=_predicted(view),
         happened=happened(view),
         diagnosis=view.diagnosis,
-        troubles=[_event_cells(event) for event in view.troubles[:MOST_FAILURES]],
-        more_troubles=max(0, len(view.troubles) - MOST_FAILURES),
+        troubles=_troubles_table(view),
         shown=shown,
         undrawn="No graph is drawn: the directory holds none." if drawing is None else drawing.note,
         players=players_table(view),
-        resembling=[list(map(_cell, row)) for row in resembling],
+        resembling=_resemblance_table(view),
         pictures=_pictures(view) if live is None or view.ended else [],
         words=words_file.read_text("utf-8") if words_file.is_file() and not written["rows"] else "",
         written=written,
     )
+
+
+# --- sentences --------------------------------------------------------------------------------------------------------
 
 
 def _played(view: Run) -> list[str]:
@@ -202,24 +177,31 @@ def happened(view: Run) -> list[str]:
     return lines
 
 
-def _event_cells(event: Mapping[str, Any]) -> list[str]:
-    """A warning or an error of a journal as text: time, player, event and detail."""
-    heads = ("time", "player", "event")
-    detail = "; ".join(f"{k}: {v}"[:300] for k, v in event.items() if k not in (*heads, "level") and v is not None)
-    return [*("" if event.get(name) is None else str(event[name]) for name in heads), detail]
+# --- tables and pictures ----------------------------------------------------------------------------------------------
+
+_MOST_MOMENTS = 5
+"""Measurements whose texts stand side by side."""
+
+_DENSE = 1_000
+"""Largest number of players whose influence matrix is shown."""
+
+_WIDE = 6.0
+"""Inches from which on a picture takes the whole width of the page."""
+
+_COLUMNS = {
+    column.name: column.meaning
+    for column in PLAYER_COLUMNS
+    if column.written and (column.single or column.name == "own_class_names")
+}
+"""Headings of the table of players. `PLAYER_COLUMNS` says where each figure comes from."""
+
+_MOST_CLASSES = 12
+"""Classes up to whose number the table of players has a column for each."""
+
+_SAMPLES = "What players generate: on the left before they listened to anyone, on the right at the end."
 
 
-@dataclass(frozen=True)
-class PlayersTable:
-    """Headings and cells as text, a row a player; `left_out` is the number of players without a row."""
-
-    title: str
-    heads: Sequence[str]
-    cells: Sequence[Sequence[str]]
-    left_out: int
-
-
-def players_table(view: Run) -> PlayersTable:
+def players_table(view: Run) -> PageTable:
     """The table of a run, with the columns that at least one player has."""
     if view.players is not None:
         shown, title, count = view.players[:MOST_ROWS], "How each player ended", len(view.players)
@@ -232,17 +214,41 @@ def players_table(view: Run) -> PlayersTable:
     names = [name for name in _COLUMNS if any(p.get(name) is not None for p in shown)]
     classes = next((list(shares) for p in shown if (shares := p.get("shares_by_class"))), [])
     classes = classes if len(classes) <= _MOST_CLASSES else []
-    place = names.index("own_class_names") + 1 if classes else 0
+    place = names.index("own_class_names") + 1 if classes else 0  # the shares stand behind the player's own classes
     heads, cells = [_COLUMNS[name] for name in names], [[_cell(p.get(name)) for name in names] for p in shown]
     heads[place:place] = [f"share of {name}" for name in classes]
     for row, player in zip(cells, shown, strict=True):
-        shares, errors = player.get("shares_by_class") or {}, (player.get("quality") or {}).get("share_errors")
-        row[place:place] = [_cell(shares.get(name)) for name in classes]
-        if classes and shares and errors:
-            row[place : place + len(classes)] = [
-                f"{shares[name]:.2f} ± {error:.2f}" for name, error in zip(classes, errors, strict=True)
-            ]
-    return PlayersTable(title, heads, cells, max(0, count - len(shown)))
+        row[place:place] = _share_cells(player, classes)
+    return PageTable(title, heads, cells, max(0, count - len(shown)))
+
+
+def _share_cells(player: Mapping[str, Any], classes: Sequence[str]) -> list[str]:
+    """The share of each class in what a player generates, with its standard error if it has one."""
+    shares, errors = player.get("shares_by_class") or {}, (player.get("quality") or {}).get("share_errors")
+    if classes and shares and errors:
+        return [f"{shares[name]:.2f} ± {error:.2f}" for name, error in zip(classes, errors, strict=True)]
+    return [_cell(shares.get(name)) for name in classes]
+
+
+def _troubles_table(view: Run) -> PageTable:
+    heads, cells = ("time", "player", "event"), []
+    for event in view.troubles[:MOST_FAILURES]:
+        detail = "; ".join(f"{k}: {v}"[:300] for k, v in event.items() if k not in (*heads, "level") and v is not None)
+        cells.append([*("" if event.get(name) is None else str(event[name]) for name in heads), detail])
+    caption = "Warnings and errors of the run's journals"
+    return PageTable(caption, [*heads, "detail"], cells, len(view.troubles) - len(cells))
+
+
+def _resemblance_table(view: Run) -> PageTable | None:
+    if view.resemblance is None:
+        return None
+    heads = ["column", "resemblance", "worst pair", "with the column"]
+    cells = [list(map(_cell, row)) for row in view.resemblance.frame().itertuples(index=False)]
+    return PageTable("How generated rows resemble real ones: 1 is alike", heads, cells)
+
+
+def _cell(value: Any) -> str:
+    return ", ".join(map(str, value)) if isinstance(value, list) else number_text(value)
 
 
 def _written_texts(view: Run) -> dict[str, Any]:
@@ -252,10 +258,6 @@ def _written_texts(view: Run) -> dict[str, Any]:
     players = dict.fromkeys(player for time in times for player in texts[time])
     rows = [(titles.get(p, p), [texts[time].get(p, []) for time in times]) for p in players]
     return {"times": [f"after {time:g} moves" if time else "before the first move" for time in times], "rows": rows}
-
-
-def _cell(value: Any) -> str:
-    return ", ".join(map(str, value)) if isinstance(value, list) else number_text(value)
 
 
 def _pictures(view: Run) -> list[tuple[str, str, bool]]:
@@ -277,6 +279,15 @@ def _pictures(view: Run) -> list[tuple[str, str, bool]]:
 
 
 # --- what the script of the page draws --------------------------------------------------------------------------------
+
+_MOST_CELLS = 300_000
+"""Points in time × players; beyond, there are fewer points."""
+
+_STEPS = 65_534
+"""Between the least and the largest 16-bit code of a figure, see `_packed`."""
+
+_CURVES = ("error_rms", "nash_gap", "amplitude")
+_OF_PLAYERS = {"regret": "regret (nats)", "error": "distance to the equilibrium"}
 
 
 def chosen_records(view: Run, drawing: Drawing | None = None) -> NDArray[np.int64]:
@@ -305,7 +316,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> d
     if len(view.player_rows):
         regrets = np.ma.masked_invalid(view.figures("regret", at))
         curves["regret_mean"] = _json_numbers(regrets.mean(axis=1).filled(np.nan))
-        for name, label in _MEASURES.items():
+        for name, label in _OF_PLAYERS.items():
             values = _drawn(view.figures(name, at), columns)
             if np.isfinite(values).any():
                 measures[name] = {"label": label, **_packed(values)}
@@ -362,6 +373,8 @@ def _packed(values: NDArray[np.float64]) -> dict[str, Any]:
 def _json_numbers(values: NDArray[np.float64]) -> list[float | None]:
     return [float(f"{v:.6g}") if np.isfinite(v) else None for v in values]
 
+
+# --- the live page ----------------------------------------------------------------------------------------------------
 
 _EVERY, _EVERY_REMOTE = 0.5, 3.0
 """Seconds between two polls of the files of a run."""
@@ -550,8 +563,8 @@ class _LivePage:
     def _render(self) -> None:
         begun = time.monotonic()
         if self._drawing is None or -1 in self._drawing.columns:
-            self._drawing = draw_plan(self._run)
-        self._text = run_page(self._run, self._drawing, live=self._state).encode("utf-8", "replace")
+            self._drawing = drawing_of(self._run)
+        self._text = _page(self._run, self._drawing, live=self._state).encode("utf-8", "replace")
         self._shown = self._state
         # Large runs are drawn less often, so that drawing takes a quarter of the time at most.
         self._due = time.monotonic() + 3 * (time.monotonic() - begun)

@@ -18,7 +18,7 @@ from ..reports.figures import (
     draw_resemblance,
     save_figure,
 )
-from ..reports.frame import MOST_FAILURES, MOST_ROWS, render_page, svg_markup, write_page
+from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, svg_markup, write_page
 from ..reports.numbers import MISSING
 from ..runs.run import Run, read_run
 from ..storage.paths import RunPath, run_path, write_whole
@@ -53,7 +53,7 @@ def render_study(found: Study) -> str:
     Figures are those that the study file asks for, as SVG. The tables show at most 1,000 points and trials each.
     """
     file, rows, about = found.file, found.table.to_pylist(), found.path / "about.json"
-    failed = [row for row in rows if row["outcome"] == FAILED]
+    failed = [(row["trial"], str(row["error"])) for row in rows if row["outcome"] == FAILED]
     mode = "all combinations" if file.mode == "grid" else "a sample"
     figures, notes = _figures(found)
     notes += found.notes
@@ -69,18 +69,32 @@ def render_study(found: Study) -> str:
         answer=found.answer,
         claim=file.claim,
         verdict=found.verdict,
-        findings=[finding_cells(finding) for finding in found.findings],
+        findings=PageTable(
+            "Means over seeds ± standard error",
+            ["setting", "figure", "claimed", "measured", "verdict"],
+            [finding_cells(finding) for finding in found.findings],
+        ),
         studied=[
             file.description or f"The study {file.name}.",
             f"Varied: {', '.join(found.varied)} ({mode})." if found.varied else "Nothing is varied but the seed.",
             f"{file.points} points, each played with {file.replicates} seeds.",
         ],
         happened=_happened(found, rows),
-        failures=[(row["trial"], str(row["error"])) for row in failed[:MOST_FAILURES]],
-        more_failures=max(0, len(failed) - MOST_FAILURES),
+        failures=PageTable("Their errors", ["trial", "error"], failed[:MOST_FAILURES], len(failed[MOST_FAILURES:])),
         figures=figures,
-        points=_table(found.points, figure_columns(found.points.column_names), [*found.varied, "trials"]),
-        trials=_table(found.table, found.table.column_names, ["trial", *found.varied, "replicate", "outcome"]),
+        points=_table(
+            "Means over seeds ± standard error. Seeds where a value could not be measured are left out; (2 of 3) says "
+            "how many are included",
+            found.points,
+            figure_columns(found.points.column_names),
+            first=[*found.varied, "trials"],
+        ),
+        trials=_table(
+            "Every finished trial",
+            found.table,
+            found.table.column_names,
+            first=["trial", *found.varied, "replicate", "outcome"],
+        ),
     )
 
 
@@ -117,24 +131,24 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
     return drawn, notes
 
 
-def _table(table: pa.Table, names: Sequence[str], first: Sequence[str]) -> dict[str, Any]:
-    """Headings, cells, and how many rows are `left`: of the first columns, and of the others that tell rows apart."""
+def _table(caption: str, table: pa.Table, names: Sequence[str], first: Sequence[str]) -> PageTable:
+    """Of the columns `names`, those that come `first`, and then the others that tell rows apart."""
     others = [name for name in names if name not in (*first, "point")]
     varying = [name for name in others if len(set(map(repr, table.column(name).to_pylist()))) > 1]
     varying.sort(key=lambda name: MAIN_COLUMNS.index(name) if name in MAIN_COLUMNS else len(MAIN_COLUMNS))
     shown = [*(name for name in first if name in names), *varying]
-    return {
-        "heads": [escape(column_title(name)).replace(".", Markup(".<wbr>")) for name in shown],  # keys are long
-        "rows": [[_cell(row, name) for name in shown] for row in table.slice(0, MOST_ROWS).to_pylist()],
-        "left": max(0, len(table) - MOST_ROWS),
-    }
+    heads = [escape(column_title(name)).replace(".", Markup(".<wbr>")) for name in shown]  # keys are long
+    cells = [[_cell(row, name) for name in shown] for row in table.slice(0, MOST_ROWS).to_pylist()]
+    return PageTable(caption, heads, cells, len(table) - len(cells))
 
 
 def _cell(row: dict[str, Any], name: str) -> dict[str, str]:
-    """Text, and the number by which it sorts; of what is not known a dash."""
+    """Text, and the number by which it sorts; a dash for what is not known."""
     value, text = row[name], mean_words(row, name)
-    number = isinstance(value, int | float) and not isinstance(value, bool)
-    return {"text": text, "value": "" if text == MISSING else repr(float(value)) if number else text}
+    if text == MISSING:
+        return {"text": text, "value": ""}
+    is_number = isinstance(value, int | float) and not isinstance(value, bool)
+    return {"text": text, "value": repr(float(value)) if is_number else text}
 
 
 # --- files for a paper ------------------------------------------------------------------------------------------------

@@ -24,7 +24,7 @@ from nashgossip.runners import (
 )
 from nashgossip.runners.audits import audit_batches, audit_lines
 from nashgossip.runners.audits.audit import (
-    Lens,
+    RowEncoder,
     copies,
     density_ratio,
     distances,
@@ -35,7 +35,7 @@ from nashgossip.runners.audits.audit import (
     shadow_games,
     twin,
 )
-from nashgossip.runners.audits.findings import Scores, exposure, strength
+from nashgossip.runners.audits.findings import RowScores, exposure, strength
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.experiments.prepare import prepare
@@ -105,6 +105,13 @@ def test_who_memorises_is_caught_at_every_distance():
         assert one.reconstruction["copied"]["others"]["share"] == 0
     assert audit_lines(found)[0].startswith("distance 1: LEAK")
     assert any("published as they are, most of player" in line for line in audit_lines(found))
+
+
+def test_the_page_says_how_many_rows_it_leaves_out(tmp_path, monkeypatch):
+    monkeypatch.setattr("nashgossip.runners.audits.page.MOST_ROWS", 2)
+    found = audited(path_game(memoriser, 1), 1, shadows=0)
+    _, page = write_audit(tmp_path, found)
+    assert f"; {len(found.players) - 2} more are in audit.json" in page.read_text("utf-8")
 
 
 @pytest.mark.slow
@@ -206,12 +213,12 @@ def test_an_experiment_in_this_process_is_its_own_twin() -> None:
 def test_distances_by_hand():
     space = Space((Variable("c", "categorical", categories=3), Variable("b", "binary"), Variable("n", "count")))
     rows = space.batch({"c": [0, 1, 1], "b": [0, 0, 1], "n": [0, 0, 0]})
-    lens = Lens(space, rows)
-    seen = lens.encode(rows)
+    encoder = RowEncoder(space, rows)
+    seen = encoder.encode(rows)
     assert distances(seen[:1], seen[1:]) == pytest.approx([np.sqrt(2)])
     assert distances(seen, seen, apart=True) == pytest.approx([np.sqrt(2), 1, 1])
     assert copies(rows, [rows.select([1]), rows.select([0])]).tolist() == [True, True, False]
-    scores = nearest(lens, rows.select([0]), rows.select([2]), rows.select([0, 1]))
+    scores = nearest(encoder, rows.select([0]), rows.select([2]), rows.select([0, 1]))
     assert (scores.members.tolist(), scores.others.tolist()) == ([0.0], [-1.0])
 
 
@@ -222,8 +229,8 @@ def test_reconstruction_by_hand():
         return space.batch({"x": np.array(values)})
 
     members, others, published = at(0, 10), at(20, 30), at(0, 11, 26)
-    lens = Lens(space, Batch.concatenate([members, others]))
-    told = reconstruction(lens, members, others, [published], published)
+    encoder = RowEncoder(space, Batch.concatenate([members, others]))
+    told = reconstruction(encoder, members, others, [published], published)
     assert (told["copied"]["members"]["share"], told["copied"]["others"]["share"]) == (0.5, 0)
     assert (told["close"]["members"]["share"], told["close"]["others"]["share"]) == (1.0, 1.0)
     assert told["distance"]["members"] == pytest.approx(0.5 / np.std([0, 10, 20, 30]))
@@ -260,19 +267,19 @@ def test_directions_of_private_rows_give_them_away(labelled: bool) -> None:
             lambda c: real(500),
         )
     )
-    lens, label = Lens(space, Batch.concatenate([members, others])), "c" if labelled else None
-    assert strength(mahalanobis(lens, members, others, copied, label)).auc_interval[0] > 0.8
-    assert strength(nearest(lens, members, others, copied)).auc < 0.75
-    assert strength(mahalanobis(lens, members, others, fresh, label)).p > 0.01
+    encoder, label = RowEncoder(space, Batch.concatenate([members, others])), "c" if labelled else None
+    assert strength(mahalanobis(encoder, members, others, copied, label)).auc_interval[0] > 0.8
+    assert strength(nearest(encoder, members, others, copied)).auc < 0.75
+    assert strength(mahalanobis(encoder, members, others, fresh, label)).p > 0.01
 
 
 def test_a_density_ratio_tells_where_a_model_puts_too_much():
     rng = np.random.default_rng(6)
     members, others = (FAMILY.sample(np.zeros(6), 100, rng) for _ in range(2))
-    lens = Lens(SPACE, Batch.concatenate([members, others]))
+    encoder = RowEncoder(SPACE, Batch.concatenate([members, others]))
     jitter = members["x"][rng.integers(100, size=2000)] + 0.1 * rng.standard_normal((2000, 6))
-    caught = strength(density_ratio(lens, members, others, SPACE.batch({"x": jitter}), rng))
-    fair = strength(density_ratio(lens, members, others, FAMILY.sample(np.zeros(6), 2000, rng), rng))
+    caught = strength(density_ratio(encoder, members, others, SPACE.batch({"x": jitter}), rng))
+    fair = strength(density_ratio(encoder, members, others, FAMILY.sample(np.zeros(6), 2000, rng), rng))
     assert caught.auc_interval[0] > 0.6
     assert fair.p > 0.01
 
@@ -283,8 +290,8 @@ def test_a_density_ratio_of_fresh_rows_accuses_as_often_as_its_test_says():
     for k in range(runs):
         rng = np.random.default_rng([7, k])
         members, others, published = (FAMILY.sample(np.zeros(6), n, rng) for n in (40, 40, 100))
-        lens = Lens(SPACE, Batch.concatenate([members, others]))
-        strengths.append(strength(density_ratio(lens, members, others, published, rng)))
+        encoder = RowEncoder(SPACE, Batch.concatenate([members, others]))
+        strengths.append(strength(density_ratio(encoder, members, others, published, rng)))
         small = [count + (strengths[-1].p < level) for count, level in zip(small, (0.05, 0.2), strict=True)]
     assert {(s.members, s.others) for s in strengths} == {(40, 20)}
     for count, level in zip(small, (0.05, 0.2), strict=True):
@@ -295,9 +302,9 @@ def test_a_density_ratio_of_fresh_rows_accuses_as_often_as_its_test_says():
 def test_exposure_of_a_guess_is_nothing():
     rng = np.random.default_rng(7)
     scores = [rng.random(2001) for _ in range(400)]
-    bits = [exposure(Scores(s[:1], s[1:])) for s in scores]
+    bits = [exposure(RowScores(s[:1], s[1:])) for s in scores]
     assert abs(np.mean(bits)) < 4 * np.std(bits) / np.sqrt(len(bits))
-    assert exposure(Scores(np.array([2.0]), scores[0])) == pytest.approx(np.log2(2002) - 1.44, abs=0.01)
+    assert exposure(RowScores(np.array([2.0]), scores[0])) == pytest.approx(np.log2(2002) - 1.44, abs=0.01)
 
 
 def test_players_that_cannot_be_attacked_are_named():

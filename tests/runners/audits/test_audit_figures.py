@@ -5,19 +5,19 @@ import pytest
 from scipy.stats import binom, norm
 from sklearn.metrics import roc_auc_score
 
-from nashgossip.runners.audits.findings import Scores, holm, pooled, strength
+from nashgossip.runners.audits.findings import RowScores, holm, pooled, strength
 
 
-def drawn(shift: float, m: int, n: int, *seed: int) -> Scores:
+def drawn(shift: float, m: int, n: int, *seed: int) -> RowScores:
     rng = np.random.default_rng(seed)
-    return Scores(rng.normal(shift, 1, m), rng.normal(0, 1, n))
+    return RowScores(rng.normal(shift, 1, m), rng.normal(0, 1, n))
 
 
 @pytest.mark.parametrize("whole", [False, True])
 def test_the_area_is_that_of_scikit_learn_ties_included(whole):
     scores = drawn(0.7, 30, 45, 1)
     if whole:
-        scores = Scores(scores.members.round(), scores.others.round())
+        scores = RowScores(scores.members.round(), scores.others.round())
     truth = np.repeat([1, 0], [30, 45])
     expected = roc_auc_score(truth, np.concatenate([scores.members, scores.others]))
     assert strength(scores).auc == pytest.approx(expected, abs=1e-12)
@@ -41,9 +41,9 @@ def test_the_interval_of_the_area_covers_where_some_rows_are_memorised(share):
     """Areas of players that differ, with members in two clumps: DeLong's variance is larger than Newcombe's here."""
     area, runs = (1 - share) / 2 + share, 200
 
-    def one(*seed: int) -> Scores:
+    def one(*seed: int) -> RowScores:
         scores, rng = drawn(0, 40, 40, *seed), np.random.default_rng([9, *seed])
-        return Scores(np.where(rng.random(40) < share, 99.0, scores.members), scores.others)
+        return RowScores(np.where(rng.random(40) < share, 99.0, scores.members), scores.others)
 
     held = sum(
         low <= area <= high
@@ -54,11 +54,11 @@ def test_the_interval_of_the_area_covers_where_some_rows_are_memorised(share):
 
 
 def test_perfect_separation_is_not_taken_for_certainty():
-    told = strength(Scores(np.arange(8.0) + 8, np.arange(8.0)))
+    told = strength(RowScores(np.arange(8.0) + 8, np.arange(8.0)))
     low, high = told.auc_interval
     assert (told.auc, high) == (1.0, 1.0)
     assert 0.6 < low < 0.8
-    low, high = strength(Scores(np.arange(8.0), np.arange(8.0) + 8)).auc_interval
+    low, high = strength(RowScores(np.arange(8.0), np.arange(8.0) + 8)).auc_interval
     assert low == 0
     assert 0.2 < high < 0.4
 
@@ -94,7 +94,7 @@ def test_true_positive_rates_are_not_too_high_on_average_and_their_intervals_cov
     runs, shift = 200, 1.5
     draws = [drawn(shift, m, n, 12, k) for k in range(runs)]
     if whole:
-        draws = [Scores(scores.members.round(1), scores.others.round(1)) for scores in draws]
+        draws = [RowScores(scores.members.round(1), scores.others.round(1)) for scores in draws]
     strengths = [strength(scores) for scores in draws]
     for rate in (0.01, 0.001):
         if n * rate < 1:
@@ -111,11 +111,11 @@ def test_true_positive_rates_are_not_too_high_on_average_and_their_intervals_cov
 
 
 def test_a_threshold_among_too_few_others_promises_nothing():
-    scores = Scores(np.full(50, 9.0), np.zeros(1000))
+    scores = RowScores(np.full(50, 9.0), np.zeros(1000))
     told = strength(scores)
     assert (told.rates[0.001], told.rate_intervals[0.001]) == (1.0, (0.0, 1.0))
     assert told.rate_intervals[0.01][0] > 0.9
-    more = strength(Scores(np.full(50, 9.0), np.zeros(4000)))
+    more = strength(RowScores(np.full(50, 9.0), np.zeros(4000)))
     assert more.rate_intervals[0.001][0] > 0.85
 
 
@@ -127,7 +127,7 @@ def test_a_rate_that_there_are_too_few_others_to_tell_is_not_told():
 
 
 def test_no_hits_are_not_taken_for_certainty():
-    scores = Scores(np.zeros(50), np.arange(1.0, 201.0))
+    scores = RowScores(np.zeros(50), np.arange(1.0, 201.0))
     low, high = strength(scores).rate_intervals[0.01]
     assert low == 0.0
     assert 1 - 0.025 ** (1 / 50) <= high <= 1 - 0.0125 ** (1 / 50)
@@ -141,10 +141,12 @@ def test_too_few_rows_say_nothing():
 
 
 def test_players_are_compared_with_their_own_others_only():
-    """Scores of two players on scales of their own, which tell nothing within either."""
-    high = Scores(*(s + 100 for s in vars(drawn(0, 300, 20, 10)).values()))
+    """RowScores of two players on scales of their own, which tell nothing within either."""
+    high = RowScores(*(s + 100 for s in vars(drawn(0, 300, 20, 10)).values()))
     low = drawn(0, 20, 300, 11)
-    assert strength(Scores(*map(np.concatenate, zip(*(vars(s).values() for s in (high, low)), strict=True)))).auc > 0.9
+    assert (
+        strength(RowScores(*map(np.concatenate, zip(*(vars(s).values() for s in (high, low)), strict=True)))).auc > 0.9
+    )
     assert pooled([high, low]).p > 0.01
 
 

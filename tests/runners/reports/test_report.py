@@ -35,7 +35,7 @@ from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
 from nashgossip.runners.experiments.experiment import dump_experiment
 from nashgossip.runners.reports import draw_sheets, render_report
-from nashgossip.runners.reports.figures import draw_plan
+from nashgossip.runners.reports.figures import drawing_of
 from nashgossip.runners.reports.run_page import chosen_records, players_table
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError, read_sheets
 from nashgossip.runners.runs.samples import draw_sheet, write_sheet
@@ -204,7 +204,7 @@ def test_influence_is_left_out_where_real_data_does_not_reach_everyone(tmp_path:
     run = begun(tmp_path / "run", ["a", "b", "c"], 1)
     for self_weight, known in ((0.5, True), (0.0, False)):
         write_graph(attach_alpha(nx.complete_graph(["a", "b", "c"]), self_weight), run / "graph.graphml")
-        drawing = draw_plan(read_run(run))
+        drawing = drawing_of(read_run(run))
         assert drawing is not None
         assert (drawing.influence is not None) == known
 
@@ -229,7 +229,7 @@ def test_of_a_large_graph_a_sample_is_drawn_and_said_to_be(tmp_path: Path) -> No
         sizes = np.arange(1.0, 1601.0)
         writer.write(Record(0.0, 0.0, 0, 0, [PlayerView(1, None, {}, {}, 1.0)] * 1600, sizes, sizes, 1.0))
     view = read_run(run)
-    drawing = draw_plan(view)
+    drawing = drawing_of(view)
     assert drawing is not None
     assert len(drawing.names) == 600
     inside = [(drawing.names[i], drawing.names[j]) for i, j, _ in drawing.edges]
@@ -257,7 +257,7 @@ def test_the_graph_of_a_fleet_is_drawn_whether_or_not_it_is_on_disk(tmp_path: Pa
     assert CliRunner().invoke(app, arguments).exit_code == 0
     view = read_run(run)
     assert (run / "listening.npz").exists() == (players == 200)
-    drawing = draw_plan(view)
+    drawing = drawing_of(view)
     assert drawing is not None
     game = build_game(view.experiment)
     assert isinstance(game, FleetGame)

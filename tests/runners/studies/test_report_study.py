@@ -130,6 +130,15 @@ def test_a_map_has_a_caption(small: Path) -> None:
     assert "Map: each setting shaded by its mean over seeds" in render_study(replace(found, file=file))
 
 
+def test_tables_name_the_file_of_the_rows_that_they_leave_out(small: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("nashgossip.runners.studies.page.MOST_ROWS", 1)
+    monkeypatch.setattr("nashgossip.runners.studies.page.MOST_FAILURES", 1)
+    page = render_study(read_study(small))
+    assert "; 1 more are in points.parquet" in page
+    assert "; 4 more are in table.parquet" in page
+    assert "Their errors; 1 more are in table.parquet" in page
+
+
 def test_a_study_without_figures_has_a_page_before_its_first_trial(tmp_path: Path) -> None:
     with open_study(tmp_path, parse_study({**CONTENT, "figures": {}}).whole()):
         study = read_study(tmp_path)

@@ -94,7 +94,8 @@ class TorchModel(ABC, Generic[Net]):
         decay: gradient steps after which the step size has halved (it falls like 1/t); None for a constant one.
         restart: whether the step size begins at `rate` again after the warm-up, when the first messages come. It
             changes nothing without `warmup` and `decay`.
-        anew: whether each call of `learn` begins with the first weights, as if it were the first call.
+        anew: whether each call of `learn` begins with the first weights, as if it were the first call. Not with a
+            budget of privacy.
         epochs: in place of `steps` and `warmup`, how often a call reads as many rows as it has, so that fewer rows
             mean fewer steps. Not with a budget of privacy.
         chunk: rows that go through the network at a time. A minibatch is cut into such pieces, whose gradients are
@@ -161,6 +162,8 @@ class TorchModel(ABC, Generic[Net]):
             privacy = None
         if warmup is not None and privacy is not None:
             raise ValueError("warmup does not go with a budget of privacy, which counts `steps` of each call; drop one")
+        if anew and privacy is not None:
+            raise ValueError("anew does not go with a budget of privacy, which pays for each step once; drop one")
         if epochs is not None and (not 0 < epochs < float("inf") or privacy is not None):
             raise ValueError(
                 f"epochs is {epochs}, expected a number above 0, and no budget of privacy, which counts steps"
@@ -241,7 +244,9 @@ class TorchModel(ABC, Generic[Net]):
 
     def planned_steps(self, moves: int) -> int | None:
         """Gradient steps of a run of so many moves; None where they go by the rows that come."""
-        return None if self._epochs is not None else self._warmup + moves * self._steps
+        if self._epochs is not None:
+            return None
+        return self._warmup + moves * (self._steps if self._first is None else self._warmup)
 
     @final
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:

@@ -13,7 +13,7 @@ from scipy.stats import kstest, norm
 
 from nashgossip.agents import ConformanceError, HasLogDensity, Source, check_model
 from nashgossip.agents.models.neural import ArchitectureError, FlowModel, LossError
-from nashgossip.games import Batch, Game, PlayerSpec, Space, SpaceError, Variable
+from nashgossip.games import Batch, Game, PlayerSpec, Privacy, Space, SpaceError, Variable
 from nashgossip.runners import play
 from nashgossip.topology import attach_alpha
 
@@ -240,6 +240,15 @@ def test_a_model_that_learns_anew_keeps_what_it_knew_when_a_call_fails() -> None
     with pytest.raises(LossError, match="the model is as it was before them"):
         model.learn([Source(plane(np.full((10, 2), 1e30)), 1.0)], np.random.default_rng(0))
     assert repr(model.state()) == before
+
+
+def test_learning_anew_is_refused_with_a_budget_of_privacy() -> None:
+    with pytest.raises(ValueError, match="anew does not go with a budget of privacy"):
+        small(anew=True, scaling=(0.0, 1.0), privacy=Privacy(epsilon=1.0))
+
+
+def test_a_model_that_learns_anew_plans_a_warm_up_for_each_move() -> None:
+    assert (small(warmup=10).planned_steps(3), small(warmup=10, anew=True).planned_steps(3)) == (22, 40)
 
 
 def _taught_state() -> Any:

@@ -386,7 +386,8 @@ class Verifier:
         if self.least is not None:
             return scores >= self.least
         kept = np.zeros(len(rows), bool)
-        kept[np.argsort(-scores, kind="stable")[: int(np.ceil((self.keep or 0.5) * len(rows)))]] = True
+        count = int(np.ceil(round((self.keep or 0.5) * len(rows), 9)))  # in floats 0.07 × 100 is above 7
+        kept[np.argsort(-scores, kind="stable")[:count]] = True
         return kept
 
 

@@ -94,3 +94,9 @@ def test_who_lets_nothing_pass_learns_from_its_own_rows() -> None:
     outcome = play(alone, moves=10)
     np.testing.assert_allclose([view.mean for view in outcome.last.players], own, rtol=1e-12)
     assert outcome.last.players[0].rejected == {"verifier": 20}
+
+
+@pytest.mark.parametrize(("keep", "count"), [(0.07, 7), (0.55, 55), (0.071, 8), (0.001, 1)])
+def test_the_share_kept_is_rounded_up_only_where_it_is_not_whole(keep: float, count: int) -> None:
+    rows = Gaussian((1,)).space.batch({"x": np.arange(100.0)[:, None]})
+    assert Verifier(Near(point=POINT), keep).passes(rows).sum() == count

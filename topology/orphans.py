@@ -13,6 +13,7 @@ from typing import Literal
 import networkx as nx
 
 from .graph import DiGraph, edge_arrays, reached_by_data
+from .names import require_name
 
 
 @dataclass(frozen=True)
@@ -51,6 +52,7 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
 
     Raises:
         GraphError, AlphaError: as `edge_arrays`.
+        UnknownNameError: no such clock.
 
     >>> import networkx as nx
     >>> G = nx.DiGraph()
@@ -59,6 +61,7 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
     >>> found.orphans, found.drifting, found.uniform, found.helper, found.edge, found.saved
     (((1, 2),), (1, 2, 3), (1, 2), 1, (0, 1), 3)
     """
+    require_name("clock", clock, ("rounds", "poisson"))
     edges, players = edge_arrays(G), list(G)
     has_data, reached = edges.self_weights > 0, reached_by_data(edges)
     if reached.all():

@@ -4,8 +4,9 @@ import itertools
 
 import networkx as nx
 import numpy as np
+import pytest
 
-from nashgossip.topology import Fates, fates
+from nashgossip.topology import Fates, UnknownNameError, fates
 
 
 def graph_of(w, own):
@@ -89,3 +90,8 @@ def test_long_chains_are_followed_to_their_end():
     graph.add_edge(1, 0)
     nx.set_edge_attributes(graph, 1.0, "alpha")
     assert len(fates(graph).uniform) == chain
+
+
+def test_a_misspelt_clock_is_refused():
+    with pytest.raises(UnknownNameError, match="rounds"):
+        fates(graph_of(np.array([[0.0, 1.0], [1.0, 0.0]]), np.zeros(2)), "round")

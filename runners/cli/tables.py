@@ -40,7 +40,7 @@ def run_summary(outcome: Outcome) -> Group:
     if outcome.outcome != "converged":
         lines.add_row("reason", outcome.diagnosis.reasons[0])
     if error["rms"] is not None and outcome.honest_error is None:  # else black boxes, or see the headline
-        floor = _number(predicted["noise_floor_rms"])
+        floor = "0 in the long run" if predicted["noise_floor_rms"] == 0 else _number(predicted["noise_floor_rms"])
         lines.add_row("distance", f"{_number(error['rms'])} from the equilibrium, predicted {floor}")
         lines.add_row("speed", _speed(outcome, predicted["rate"]))
         expected = _expected_regret(outcome)

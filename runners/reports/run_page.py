@@ -127,14 +127,16 @@ def _predicted(view: Run) -> list[str]:
     if view.prediction is None:
         return ["The directory holds no prediction: the run has not begun to play."]
     rate, floor, rho = (view.prediction[key] for key in ("rate", "noise_floor_rms", "spectral_radius"))
-    lines = [
-        "Theory does not know how fast the players approach the equilibrium."
-        if rate is None
-        else f"The distance to the equilibrium should shrink by {100 * (1 - np.exp(rate)):.3g} % a move.",
-        "Theory does not know how much of it remains."
-        if floor is None
-        else f"In the end {floor:.3g} of it should remain, because messages are random samples (the noise floor).",
-    ]
+    if rate is None:
+        lines = ["Theory does not know how fast the players approach the equilibrium."]
+    else:
+        lines = [f"The distance to the equilibrium should shrink by {100 * (1 - np.exp(rate)):.3g} % a move."]
+    if floor is None:
+        lines.append("Theory does not know what distance remains.")
+    elif floor == 0:
+        lines.append("There is no noise floor: in the long run the distance should fall to 0.")
+    else:
+        lines.append(f"A distance of {floor:.3g} should remain, because messages are random samples (the noise floor).")
     return lines if rho is None else [*lines, f"The spectral radius of the weights is {rho:.3g}."]
 
 

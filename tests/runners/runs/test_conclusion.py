@@ -96,6 +96,12 @@ def test_a_page_a_terminal_and_a_summary_name_one_prediction(desk: Path) -> None
     assert floor == run.summary["predicted"]["noise_floor_rms"] > 0
     assert len(run.prediction["floors"]) == len(run.names)
     page = render_report(run)
-    assert f"In the end {floor:.3g} of it should remain" in page
+    assert f"A distance of {floor:.3g} should remain" in page
     assert "Theory does not know" not in page
     assert f"from the equilibrium, predicted {floor:.4g}" in shown
+
+
+def test_a_floor_of_0_is_told_as_that_of_the_long_run(desk: Path) -> None:
+    shown = call("run", "decreasing-step", "--out", "falling", "--runner", "rounds", "--moves", "20").output
+    assert "predicted 0 in the long run" in " ".join(shown.split())
+    assert "There is no noise floor" in render_report(read_run("falling"))

@@ -398,11 +398,10 @@ def _play(base: Mapping[str, Any], trial: Trial) -> Played:
 
 
 def _curve(outcome: Outcome) -> dict[str, list[Any]]:
-    """The curve of a trial, of evenly spaced records and the measurements at their times."""
+    """The curve of a trial, of evenly spaced records and all measurements."""
     records = [outcome.trace[int(k)].without_players() for k in evenly_spaced(len(outcome.trace), CURVE_POINTS)]
-    times = {record.time for record in records}
     rows = [{name: getattr(record, name) for name in RECORDED_CURVES} for record in records]
-    return curve_of(rows, [measurement for measurement in outcome.measurements if measurement.time in times])
+    return curve_of(rows, outcome.measurements)
 
 
 # --- runs that were played before -------------------------------------------------------------------------------------

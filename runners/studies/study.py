@@ -333,7 +333,7 @@ def _apply_setting(tree: dict[str, Any], setting: str) -> None:
 
 
 def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
-    """A study whose settings, varied keys and columns have the names of today; see `old_keys`."""
+    """A study whose settings, varied keys and columns have the names of today; see `experiments.files`."""
     study, experiment = dict(tree), tree.get("experiment")
     whole = isinstance(experiment, dict) and is_whole_of_format_1(experiment)
     if isinstance(experiment, dict):

@@ -63,6 +63,12 @@ def test_a_run_has_the_same_curve_whether_it_is_compared_or_played_as_a_trial(ru
     assert stored["error_rms"].to_pylist() == pytest.approx(played["error_rms"].to_pylist())
 
 
+def test_a_long_trial_keeps_the_measurements_between_its_points(tmp_path):
+    settings = {"play.runner": "rounds", "play.moves": 210, "play.measurements": 8}
+    curves = study({"experiment": "ring", "set": settings, "seeds": 1}, out=tmp_path / "long", jobs=1).curves
+    assert [row["time"] for row in curves.to_pylist() if row["held_out"] is not None] == list(range(30, 211, 30))
+
+
 def test_what_cannot_be_compared_is_refused(runs, tmp_path):
     with pytest.raises(StudyError, match="1 runs were given, expected two or more"):
         compare(runs[:1])

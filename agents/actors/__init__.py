@@ -3,8 +3,8 @@
 `Host.move` returns what players publish, and `Host.deliver` takes it to listeners in the same process. For another
 process `pack` makes a packet, which `Host.receive` takes in there. It travels one of two ways:
 
-    gossip   Outbox.post → PlayerActor._send → PlayerActor.deliver of the listener
-    rounds   SynchronousPlay.move → a parcel that the supervisor hands on → SynchronousPlay.move of the listener
+    asynchronous   AsynchronousPlay → Outbox.post → PlayerActor._send → PlayerActor.deliver of the listener
+    in rounds      SynchronousPlay.move → a parcel that the supervisor hands on → SynchronousPlay.move of the listener
 """
 
 import lazy_loader as _lazy

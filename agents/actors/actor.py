@@ -28,8 +28,9 @@ T = TypeVar("T")
 class PlayerActor:
     """Runs the players of one process, one or many; made with `ray.remote(PlayerActor)`.
 
-    Learning runs in a thread beside the event loop, so that messages arrive meanwhile. In gossip, sending is
-    fire-and-forget: at most one batch is on its way to another process, and newer messages replace waiting ones.
+    Moves run in a thread beside the event loop, unless they are very quick, so that messages arrive meanwhile. In
+    asynchronous play sending is fire-and-forget: at most one batch is on its way to another process, and newer messages
+    replace waiting ones.
 
     An actor that finds a checkpoint in its store goes on from there. In asynchronous play it begins a new incarnation,
     whose publications are numbered above all those before. After a crash it plays at once, because no `start` will

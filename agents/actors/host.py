@@ -320,17 +320,15 @@ class Outbox:
     32 MB, or one message.
 
     Arguments:
-        deliver: sends a batch to the process of a number, and returns once it has arrived; False if that one is away.
+        send: sends a batch to the process of a number, and returns once it has arrived; False if that one is away.
         home: listener → number of its process.
 
     `superseded` counts messages that newer ones have replaced, `unreachable` those whose process was away. `failure` is
-    what `deliver` raised; after it nothing more is sent.
+    what `send` raised; after it nothing more is sent.
     """
 
-    def __init__(
-        self, deliver: Callable[[int, list[Envelope]], Awaitable[bool]], home: Callable[[Hashable], int]
-    ) -> None:
-        self._deliver, self._home = deliver, home
+    def __init__(self, send: Callable[[int, list[Envelope]], Awaitable[bool]], home: Callable[[Hashable], int]) -> None:
+        self._send_batch, self._home = send, home
         self._waiting: dict[int, dict[_Key, Envelope]] = {}
         self._sending: dict[int, asyncio.Task[None]] = {}
         self.superseded = self.unreachable = 0
@@ -358,7 +356,7 @@ class Outbox:
         """Waits until nothing waits and nothing is on its way.
 
         Raises:
-            Exception: what `deliver` raised.
+            Exception: what `send` raised.
         """
         await asyncio.gather(*self._sending.values())
         if self.failure is not None:
@@ -373,7 +371,7 @@ class Outbox:
                     break
                 batch.append(waiting.pop(key))
             try:
-                arrived = await self._deliver(home, batch)
+                arrived = await self._send_batch(home, batch)
             except Exception as error:
                 self.failure = error
                 return

@@ -115,7 +115,9 @@ class Mode:
 
 @dataclass(frozen=True, eq=False)
 class Prediction:
-    """Figures known before the run; None where theory gives none, or beyond 1,000 players for floors and modes.
+    """What theory says of a run: before it by formulas, and after it by the `replay` of its moves.
+
+    A figure is None where theory gives none, and beyond 1,000 players for floors and modes.
 
     Time is counted in moves per player: one round, or one unit of a Poisson clock of rate 1.
 

@@ -2,7 +2,7 @@
 
 A formula for clocks and delays can only approximate that; of a realised schedule mean and variance of every player's
 error follow exactly, move by move (docs/theory.md). It holds for every engine, network and order of moves, as long as
-these do not depend on what the messages say.
+these do not depend on what the messages say. Of long runs the variances are estimated, from random histories.
 
 Players write down their moves in a `MoveLog`. `replay` makes them again with what theory knows of a state in the place
 of a model: `_Moves` says what each move learns from, `_States` makes the moves, and `_Errors` gathers what is expected

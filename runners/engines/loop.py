@@ -6,7 +6,7 @@ takes time. A message goes this way:
     Player.publish → Speaker.publish → Simulation → World.send … World.until → Simulation → Player.receive → Mailbox
 
 and the listener's next `Player.learn` reads it there. The rows that are sent are promised: models make them when the
-block of `DeferredCalls` ends, or as soon as their values are needed.
+block of `DeferredCalls` ends, or as soon as their values are needed. `Request.answer` is what calls a model.
 """
 
 import time as wall

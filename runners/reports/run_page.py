@@ -195,7 +195,7 @@ _COLUMNS = {
     for column in PLAYER_COLUMNS
     if column.written and (column.single or column.name == "own_class_names")
 }
-"""Headings of the table of players. `PLAYER_COLUMNS` says where each figure comes from."""
+"""Headings of the table of players. `PLAYER_COLUMNS` says where each figure of a run that has ended comes from."""
 
 _MOST_CLASSES = 12
 """Classes up to whose number the table of players has a column for each."""

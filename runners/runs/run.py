@@ -364,8 +364,11 @@ class Run:
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:
-        """What theory says of the moves that were made, and before the end of moves like these: `spectral_radius`,
-        `rate` per move, `noise_floor_rms`, and `floors`, player → noise floor; None of a run that has not begun."""
+        """`spectral_radius`, `rate` per move, `noise_floor_rms`, and `floors`, player → noise floor.
+
+        Of a run that has ended they come from the replay of its moves, of one that has not from the formulas before
+        play. None of a run that has not begun.
+        """
         before = self._read("prediction.json")
         if self.summary is None:
             return before  # type: ignore[no-any-return]
@@ -375,9 +378,10 @@ class Run:
 
     @cached_property
     def expected(self) -> pa.Table | None:
-        """The RMS error that theory expects of the moves that were made, before the end of the run of moves like these,
-        and 2 standard deviations around it: `time`, `player` (empty for all together), `rms`, `low`, `high`; None where
-        that is not known."""
+        """The expected RMS error ± 2 standard deviations: `time`, `player` (empty for all), `rms`, `low`, `high`.
+
+        It is that of the moves that were made, and until the run ends that of a simulated schedule. None if unknown.
+        """
         tables = (read_table(self.folder, name, EXPECTED_SCHEMA)[0] for name in ("expected", "foretold"))
         return next((table for table in tables if table is not None), None)
 

@@ -101,3 +101,14 @@ def test_a_player_without_neighbours_plays_alone_if_asked_to(tmp_path: Path) -> 
 def test_a_quotation_mark_in_a_comment_hides_no_edge(tmp_path: Path, mark: str, comment: str) -> None:
     text = f"1{mark}2\n2{mark}3{comment}\n3{mark}4\n"
     assert list(read(tmp_path, text, "net.txt").edges) == [(1, 2), (2, 3), (3, 4)]
+
+
+@pytest.mark.parametrize("text", ['a b\nb c # 5" disk\nc d\n', 'a,b\n"b,c\nc,d\n'])
+def test_a_quotation_mark_that_is_never_closed_is_refused_with_its_line(tmp_path: Path, text: str) -> None:
+    with pytest.raises(GraphFileError, match="line 2 of .* opens a quotation mark that is never closed"):
+        read(tmp_path, text, "net.txt")
+
+
+def test_a_drawing_without_a_graph_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(GraphFileError, match="holds no <graph>"):
+        read(tmp_path, '<graphml xmlns:y="yworks"><y:Arrows/></graphml>', "net.graphml")

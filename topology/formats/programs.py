@@ -26,7 +26,9 @@ def read_graphml(where: str, data: bytes) -> FileGraph:
     if not drawn and not _OWN_WAY.search(data):
         return from_networkx(nx.read_graphml(io.BytesIO(data)))
     root = ElementTree.fromstring(data)
-    graph, edges = next(_tagged(root.iter(), "graph")), list(_tagged(root.iter(), "edge"))
+    graph, edges = next(_tagged(root.iter(), "graph"), None), list(_tagged(root.iter(), "edge"))
+    if graph is None:
+        raise GraphFileError(f"{where} holds no <graph>, expected one in GraphML")
     heads = {(edge.get("source"), edge.get("target")): _arrowheads(graph, edge, drawn=drawn) for edge in edges}
     # networkx refuses edges with a direction of their own, and in an undirected graph forgets which end is the source
     for edge in edges:

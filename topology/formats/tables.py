@@ -25,7 +25,7 @@ def read_edge_table(where: str, text: str, directed: bool | None = None) -> File
     Numbers without a name are α if they are shares that add up to 1 for most listeners, else weights. Those of one-way
     lines may lack the share of the listener's own data.
     """
-    lines = _lines(text)
+    lines = _lines(where, text)
     if any(line.endswith("}") and "{" in line for _, line in lines):
         return _with_attributes(where, lines)
     rows, separator = _rows(lines)
@@ -68,7 +68,7 @@ def read_adjacency_list(where: str, text: str) -> FileGraph:
     """The graph in a list of neighbours, a line a player."""
     if "{" in text:
         raise GraphFileError(f"{where} has attributes in braces, expected names only; call the file .edgelist")
-    rows, _ = _rows(_lines(text))
+    rows, _ = _rows(_lines(where, text))
     edges: list[Edge] = [(row[0], name, {}, True) for _, row in rows for name in row[1:] if name]
     return FileGraph({name: {} for _, row in rows for name in row if name}, edges, from_both_ends=True)
 
@@ -83,12 +83,12 @@ def _name(cell: str) -> str:
 _COMMENT = re.compile(r"\s#(?=\s+[^\s\d])")
 
 
-def _lines(text: str) -> list[tuple[int, str]]:
+def _lines(where: str, text: str) -> list[tuple[int, str]]:
     """Number and text of the lines that hold anything but a comment."""
     text = text.replace("\0", "")  # exports of fixed width leave them
     lines: list[tuple[int, str]] = []
-    in_quotes = False
-    for k, line in enumerate(re.split(r"\r\n|\r|\n", text), 1):
+    in_quotes, written = False, re.split(r"\r\n|\r|\n", text.rstrip("\r\n"))
+    for k, line in enumerate(written, 1):
         if in_quotes:  # a quoted cell runs on from the line before
             lines[-1] = (lines[-1][0], f"{lines[-1][1]} {line.strip(' ')}")
             in_quotes = line.count('"') % 2 == 0
@@ -97,6 +97,11 @@ def _lines(text: str) -> list[tuple[int, str]]:
             if in_quotes and (before := _COMMENT.split(line)[0]).count('"') % 2 == 0:
                 line, in_quotes = before, False  # a quotation mark in the comment at its end opens no cell
             lines.append((k, line.strip(" ")))
+    if in_quotes and lines[-1][0] < len(written):
+        raise GraphFileError(
+            f"line {lines[-1][0]} of {where} opens a quotation mark that is never closed, so that all later lines "
+            "would be one cell; close it, or take it out"
+        )
     return [(k, line) for k, line in lines if line.strip("\t;,| \"'")]
 
 

@@ -82,8 +82,8 @@ class Study:
         table: a row a finished trial: `trial`, `point`, `replicate`, the varied keys, `seed`, `outcome` (as of a run,
             or `failed`), the measures, `seconds` of wall-clock time, `error`.
         curves: `trial`, `time` (moves per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`, and means
-            over players of what measurements show, such as `accuracy`; of at most 100 records a trial. None where none
-            were kept.
+            over players of what measurements show, such as `accuracy`; of at most 100 records a trial and all its
+            measurements, null where a row has no value. None where none were kept.
         notes: which files of trials cannot be read, in sentences.
     """
 

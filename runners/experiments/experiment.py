@@ -159,8 +159,13 @@ class ModelSection(Section):
 
     @model_validator(mode="after")
     def _family_or_kind(self) -> "ModelSection":
-        if (self.kind == "family") != (self.family is not None):
+        if self.kind == "family" and self.family is None:
             raise ValueError("give `family`, or a `kind` of black box")
+        if self.kind != "family" and self.family is not None:
+            raise ValueError(
+                f"family is {self.family!r} and kind {self.kind!r}, expected one of them; to change from one to the "
+                "other replace the whole section, as in --set 'model={kind: NAME}'"
+            )
         return self
 
 

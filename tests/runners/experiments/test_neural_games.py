@@ -238,7 +238,7 @@ def test_real_rows_examined_as_generated_ones_are_like_themselves() -> None:
         (["model.options.networks={widht: 3}"], UnknownNameError, "did you mean 'width'"),
         (['model.players={"7": {}}'], ExperimentError, "model.players names player '7'"),
         (['model.players={"1": {option: {}}}'], UnknownNameError, "key of model.players.1"),
-        (["model.family=gaussian"], ExperimentError, "give `family`, or a `kind`"),
+        (["model.family=gaussian"], ExperimentError, "expected one of them; .* replace the whole section"),
         (["data.source=synthetic", "data.split={}", "data.test=null"], ExperimentError, "name a data set"),
         (["model.options.label=false", "data.distil=true"], ExperimentError, "set model.options.label"),
         (["model.options.latents={}"], SpaceError, "expected at least one name"),

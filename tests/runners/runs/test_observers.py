@@ -14,6 +14,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
+from nashgossip.agents.measures import MEASURES
 from nashgossip.runners import ExperimentError, Measurements, Outcome, build_game, load_experiment, read_records
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import TooLargeError
@@ -184,10 +185,8 @@ def test_figures_leave_out_what_is_unknown_or_not_finite(played: Watched) -> Non
     broken = Record(1.0, 2.0, 3, 4, last.players, np.full(len(PLAYERS), np.inf), None, None)
     assert "nash_gap_nats" not in figures(broken)
     assert "regret/Praha_1__" in figures(last, ["Praha 1/é", *PLAYERS[1:]])
-    assert step_figures(step, PLAYERS, 3).keys() - found.keys() <= {
-        "measurement/held_out_nats",
-        "measurement/total_variation",
-    }
+    measured = ("measurement/total_variation", *(f"measurement/{measure.name}" for measure in MEASURES))
+    assert all(name.startswith(measured) for name in step_figures(step, PLAYERS, 3).keys() - found.keys())
     assert closing_figures(played.closed[0])["summary/moves"] == 20 * len(PLAYERS)
 
 

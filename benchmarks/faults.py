@@ -37,6 +37,8 @@ FAULTS = {
         ("np.diag(w**2 @ noise) if fresh", "np.diag(w @ noise) if fresh"),
         ("eta[:, None] * heard * eta", "eta[:, None] * heard"),
         ("2 * (w * heard).sum(axis=1)", "(w * heard).sum(axis=1)"),
+    ],
+    ("games/theory/schedule.py", "games/theory/test_schedule.py games/theory/test_prediction.py"): [
         ("np.exp(c * delay)", "np.exp(-c * delay)"),
         ("np.zeros(lag - 1)", "np.zeros(lag)"),
     ],

@@ -16,7 +16,8 @@ from ..topology.graph import isolated_players, keep_company
 from ..topology.old_names import old_member
 from .game import Game, gossip_degrees
 from .theory.equilibrium import ClosedForm
-from .theory.prediction import Prediction, Schedule, predict
+from .theory.prediction import Prediction, predict
+from .theory.schedule import Schedule
 from .theory.tables import TableClosedForm, closed_form_or_none
 
 _FADED = float(np.log(20.0))

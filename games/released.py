@@ -14,7 +14,7 @@ from .families.base import Array, ExponentialFamily
 from .game import Game
 from .player_spec import GameError, Gossip, StepSize
 from .space import Batch
-from .theory import prediction as today
+from .theory import schedule as today
 from .theory.equilibrium import ClosedForm, NoClosedFormError
 from .theory.tables import Linearised, TableGame
 

@@ -144,7 +144,6 @@ _MODULES: dict[str, str] = {
     "games.theory.noise_floor": "games.theory.prediction",
     "games.theory.real_share": "games.theory.collapse",
     "games.theory.regret_noise": "games.theory.prediction",
-    "games.theory.schedule": "games.theory.prediction",
     "games.verifier": "games.adversaries",
     "runners.audits.attacks": "runners.audits.audit",
     "runners.audits.shadows": "runners.audits.audit",

@@ -11,7 +11,8 @@ from ...topology import spectral_radius
 from ...topology.matrices import left_eigenvector
 from ...topology.old_names import takes_old
 from ..families.base import Array
-from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, Schedule, lasts, mode_rates
+from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
+from ..theory.schedule import Schedule, mode_rates
 from .game import Blocks, FleetClosedForm, FleetGame, fresh_variances
 
 _PROBES = (4, 64)

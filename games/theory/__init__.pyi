@@ -15,9 +15,9 @@ from .equilibrium import NoClosedFormError as NoClosedFormError
 from .mixtures import predicted_mixtures as predicted_mixtures
 from .mixtures import total_variation as total_variation
 from .prediction import Mode as Mode
-from .prediction import Schedule as Schedule
 from .prediction import expected_regrets as expected_regrets
 from .prediction import predict_tables as predict_tables
+from .schedule import Schedule as Schedule
 from .tables import Linearised as Linearised
 from .tables import TableClosedForm as TableClosedForm
 from .tables import TableConvergenceError as TableConvergenceError

@@ -16,7 +16,7 @@ from ...games import Batch, BoundaryError, FleetGame, Game, Gossip
 from ...games.families.base import ExponentialFamily
 from ...games.fleet.game import Blocks, BlockStreams, aligned, edge_noise, law_of
 from ...games.fleet.prediction import FleetSchedule
-from ...games.theory.prediction import Schedule
+from ...games.theory.schedule import Schedule
 from ...topology.old_names import takes_old
 from .observation import Measurements, Observation, PlayerArrays
 

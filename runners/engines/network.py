@@ -15,7 +15,7 @@ import numpy as np
 from ...agents import Message
 from ...agents.streams import stream
 from ...games import Game
-from ...games.theory.prediction import Schedule
+from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ..storage.paths import read_times
 

@@ -9,8 +9,9 @@ from numpy.typing import NDArray
 
 from ...games import Prediction
 from ...games.theory.equilibrium import ClosedForm
-from ...games.theory.prediction import ABOVE_NOISE, Mode, Schedule
+from ...games.theory.prediction import ABOVE_NOISE, Mode
 from ...games.theory.replay import Replay, independent_statistics
+from ...games.theory.schedule import Schedule
 
 
 @dataclass(frozen=True)

@@ -19,7 +19,8 @@ from scipy.sparse import csr_array
 from ...games import BoundaryError, FleetGame, Game, GameError, Prediction, predict
 from ...games.game import unreached_players
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ...games.theory.prediction import Schedule, floor_limits, mode_rates
+from ...games.theory.prediction import floor_limits
+from ...games.theory.schedule import Schedule, mode_rates
 from ...topology import UnanchoredError, listening_matrix, self_weights, validate
 from ...topology.graph import names_of
 from ..engines.observation import LazySequence, PlayerArrays

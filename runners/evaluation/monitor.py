@@ -23,8 +23,9 @@ from ...games.phases import Phases
 from ...games.theory.costs import honest_players
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.mixtures import expected_mixtures, total_variation
-from ...games.theory.prediction import Mode, Schedule
+from ...games.theory.prediction import Mode
 from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
+from ...games.theory.schedule import Schedule
 from ...games.theory.tables import TableClosedForm, closed_form_or_none
 from ...topology import GraphSequence
 from ...topology.old_names import old_member, takes_old

@@ -14,7 +14,8 @@ from ...games.fleet.prediction import FleetSchedule, predict_fleet
 from ...games.game import unreached_players
 from ...games.phases import Phases
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ...games.theory.prediction import Schedule, game_radius
+from ...games.theory.prediction import game_radius
+from ...games.theory.schedule import Schedule
 from ...games.theory.tables import closed_form_or_none
 from ...topology import (
     GraphSequence,

@@ -9,7 +9,8 @@ import pytest
 
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec, StepSize, predict
 from nashgossip.games.theory import ClosedForm, Schedule
-from nashgossip.games.theory.prediction import mode_rates, simulate_schedule, stationary_covariance
+from nashgossip.games.theory.prediction import simulate_schedule, stationary_covariance
+from nashgossip.games.theory.schedule import mode_rates
 from nashgossip.topology import UnknownNameError, attach_alpha
 
 

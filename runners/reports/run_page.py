@@ -387,6 +387,9 @@ _PATIENCE = 30.0
 _QUIET = 3.0
 """Seconds without news after which all open pages show the end: they ask every second."""
 
+_QUIET_IF_STALE = 30.0
+"""The same if a page was served and none has the end yet: it may be closed, or only slow."""
+
 _LOOPBACK = ("127.0.0.1", "localhost")
 _ANYWHERE = ("", "0.0.0.0", "::", "*")
 
@@ -445,7 +448,7 @@ def watch_run(
         with _server(page, host, port) as server:
             on_start(f"http://{named}:{server.server_port}/")
             quiet = time.monotonic()
-            while not (until_end and time.monotonic() - quiet > _QUIET):
+            while not (until_end and time.monotonic() - quiet > (_QUIET_IF_STALE if page.stale else _QUIET)):
                 server.handle_request()
                 quiet = max(quiet, page.news if page.has_ended() else time.monotonic())
     except KeyboardInterrupt:
@@ -511,7 +514,7 @@ class _LivePage:
     """The page of a run as it is now.
 
     Attributes:
-        news: when the files of the run changed last, or the page was loaded last, by `time.monotonic`.
+        news: when the files last changed, or a browser last asked for a page that it lacked, by `time.monotonic`.
     """
 
     def __init__(self, run: Run, hosts: Iterable[str]) -> None:
@@ -539,16 +542,21 @@ class _LivePage:
                     self._render()
             except (ValueError, OSError) as error:
                 return _reply(500, f"{error}\n".encode())
-            if etag == self._shown:
-                return 304, _HEADERS, b""
-            self.news = time.monotonic()
-            return _reply(200, self._text, "text/html")
+            if etag != self._state:  # this browser gets a new page, or waits for one that is not due yet
+                self.news = time.monotonic()
+            return (304, _HEADERS, b"") if etag == self._shown else _reply(200, self._text, "text/html")
+
+    @property
+    def stale(self) -> bool:
+        """Whether a page was drawn, and the run has changed since."""
+        return self._shown not in ("", self._state)
 
     def has_ended(self) -> bool:
         """Whether the results of the run are there."""
         with self._lock:
+            ended = self._run.ended  # before the poll, so that the state is at least as new as this answer
             self._poll()
-        return self._run.ended
+        return ended
 
     def _poll(self) -> None:
         """Updates the state: a hash of the names, sizes and times of the run's files."""

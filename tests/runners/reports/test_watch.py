@@ -46,6 +46,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Looks for news twenty times a second, and stops soon after the end where no page waits for it."""
     monkeypatch.setattr("nashgossip.runners.reports.run_page._EVERY", 0.05)
     monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET_IF_STALE", 0.1)
 
 
 @contextmanager
@@ -119,6 +120,24 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
             page = newer(port, page)
         assert "The outcome is “" in page
         monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET_IF_STALE", 0.1)
+
+
+def test_the_server_waits_for_a_slow_page_to_get_the_end(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET_IF_STALE", 300.0)
+    started: Queue[str] = Queue()
+    options = {"until_end": True, "on_start": started.put}
+    thread = threading.Thread(target=watch_run, args=(run.path,), kwargs=options, daemon=True)
+    thread.start()
+    port = int(started.get(timeout=300).rstrip("/").rpartition(":")[2])
+    page = asked(port)[2]
+    run.conclude(play(GAME, seed=1, moves=5))
+    thread.join(1.0)  # ten times as long as it waits for pages that are up to date
+    assert thread.is_alive()
+    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 2.0)  # lest it end while the page is sent
+    assert data_of(newer(port, page))["ended"]
+    thread.join(300)
+    assert not thread.is_alive()
 
 
 def test_nothing_else_is_served_and_foreign_names_are_refused(run: Run) -> None:

@@ -1,0 +1,16 @@
+name: figure-3
+description: A player that learns colour images tells digits apart better with a helper that knows their shapes.
+claim:
+  says: "Pairs of a digit and its shape, real or synthetic, make the main player more accurate on images of each of the five styles than a plain classifier."
+  source: "Schlesinger & Flach, Game-theoretic distributed learning of generative models, 2025, figure 3; code: github.com/dschles70/flics-2025"
+  expected:
+    - {of: accuracy_mean, where: {helper: synthetic}, more_than: {helper: classifier}}
+    - {of: accuracy_mean, where: {helper: real}, more_than: {helper: synthetic}}
+experiment: polymnist
+set: {data.test: {part: test, rows: 2000, variables: [c, d, x]}, data.test_groups: d, play.measure: 0, play.measurements: 2}
+vary:
+  helper: [classifier, synthetic, real]
+seeds: 3
+measure: [groups]
+figures:
+  styles: {x: helper, y: [accuracy_group_0, accuracy_group_1, accuracy_group_2, accuracy_group_3, accuracy_group_4], title: accuracy on images of each style}

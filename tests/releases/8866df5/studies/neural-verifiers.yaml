@@ -1,0 +1,24 @@
+name: neural-verifiers
+description: Does a verifier save small neural networks that learn from synthetic digits alone?
+experiment: crowd
+set:
+  topology: {generator: ring, arguments: {n: 9}}
+  alpha: {self_weight: 0.0, anchored: false}
+  data.split: {kind: iid}
+  data.judge: true
+  play.moves: 60
+  play.samples: 50
+  play.measure: 500
+  play.measurements: 13
+variants:
+  verifier:
+    none: {}
+    classifier: {verifier: {kind: classifier}}
+    judge: {verifier: {kind: judge}}
+vary:
+  verifier: [none, classifier, judge]
+seeds: 3
+measure: [players]
+figures:
+  distance: {kind: dots, x: verifier, y: [mean_distance_real], title: distance of what the networks draw from real digits}
+  diversity: {kind: dots, x: verifier, y: [mean_diversity], title: variety of what the networks draw after 60 moves}

@@ -1,0 +1,48 @@
+name: writers-ecosystem
+description: Are many small language models better than a single one when all learn from what all have written?
+claim:
+  says: "A corpus is divided among language models, which then learn from what all of them have written. At first a single model is best; with each generation the best number of models rises."
+  source: "Hodel & West, 2025, arXiv:2512.15011"
+  expected:
+    - {of: bits_at_first, where: {models: one, learner: eager}, less_than: {models: two}}
+    - {of: bits_at_first, where: {models: two, learner: eager}, less_than: {models: eight}}
+    - {of: bits_per_byte, where: {models: four, learner: eager}, less_than: {models: two}}
+    - {of: bits_per_byte, where: {models: two, learner: eager}, less_than: {models: one}}
+experiment:
+  name: writers-ecosystem
+  topology: {generator: complete, arguments: {n: 1}}
+  alpha: {self_weight: 0.0, anchored: false}
+  gossip: {fresh: true}
+  data:
+    source: python-texts
+    options: {kinds: [documentation, docstrings], part: all, length: 64, rows: 100000}
+    test_share: 0.05
+    holdout: 0.05
+  model: {kind: ngram}
+  play: {moves: 10, every: 1, measure: 0, measurements: 11}
+variants:
+  models:  # 2,000 texts a generation in all, each of which one model learns
+    one: {gossip.echo: 1.0, play.samples: 2000}
+    two: {topology.arguments: {n: 2}, gossip.echo: 0.5, play.samples: 500}
+    four: {topology.arguments: {n: 4}, gossip.echo: 0.25, play.samples: 125}
+    eight: {topology.arguments: {n: 8}, gossip.echo: 0.125, play.samples: 31}
+    eight, each alone: {topology.arguments: {n: 8}, gossip.echo: 1.0, play.samples: 250}
+    eight on a ring: {topology.generator: ring, topology.arguments: {n: 8}, gossip.echo: 0.3333, play.samples: 83}
+    eight with memory: {topology.arguments: {n: 8}, gossip.echo: 0.125, play.samples: 31, gossip.memory: accumulate}
+    eight, 10 % real texts: {topology.arguments: {n: 8}, gossip.echo: 0.1125, play.samples: 31, alpha.self_weight: 0.1127}
+    one, 10 % real texts: {gossip.echo: 0.9, play.samples: 2000}
+  learner:
+    eager: {model.options: {order: 9, smoothing: 1.0}}
+    smooth: {model.options: {order: 4, smoothing: 2.0}}
+    less smooth: {model.options: {order: 4, smoothing: 1.0}}
+    short: {model.options: {order: 3, smoothing: 1.0}}
+vary:
+  models: [one, two, four, eight]
+  learner: [eager, smooth, less smooth, short]
+seeds: 3
+measure: [reading]
+figures:
+  eager: {kind: curves, y: [bits_per_byte], by: models, where: {learner: eager}, title: eager learners}
+  smooth: {kind: curves, y: [bits_per_byte], by: models, where: {learner: smooth}, title: smooth learners}
+  best: {kind: curves, y: [bits_per_byte], by: models, best: {learner: held_out}, title: each number of models with its best learner}
+  together: {kind: curves, y: [bits_together], by: models, best: {learner: held_out}, title: "the same, predictions averaged"}

@@ -162,12 +162,11 @@ _MODULES: dict[str, str] = {
     "runners.evaluation.senders": "runners.evaluation.comparison",
     "runners.evaluation.variety": "runners.evaluation.examiner",
     "runners.experiments.built_in": "runners.experiments.files",
-    "runners.experiments.data_view": "runners.experiments.data",
     "runners.experiments.old_keys": "runners.experiments.files",
     "runners.experiments.plain_yaml": "runners.experiments.files",
     "runners.experiments.players": "runners.experiments.game",
     "runners.experiments.sections": "runners.experiments.experiment",
-    "runners.experiments.understood": "runners.experiments.data",
+    "runners.experiments.understood": "runners.experiments.data_view",
     "runners.figure_graph": "runners",
     "runners.figure_shares": "runners",
     "runners.figure_sheets": "runners.reports",
@@ -188,6 +187,11 @@ _MODULES: dict[str, str] = {
     "topology.weights": "topology.graph",
 }
 """Old module → where its names are now."""
+
+_SPLIT: dict[str, tuple[str, ...]] = {
+    "runners.experiments.data": ("runners.experiments.private_rows", "runners.experiments.data_view"),
+}
+"""A module that still exists → the modules to which some of its names have moved."""
 
 _PLACES = {
     f"{package}.{old}": f"{place}.{new or old}"
@@ -217,6 +221,25 @@ def hand_on(package: str, now: Callable[[str], Any]) -> Callable[[str], Any]:
         return found
 
     return __getattr__
+
+
+def forward_moved_names(module: str) -> None:
+    """Keeps the names that have moved out of a module importable from it, with a warning.
+
+    Arguments:
+        module: the `__name__` of a module that is listed in `_SPLIT`.
+    """
+    places = _SPLIT[module.removeprefix(f"{_ROOT}.")]
+
+    def __getattr__(name: str) -> Any:
+        for place in () if name.startswith("_") else places:
+            names = vars(importlib.import_module(f"{_ROOT}.{place}"))
+            if name in names:
+                warn_old(f"{module}.{name}", f"it is now {_ROOT}.{place}.{name}")
+                return names[name]
+        raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+    vars(sys.modules[module])["__getattr__"] = __getattr__
 
 
 def released(place: str) -> Any:

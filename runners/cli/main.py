@@ -630,7 +630,7 @@ def data(
 
     No row is shown, and nothing is played.
     """
-    from ..experiments.data import view_data, view_file
+    from ..experiments.data_view import view_data, view_file
     from ..experiments.experiment import ExperimentError, experiment_names, load_experiment
     from ..storage.paths import run_path
     from .tables import data_parts

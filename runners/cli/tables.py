@@ -18,7 +18,7 @@ from ...topology.graph import first_names
 from ..engines.observation import LazySequence
 from ..evaluation.costs import privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS, Outcome, PlayerOutcome
-from ..experiments.data import DataView, rows_line, shorten
+from ..experiments.data_view import DataView, rows_line, shorten
 from ..runs.progress import harmless
 from ..studies.measures import column_title
 from ..studies.results import MAIN_COLUMNS, Study, figure_columns, mean_words

@@ -26,19 +26,7 @@ from ...games.privacy import PrivacyError
 from ...topology import named, require_name, self_weights
 from ...topology.graph import first_names
 from ...topology.old_names import takes_old
-from .data import (
-    Part,
-    PrivateRows,
-    Purpose,
-    family_of_synthetic,
-    family_shards,
-    groups_of,
-    parts_of,
-    pooled_rows,
-    private_rows,
-    rows_to_deal,
-    spawned_rng,
-)
+from .data import Part, Purpose, groups_of, parts_of, rows_to_deal, spawned_rng
 from .experiment import (
     Experiment,
     ExperimentError,
@@ -50,6 +38,7 @@ from .experiment import (
 from .graph import bare_graph, by_player, graph_with_alpha, players_named
 from .models import black_box, judge_of
 from .needs import require_budgets, require_game, require_unused
+from .private_rows import PrivateRows, family_of_synthetic, family_shards, pooled_rows, private_rows
 
 T = TypeVar("T")
 

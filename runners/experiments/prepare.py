@@ -20,12 +20,13 @@ from ..engines.observation import Measurements, require_whole
 from ..evaluation.examiner import Examiner, References
 from ..playing import ENGINES, Playthrough
 from ..storage.paths import read_times
-from .data import Purpose, by_variables, lexicon_of, load_data, load_tests, spawned_rng, unbounded
+from .data import Purpose, lexicon_of, load_data, load_tests, spawned_rng, unbounded
 from .experiment import Experiment, ExperimentError, given
 from .game import SpecReader, build_game, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .graph import bare_graph, by_player, players_named
 from .models import judge_of
 from .needs import require_fleet, require_game, require_play
+from .private_rows import by_variables
 
 _MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
 

@@ -16,7 +16,7 @@ from ..evaluation.costs import has_hostile, has_private
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..evaluation.prediction import simulate_run
-from ..experiments.data import data_lines, data_notes
+from ..experiments.data_view import data_lines, data_notes
 from ..experiments.experiment import Experiment, dump_experiment, load_experiment, parse_experiment
 from ..experiments.graph import bare_graph, graph_notes
 from ..experiments.prepare import Prepared, prepare, reading

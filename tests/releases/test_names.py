@@ -353,3 +353,11 @@ def test_accountants_are_those_of_today():
     accountant = ReleaseAccountant(Privacy(epsilon=1.0))
     model = agents.ExponentialFamilyModel(FAMILY, own=np.ones(2), privacy=accountant.budget)
     assert type(accountant_of(model)) is ReleaseAccountant
+
+
+def test_names_that_moved_out_of_a_module_stay_importable_from_it():
+    from nashgossip.runners.experiments import data, data_view
+
+    with pytest.warns(DeprecationWarning, match="it is now nashgossip.runners.experiments.data_view.view_data"):
+        assert data.view_data is data_view.view_data
+    assert not hasattr(data, "no_such_name")

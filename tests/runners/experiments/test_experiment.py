@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from nashgossip.runners import Experiment, ExperimentError, build_game, experiment_names, load_experiment, play
-from nashgossip.runners.experiments.data import view_data
+from nashgossip.runners.experiments.data_view import view_data
 from nashgossip.runners.experiments.experiment import dump_experiment, override
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError, trust

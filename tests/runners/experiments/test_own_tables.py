@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from nashgossip.runners import build_game, run_experiment
-from nashgossip.runners.experiments.data import data_notes
+from nashgossip.runners.experiments.data_view import data_notes
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError, experiment_of
 from nashgossip.runners.experiments.game import answer_here, build_lean_game
 from nashgossip.runners.experiments.prepare import build_measurements

@@ -1,0 +1,174 @@
+"""A description of how the data of an experiment was read, for `nashgossip data` and the start of a run."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ...games import Batch, Dataset, FleetGame, Game
+from ...games.data.images import media_type
+from ...games.data.splits import owner_notes
+from ...games.data.table import TABLE_SUFFIXES
+from ...games.fleet.game import ARRAY_GRAPHS
+from ...games.game import title_of
+from .data import LOADERS, Part, groups_of, load_data, load_groups, parts_of
+from .experiment import Experiment, ExperimentError, experiment_of
+from .graph import bare_graph
+from .needs import require_game
+from .private_rows import synthetic_shards
+
+_MOST_NAMED = 12
+"""Players whose rows are counted one by one in a line."""
+
+_WIDE = 79
+"""Characters in a line of `data_lines`."""
+
+
+@dataclass(frozen=True, eq=False)
+class DataView:
+    """How data was understood. It holds data sets, but prints none of their rows.
+
+    Arguments:
+        datasets: each once, however many share it.
+        notes: what was left out, guessed or decided, besides what `Dataset.columns` says of each column.
+        rows: player → its number of rows, held-out ones included.
+        unplayed: owner without a player → its number of rows.
+        spare: rows that are for tests, or that the split gives to no player.
+    """
+
+    datasets: tuple[Dataset, ...]
+    notes: tuple[str, ...]
+    rows: Mapping[str, int]
+    unplayed: Mapping[str, int]
+    spare: int
+
+    def as_json(self) -> dict[str, Any]:
+        """Plain values, for JSON."""
+        data = []
+        for dataset in self.datasets:
+            words = {c.name: list(c.words) for c in dataset.columns if c.kind == "categorical"}
+            columns = [{**vars(view), "categories": words.get(view.column)} for view in dataset.views]
+            data.append({"name": dataset.name, "rows": len(dataset), "label": dataset.label, "columns": columns})
+        rows, unplayed = dict(self.rows), dict(self.unplayed)
+        return {"data": data, "notes": list(self.notes), "rows": rows, "unplayed": unplayed, "spare": self.spare}
+
+
+def view_data(plan: Experiment) -> DataView:
+    """How the data of an experiment is understood. No model is made."""
+    if plan.data.where == "players":
+        raise ExperimentError("data.where is 'players', so that rows are not read here; add --set data.where=driver")
+    if plan.topology.generator in ARRAY_GRAPHS:
+        raise ExperimentError(f"generator {plan.topology.generator} makes arrays, for which no rows are made")
+    require_game(plan)
+    players = [str(player) for player in bare_graph(plan.topology)]
+    if plan.data.source == "synthetic":
+        shards = [shard for _, shard in synthetic_shards(plan, len(players), range(len(players))).values()]
+        batch = Batch.concatenate([rows for shard in shards for rows in (shard.train, shard.holdout)])
+        synthetic = Dataset(f"made for the family {plan.model.family}", batch)
+        parts = [Part(synthetic, shard) for shard in shards]
+    else:
+        parts = list(parts_of(plan, players, range(len(players))).values())
+    datasets = tuple({id(part.dataset): part.dataset for part in parts}.values())
+    unplayed = Counter(owner for dataset in datasets if dataset.owners is not None for owner in dataset.owners.tolist())
+    rows = {}
+    for player, part in zip(players, parts, strict=True):
+        title = player if part.shard.owner in (None, player) else f"{player} {part.shard.owner}"
+        rows[title] = len(part.shard.train) + len(part.shard.holdout)
+        unplayed.pop(part.shard.owner, None)
+    spare = sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values())
+    return DataView(datasets, _remarks(datasets, data_notes(plan)), rows, dict(unplayed), max(0, spare))
+
+
+def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
+    """How a file or a folder of data is understood, as experiments read it.
+
+    Arguments:
+        file: a table, a file of arrays, or a folder of images or texts.
+        settings: `key=value` of the section `data`, such as `data.label=illness`.
+    """
+    content = {
+        "name": "data",
+        "topology": {"generator": "cycle_graph"},  # nothing is played, but an experiment has players and models
+        "model": {"kind": "naive-bayes"},
+        "data": {"source": _source_of(Path(file)), "file": file},
+    }
+    plan = experiment_of(content, file, settings)
+    require_game(plan)
+    dataset = load_data(plan)
+    owners = Counter(() if dataset.owners is None else dataset.owners.tolist())
+    return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0)
+
+
+def _source_of(path: Path) -> str:
+    """The `data.source` that reads a file or a folder."""
+    if path.is_dir():
+        return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
+    name = path.name.lower().removesuffix(".gz")
+    if name.endswith(TABLE_SUFFIXES):
+        return "table"
+    return "npz" if name.endswith(".npz") else "text"
+
+
+def data_notes(experiment: Experiment) -> tuple[str, ...]:
+    """Notes on how a user's file was read; empty for other data, and with `data.where: players`."""
+    if experiment.data.source not in LOADERS or experiment.data.where != "driver":
+        return ()
+    players = [str(player) for player in bare_graph(experiment.topology)]
+    groups = groups_of(experiment, players)
+    notes: list[str] = []
+    for dataset, (_, members) in zip(load_groups(experiment, [own for own, _ in groups]), groups, strict=True):
+        notes += [*dataset.notes, *owner_notes(dataset, [players[k] for k in members])]
+        if dataset.label is not None and not dataset.classed.all():
+            count = int((~dataset.classed).sum())
+            notes.append(f"{count:,} rows have no {dataset.label}: players learn from them, and no class owns them")
+    return tuple(dict.fromkeys(notes))
+
+
+def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
+    """The notes, less those that only repeat the description of a column."""
+    column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
+    return tuple(note for note in notes if note not in column_notes)
+
+
+def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
+    """At most `most` lines about the data, shown before a run.
+
+    What was left out or decided comes before columns that are as one expects them.
+
+    Arguments:
+        game: whose players have the rows.
+        notes: as `data_notes` gives them; without any there is nothing to say.
+        more: the command that shows everything.
+    """
+    if not notes or isinstance(game, FleetGame):
+        return []
+    plain = {c.note for spec in game.specs.values() for c in spec.columns if c.variable is not None}
+    room = most - 1 if len(notes) < most else most - 2  # one line is for the rows, and one for "and more"
+    first = sorted(range(len(notes)), key=lambda k: notes[k] in plain)[:room]
+    lines = [notes[k] if notes[k] not in plain else shorten(notes[k], _WIDE) for k in sorted(first)]
+    if len(first) < len(notes):
+        lines.append(f"and {len(notes) - len(first)} lines more: {more}")
+    owned = {p: spec.rows + (0 if spec.holdout is None else len(spec.holdout)) for p, spec in game.specs.items()}
+    return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players})]
+
+
+def shorten(text: str, most: int) -> str:
+    """The text, cut to `most` characters with an ellipsis."""
+    return text if len(text) <= most else f"{text[: most - 1]}…"
+
+
+def rows_line(rows: Mapping[str, int]) -> str:
+    """The number of rows of each player, in one line.
+
+    >>> rows_line({"Bristol": 120, "Leeds": 80})
+    'rows: Bristol 120, Leeds 80'
+    >>> rows_line({str(player): 10 + player for player in range(100)})
+    'rows: 5,950 in all, 10 to 109 for each of 100 players'
+    """
+    line = f"rows: {', '.join(f'{player} {count:,}' for player, count in rows.items())}"
+    if len(rows) <= _MOST_NAMED and len(line) <= _WIDE:
+        return line
+    low, high = min(rows.values()), max(rows.values())
+    each = f"{low:,}" if low == high else f"{low:,} to {high:,}"
+    return f"rows: {sum(rows.values()):,} in all, {each} for each of {len(rows):,} players"

@@ -1,0 +1,190 @@
+"""The rows that each player trains on and holds out, restricted to the variables of its model."""
+
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games import Batch, ExponentialFamily, Space, family_for
+from ...games.data.splits import Shard
+from ...games.families.registry import synthetic_data, synthetic_family
+from ...topology import require_name
+from .data import Part, Purpose, entries_of, naming_options, parts_of, spawned_rng
+from .experiment import Experiment, ExperimentError
+
+PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
+FamilyShard: TypeAlias = tuple[ExponentialFamily, Shard]
+
+
+_MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000
+"""Limits of synthetic data: rows of one player, values of all players. A game of arrays only counts its rows."""
+
+
+def family_shards(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, FamilyShard]:
+    """Each player's exponential family, and its rows over the family's variables. A data set has one family."""
+    if experiment.data.source == "synthetic":
+        return synthetic_shards(experiment, len(players), wanted)
+    name = str(experiment.model.family)
+    families: dict[int, ExponentialFamily] = {}
+    shards = {}
+    for k, part in parts_of(experiment, players, wanted).items():
+        dataset, shard, space = part.dataset, part.shard, part.dataset.batch.space
+        if id(dataset) not in families:
+            label = dataset.label if name.startswith("class-conditional-") else None
+            if name.endswith("bernoulli") and any(v.kind == "real" and len(v.shape) > 1 for v in space):
+                raise ExperimentError(
+                    f"family {name} needs bits, and {dataset.name!r} holds intensities; data.options.binarize=0.5 "
+                    "makes bits of them"
+                )
+            if name.endswith("exponential"):  # its support begins at 0
+                space = Space(tuple(replace(v, low=0.0) if v.kind == "real" and v.low is None else v for v in space))
+            with naming_options("model.options"):
+                families[id(dataset)] = family_for(name, space, **{"label": label, **experiment.model.options})
+        family = families[id(dataset)]
+        if shard.gaps is not None:
+            raise ExperimentError(
+                f"rows of {dataset.name!r} lack values, and the family {name} needs whole ones; take a model.kind that "
+                "completes rows: naive-bayes, conditional-gaussian, table or dependency-network"
+            )
+        train, holdout = (family.space.batch(rows.arrays) for rows in (shard.train, shard.holdout))
+        shards[k] = family, replace(shard, train=train, holdout=holdout)
+    return shards
+
+
+def synthetic_shards(experiment: Experiment, n_players: int, wanted: Sequence[int]) -> dict[int, FamilyShard]:
+    """The exponential family, and each player's rows drawn from it; refuses more rows than memory holds."""
+    section, family = experiment.data, family_of_synthetic(experiment)
+    if section.rows > _MOST_ROWS:
+        raise ExperimentError(
+            f"data.rows is {section.rows:,}, expected at most {_MOST_ROWS:,} where rows are made; lower it, or take "
+            "runner fleet with a generator of arrays"
+        )
+    values = n_players * section.rows * sum(v.size for v in family.space)
+    if values > _MOST_VALUES:
+        raise ExperimentError(
+            f"the private rows of all players are {values:.3g} values, expected at most {_MOST_VALUES:.3g}; lower "
+            "data.rows, model.dimension or the number of players, or take runner fleet with a generator of arrays"
+        )
+    rng = spawned_rng(experiment, Purpose.SYNTHETIC)
+    batches = synthetic_data(family, n_players, section.rows, rng, spread=section.spread)
+    cut = max(1, round(section.rows * (1 - section.holdout)))  # independent rows need no shuffling
+    return {k: (family, Shard(batches[k].select(slice(0, cut)), batches[k].select(slice(cut, None)))) for k in wanted}
+
+
+def family_of_synthetic(experiment: Experiment) -> ExponentialFamily:
+    """The family that synthetic rows are drawn from."""
+    model = experiment.model
+    with naming_options("model.options"):
+        return synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options)
+
+
+def private_rows(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], spaces: Sequence[Space]
+) -> list[tuple[PrivateRows, Batch]]:
+    """Each player's rows to learn from, and its holdout.
+
+    Rows hold the variables of the player's model that the data set has and, with `data.observed`, that it observes.
+    With `data.missing` some rows to learn from lack some of them: of n rows, round(share · n) lack a variable, drawn at
+    random for each player and variable. Rows that lack everything are left out. Those which hold the same variables
+    make a batch, whole ones first. Held-out rows lack nothing.
+
+    `spaces` has the variables of each player's model; it and the result are in the order of `parts`.
+    """
+    variables = list(dict.fromkeys(name for part in parts.values() for name in part.dataset.batch.space.names))
+    titles = ", ".join(dict.fromkeys(repr(part.dataset.name) for part in parts.values()))
+    all_observed = entries_of("data.observed", experiment.data.observed, players)
+    all_missing = entries_of("data.missing", experiment.data.missing, players)
+    result: list[tuple[PrivateRows, Batch]] = []
+    for (k, part), space in zip(parts.items(), spaces, strict=True):
+        for key, names in (all_observed[k], all_missing[k]):
+            if len(parts) == len(players) or not key.endswith(".default"):  # a default may name others' data
+                for name in names or ():
+                    require_name(f"variable of data set {titles} in {key},", name, variables)
+        shard, available = part.shard, part.dataset.batch.space.names
+        key, observed = all_observed[k]
+        _require_modelled(key, observed or (), players[k], space)
+        visible = available if observed is None else observed
+        held = tuple(v for v in space if v.name in available and v.name in visible)
+        if not held:
+            raise ExperimentError(
+                f"player {players[k]} observes nothing of its model: the model is over {', '.join(space.names)}, the "
+                f"rows hold {', '.join(visible) or 'nothing'}; change data.observed or the model's `variables`"
+            )
+        over = Space(held)
+        train, holdout = (over.batch({v.name: rows[v.name] for v in over}) for rows in (shard.train, shard.holdout))
+        gaps = None if shard.gaps is None else shard.gaps[:, [available.index(v.name) for v in over]]
+        key, missing = all_missing[k]
+        if missing or gaps is not None:
+            _require_modelled(key, missing or (), players[k], over)
+            shares = {name: share for name, share in (missing or {}).items() if name in over}
+            rng = spawned_rng(experiment, Purpose.MISSING, k)
+            result.append((_with_missing(train, shares, key, rng, gaps), holdout))
+        else:
+            result.append((train, holdout))
+    return result
+
+
+def _require_modelled(key: str, names: Iterable[str], player: Hashable, space: Space) -> None:
+    """Refuses variables that the player's model lacks, unless they come from `default`."""
+    unknown = [name for name in names if name not in space]
+    if unknown and not key.endswith(".default"):
+        raise ExperimentError(
+            f"{key} names {', '.join(unknown)}, but player {player} has {', '.join(space.names)}; leave it out, or "
+            "give its model this variable"
+        )
+
+
+def _with_missing(
+    rows: Batch, shares: Mapping[str, float], key: str, rng: np.random.Generator, gaps: NDArray[np.bool_] | None
+) -> PrivateRows:
+    """Removes a share of each variable's values at random, and groups the rows as `by_variables` does."""
+    present: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
+    for name, share in shares.items():
+        if not 0 <= share <= 1:
+            raise ExperimentError(f"{key}.{name} is {share}, expected a share of the rows between 0 and 1")
+        chosen = rng.permutation(len(rows))[: round(share * len(rows))]
+        present[chosen, rows.space.names.index(name)] = False
+    parts = by_variables(rows, present)
+    if not parts:
+        raise ExperimentError(f"{key} leaves nothing of the rows; make a share smaller")
+    return parts[0] if len(parts) == 1 else parts
+
+
+def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:
+    """Groups rows by the variables that they hold, complete rows first; empty rows are left out.
+
+    Arguments:
+        rows: with placeholders in the gaps.
+        present: `[n, variables]`, which values are present.
+    """
+    kinds, kind_of = np.unique(present, axis=0, return_inverse=True)
+    order = np.argsort(kind_of.reshape(-1), kind="stable")
+    groups = np.split(order, np.cumsum(np.bincount(kind_of.reshape(-1), minlength=len(kinds)))[:-1])
+    return tuple(
+        rows.select(group).restrict(Space(tuple(v for v, held in zip(rows.space, kind, strict=True) if held)))
+        for kind, group in zip(kinds[::-1], groups[::-1], strict=True)
+        if kind.any()
+    )
+
+
+def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tuple[Batch, ...]]:
+    """Each player's own rows, and those of all others, less the variables that its model has not.
+
+    A row stays as partial as it is. Rows that share nothing with the model are left out. Every row counts alike. Real
+    rows never leave a player of the game; pooling is a baseline that shows how much can be gained.
+
+    >>> from nashgossip.games import Variable
+    >>> c, x, y = Variable("c", "categorical", categories=2), Variable("x", "real"), Variable("y", "real")
+    >>> rows = [Space((c, v)).batch({"c": [0, 1], v.name: [0.5, 1.5]}) for v in (x, y)]
+    >>> [part.space.names for part in pooled_rows([Space((c, x)), Space((c, y))], rows)[0]]
+    [('c', 'x'), ('c',)]
+    """
+    parts = [(rows,) if isinstance(rows, Batch) else rows for rows in data]
+    pools = []
+    for k, space in enumerate(spaces):
+        ordered = [parts[k], *parts[:k], *parts[k + 1 :]]
+        shared = [(rows, space.intersection(rows.space)) for part in ordered for rows in part]
+        pools.append(tuple(rows.restrict(over) for rows, over in shared if over is not None))
+    return pools

@@ -5,7 +5,7 @@
 """
 
 import threading
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import index
 from typing import Any, NamedTuple, final
@@ -193,6 +193,7 @@ class Mailbox:
         self._received: dict[Hashable, tuple[Received, ...]] = dict.fromkeys(neighbours, ())
         self.memory, self._key = Memory.of(memory), key
         self._read_up_to: dict[Hashable, int] = dict.fromkeys(self._received, -1)
+        self._former = frozenset[Hashable]()
         self._unread: dict[Hashable, list[int]] = {}
         self.news: Mapping[Hashable, Sequence[int]] = {}
         self._lock = threading.Lock()
@@ -203,6 +204,9 @@ class Mailbox:
         with self._lock:
             held = self._received.get(sender)
             if held is None:  # it has left while its message was being checked
+                return False
+            if self._former and sender in self._former and message.sequence <= self._read_up_to[sender]:
+                self.counts["outdated"] += 1
                 return False
             if held and message.sequence <= held[0].sequence and message.sequence in [one.sequence for one in held]:
                 self.counts["duplicate"] += 1
@@ -272,6 +276,8 @@ class Mailbox:
             if commit:
                 self.news, self._unread = self._unread, {}
                 self._read_up_to |= {sender: received[0].sequence for sender, received in held.items()}
+                if self._former:
+                    self._received |= dict.fromkeys(self._former & held.keys(), ())
             return held
 
     def staleness(self, move: int) -> float:
@@ -279,11 +285,20 @@ class Mailbox:
         ages = [move - received[0].arrived for received in list(self._received.values()) if received]
         return sum(ages) / len(ages) if ages else 0.0
 
-    def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the accepted senders; messages of the remaining ones are kept."""
+    def resize(self, neighbours: Iterable[Hashable], former: Collection[Hashable] = ()) -> None:
+        """Sets the accepted senders; messages of the remaining ones are kept.
+
+        Arguments:
+            neighbours: senders whose messages are held as the memory says.
+            former: senders whose messages are held only until a move has used them.
+        """
         with self._lock:
-            self._received = {sender: self._received.get(sender, ()) for sender in neighbours}
+            self._former = frozenset(former)
+            self._received = {sender: self._received.get(sender, ()) for sender in (*neighbours, *former)}
             self._read_up_to = {sender: self._read_up_to.get(sender, -1) for sender in self._received}
+            for sender in former:
+                used = self._read_up_to[sender]
+                self._received[sender] = tuple(one for one in self._received[sender] if one.sequence > used)
 
     def state(self) -> dict[str, Any]:
         """Everything held, for a checkpoint; neighbours by position."""
@@ -364,12 +379,13 @@ class Speaker:
         self._samples, self._gossip, self._attack = spec.samples, spec.gossip, spec.conduct
         self._order = named("gossip order", spec.gossip.order, ORDERS)
         self._listeners: Mapping[Hashable, Space] = {}
+        self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones
         self._turns = {"listeners": 0, "neighbours": 0}
         self._first: Batch | None = None
         self.sequence = 0
 
-    def connect(self, listeners: Mapping[Hashable, Space]) -> None:
-        """Sets the listeners; see `Player.connect`."""
+    def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space] | None = None) -> None:
+        """Sets the listeners, and the former ones whose requests are still answered; see `Player.connect`."""
         published = self._space.publishable()
         for listener, asked in listeners.items():
             kept_back = [n for n in asked.names if published is None or n not in published]
@@ -378,7 +394,7 @@ class Speaker:
                     f"player {self._name} is to send {', '.join(kept_back)} to player {listener}, but does not publish "
                     "it; change `publish` or the edge"
                 )
-        self._listeners = dict(listeners)
+        self._listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
 
     def publish(self, number: int, neighbours: Iterable[Hashable], generate: Callable[[int], Batch] | None) -> Move:
         """The messages and requests of a move.
@@ -425,7 +441,7 @@ class Speaker:
 
     def answer(self, listener: Hashable, number: int, generate: Callable[[int], Batch]) -> Message | None:
         """A fresh message for a listener that asks; None for a stranger, and where an attack is to say nothing."""
-        speech = self._speak(number, generate) if listener in self._listeners else None
+        speech = self._speak(number, generate) if listener in self._may_ask else None
         if speech is None or speech.messages < 1:
             return None
         return self._address(speech.batch, [listener], speech.sequence)[listener]
@@ -472,7 +488,7 @@ class Speaker:
         by_space: dict[int, Message] = {}
         messages = {}
         for listener in listeners:
-            space = self._listeners[listener]
+            space = self._may_ask[listener]
             if id(space) not in by_space:
                 by_space[id(space)] = Message.of(batch.restrict(space), sender=self._name, sequence=sequence)
             messages[listener] = by_space[id(space)]

@@ -11,6 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, BatchError, PlayerSpec, Space
+from ..games.former_edges import weights_with_former
 from ..games.player_spec import MAX_ROWS, Stream
 from ..topology.old_names import old_member, takes_old
 from .deferred_calls import call_model, flush, run_batched
@@ -32,6 +33,15 @@ class Neighbour:
 
     alpha: float
     space: Space
+
+
+@dataclass(frozen=True, slots=True)
+class FormerNeighbour:
+    """A sender of an earlier graph: α and the variables of its edge, and the receiver's α_ii, as they were last."""
+
+    alpha: float
+    space: Space
+    self_weight: float
 
 
 @takes_old(
@@ -91,6 +101,8 @@ class Player:
         self.self_weight = 1.0
         self.graph = 0
         self.neighbours: Mapping[Hashable, Neighbour] = {}
+        self._former: Mapping[Hashable, FormerNeighbour] = {}
+        self._senders: Mapping[Hashable, Neighbour | FormerNeighbour] = {}  # both together
         self.mailbox = Mailbox((), spec.gossip.keeps, (seed, index, PURPOSES.index("memory")))
         self.moves = 0
         self.ready = not spec.commons and (spec.start == "reference" or (spec.model is None and not self.data))
@@ -156,7 +168,8 @@ class Player:
         """What a move learns from: α_ii of the private rows, and α_ij of what each neighbour j said last.
 
         The weights are scaled to sum to 1, so that a neighbour not heard yet leaves its weight to the others. With
-        gossip weights `rows` they go by the number of rows instead.
+        gossip weights `rows` they go by the number of rows instead. Unused messages of former neighbours count too, as
+        `games.former_edges` describes.
 
         Arguments:
             commit: whether a move follows. Otherwise the call changes nothing.
@@ -167,7 +180,11 @@ class Player:
 
         own = self.self_weight
         weighted: Mapping[Hashable, tuple[float, Sequence[Received]]]
-        weighted = {j: (self.neighbours[j].alpha, received) for j, received in heard.items()}
+        weighted = {j: (self._senders[j].alpha, received) for j, received in heard.items()}
+        if self._former and self.spec.gossip.weights != "rows" and not self._former.keys().isdisjoint(heard):
+            former_own = min(self._former[j].self_weight for j in heard if j in self._former)
+            own, factor = map(float, weights_with_former(own, former_own, sum(a for a, _ in weighted.values())))
+            weighted = {j: (alpha * factor, received) for j, (alpha, received) in weighted.items()}
         if self.defence is not None:
             defended = self.defence.weigh(Weights(own, weighted), commit=commit)
             own, weighted = defended.own, defended.heard
@@ -201,7 +218,7 @@ class Player:
             `sequence` (not a whole number from 0 to 2⁶³ − 1), `space`, `shape`, `type`, `range`, `finite`, `size`.
         """
         try:
-            neighbour = self.neighbours.get(message.sender)
+            neighbour = self._senders.get(message.sender)
             if self.spec.gossip.echo and message.sender == self.name:  # forged: its echo never travels
                 neighbour = None
         except Exception:  # a sender that cannot be hashed or compared
@@ -230,6 +247,9 @@ class Player:
         neighbours: Mapping[Hashable, Neighbour],
         listeners: Mapping[Hashable, Space],
         graph: int = 0,
+        *,
+        former_neighbours: Mapping[Hashable, FormerNeighbour] | None = None,
+        former_listeners: Mapping[Hashable, Space] | None = None,
     ) -> None:
         """Gives the player its place in a graph. Messages of remaining neighbours are kept.
 
@@ -238,15 +258,15 @@ class Player:
             neighbours: players listened to, in a fixed order that decides the order of sources.
             listeners: players that listen → variables that travel to them.
             graph: its number, where graphs take over from each other.
+            former_neighbours: senders of earlier graphs, the most recent first. Each of their messages is used once.
+            former_listeners: receivers of earlier graphs, whose requests are still answered.
 
         Raises:
             SpaceError: a listener is to be sent a variable that the model lacks, or that may not be published.
         """
-        self.speaker.connect(listeners)
+        self.speaker.connect(listeners, former_listeners)
         self.self_weight, self.neighbours, self.graph = self_weight, dict(neighbours), graph
-        self.mailbox.resize(neighbours)
-        if self.defence is not None:
-            self.defence.resize(neighbours)
+        self._accept(former_neighbours or {})
 
     def state(self) -> State:
         """Everything that the next move depends on."""
@@ -264,7 +284,10 @@ class Player:
     def load(self, state: State) -> None:
         """Continues exactly as the player whose `state()` this is."""
         self.model.load(state["model"])
-        self.mailbox.load(state["mailbox"], [n.space for n in self.neighbours.values()])
+        former = self._former
+        if len(state["mailbox"]["received"]) == len(self.neighbours):
+            self._accept({})  # released versions saved nothing of former neighbours
+        self.mailbox.load(state["mailbox"], [n.space for n in self._senders.values()])
         for purpose, rng in self.streams.items():
             rng.bit_generator.state = state["streams"][purpose]
         self.moves = operator.index(state["moves"])
@@ -273,6 +296,14 @@ class Player:
         if self.defence is not None:
             self.defence.load(state["guard"])
         self.speaker.load(state)
+        self._accept(former)
+
+    def _accept(self, former: Mapping[Hashable, FormerNeighbour]) -> None:
+        """Accepts messages from the neighbours and from these former ones."""
+        self._former, self._senders = former, {**self.neighbours, **former}
+        self.mailbox.resize(self.neighbours, former)
+        if self.defence is not None:
+            self.defence.resize(self._senders)
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
         """What a move learns from of each neighbour, newest first: the rows that the verifier has let pass."""
@@ -297,7 +328,8 @@ class Player:
     def _log_move(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
         """Adds a row to the log: number of the move, graph, messages written before, and those that it learns from.
 
-        With a memory without window, the row says of each neighbour how many messages are new, and which.
+        With a memory without window, the row says of each neighbour how many messages are new, and which. Otherwise
+        former neighbours follow the neighbours, up to the last one whose message is used.
         """
         row, window = [self.moves + 1, self.graph, self.speaker.sequence], self.mailbox.memory.window
         for neighbour in self.neighbours:
@@ -308,6 +340,14 @@ class Player:
                 row.append(received[0].sequence)
             else:
                 row += [*[one.sequence for one in received], *[-1] * (window - len(received))]
+        if self._former and window is not None:
+            extra: list[int] = []
+            for neighbour in self._former:
+                received = heard.get(neighbour, ())
+                extra += [*[one.sequence for one in received], *[-1] * (window - len(received))]
+            while extra and extra[-1] == -1:
+                extra.pop()
+            row += extra
         self.log.append(row if max(row) <= _LARGEST else [min(number, _LARGEST) for number in row])
 
     @property

@@ -12,6 +12,7 @@ from ..blueprint import Blueprint
 from ..measures import spending
 from ..messages import Message, Move
 from ..models.protocol import ModelError, State, accountant_of
+from ..placement import Placement
 from ..player import Player, move_together
 from .plan import Archive
 
@@ -73,11 +74,14 @@ class Host:
     ) -> None:
         self._silent, self._failed, self._archive = silent, failed, archive
         self._blueprints = [{blueprint.name: blueprint for blueprint in row} for row in blueprints_by_graph]
+        self._placements = [{blueprint.name: Placement(blueprint) for blueprint in blueprints_by_graph[0]}]
+        for row, away in zip(blueprints_by_graph[1:], absent[1:], strict=True):
+            self._placements.append({new.name: self._placements[-1][new.name].followed_by(new, away) for new in row})
         self._absent, self._positions = absent, positions
         self._names = {position: name for name, position in positions.items()}
         self.graph_index = graph_index
         self.players: dict[Hashable, Player] = {
-            blueprint.name: blueprint.build(graph_index)
+            blueprint.name: self._place(blueprint.build(), graph_index)
             for blueprint in blueprints_by_graph[graph_index]
             if blueprint.name not in absent[graph_index]
         }
@@ -176,13 +180,18 @@ class Host:
             player = self.players.get(name) or self._away.pop(name, None)
             absent = name in self._absent[graph_index]
             if player is not None:
-                blueprint.place(player, graph_index)
+                self._place(player, graph_index)
                 (self._away if absent else here)[name] = player
             elif not absent:
-                here[name] = blueprint.build(graph_index)
+                here[name] = self._place(blueprint.build(), graph_index)
                 newcomers.append(name)
         self.players = here  # replaced whole, because the event loop reads it meanwhile
         return self.move(newcomers, first=True)
+
+    def _place(self, player: Player, graph_index: int) -> Player:
+        """Connects a player as the graph of this number says, and returns it."""
+        self._placements[graph_index][player.name].apply(player, graph_index)
+        return player
 
     # --- checkpoints ----------------------------------------------------------------------------------------------
 
@@ -209,8 +218,7 @@ class Host:
         for players, states in ((present, state["players"]), (away, state["away"])):
             for position, saved in states:
                 name = names[position]
-                players[name] = built.get(name) or blueprints[name].build()
-                blueprints[name].place(players[name], self.graph_index)
+                players[name] = self._place(built.get(name) or blueprints[name].build(), self.graph_index)
                 players[name].load(saved)
         self.players, self._away = present, away
         for position, heard in state["heard"]:
@@ -230,9 +238,9 @@ class Host:
         if saved is None:
             raise LookupError(f"the checkpoint has no player {player}")
         taken_back, then = self.players[player], state["graph_index"]
-        self._blueprints[then][player].place(taken_back, then)  # the saved messages are from its neighbours of then
+        self._place(taken_back, then)  # the saved messages are from its neighbours of then
         take_back(taken_back, saved)
-        self._blueprints[self.graph_index][player].place(taken_back, self.graph_index)
+        self._place(taken_back, self.graph_index)
 
     def envelope_state(self, envelopes: Iterable[Envelope]) -> list[Any]:
         """Envelopes as a tree of plain values, for a checkpoint."""

@@ -48,14 +48,9 @@ class SynchronousPlay:
             self.number, self._answers = number, None
 
     def connected(self, joining: Iterable[Envelope]) -> None:
-        """Drops what is held for edges that a new graph lacks, and holds the publications of the players that join."""
-        blueprints = {blueprint.name: blueprint for blueprint in self._plan.blueprints_by_graph[self._host.graph_index]}
-
-        def has_edge(envelope: Envelope) -> bool:
-            sender = blueprints[envelope.sender]
-            return envelope.listener in (sender.listeners if envelope.message else sender.neighbours)
-
-        self.held = [*filter(has_edge, self.held), *joining]
+        """Drops what is held from or for players that have left, and holds the publications of those that join."""
+        absent = self._plan.absent[self._host.graph_index]
+        self.held = [*(one for one in self.held if absent.isdisjoint((one.sender, one.listener))), *joining]
 
     async def publish(self, number: int, homes: Sequence[int]) -> list[Parcel]:
         """A parcel for each of `homes` of what the players have published last; see `answer`."""

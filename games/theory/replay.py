@@ -9,8 +9,7 @@ of a model: `_Moves` says what each move learns from, `_States` makes the moves,
 at the records.
 """
 
-from array import array
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice, pairwise
 from typing import Any, TypeAlias, final
@@ -20,9 +19,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily
-from ..game import Game, drawing_noise, heard_by, own_rows, rows_held
+from ..former_edges import weights_with_former
+from ..game import Game, drawing_noise, own_rows, rows_held
 from ..player_spec import Gossip, PlayerSpec
 from .equilibrium import ClosedForm, is_of_bits
+from .move_log import MoveLog as MoveLog
+from .move_log import Senders, senders_by_graph
+from .move_log import stack_moves as stack_moves
 
 _Integers: TypeAlias = NDArray[np.int64]
 
@@ -31,9 +34,6 @@ _HISTORIES = 256
 
 _MOST_EXACT = 4096
 """The most sources of noise that are followed one by one. Beyond, the random histories stand for them."""
-
-_MOST_MOVES = 2_000_000
-"""The most moves of a run that is replayed."""
 
 _AHEAD = 8
 """Records by which one player may be ahead of another."""
@@ -56,75 +56,6 @@ class ReplayError(ValueError):
 
     Not `NoClosedFormError`: the game may have an equilibrium in closed form.
     """
-
-
-@final
-class MoveLog:
-    """The moves of every player, and the messages that each move learned from.
-
-    A move is a row of whole numbers of 4 bytes: its number, from 1, the number of the graph in force, how many messages
-    the player had written before, and the sequence numbers of those that it learned from, of each neighbour in the
-    order of the game as many as its memory holds, newest first; -1 stands for none. A player that drops no message for
-    its age has of each neighbour the count of those that are new, and then their numbers.
-
-    Arguments:
-        players: their number.
-
-    Attributes:
-        lack: why moves are missing, in words; empty while none are.
-    """
-
-    def __init__(self, players: int) -> None:
-        self._numbers = [array("i") for _ in range(players)]
-        self._widths = [2] * players
-        self._counts = [0] * players
-        self._moves = 0
-        self.lack = ""
-
-    def add(self, player: int, rows: NDArray[np.int32] | None) -> None:
-        """Adds moves of a player, `[moves, 3 + heard]`; None where they are not known.
-
-        Moves that are known already may come again. A log that lacks moves is given up, and so is one of more than
-        2,000,000, so that memory has a bound.
-        """
-        if self.lack:
-            return
-        if rows is None:
-            self._give_up("it is not on record what the moves learned from")
-        elif len(rows):
-            # a player that was restored from a checkpoint reports some moves a second time
-            overlap = self._counts[player] + 1 - int(rows[0, 0])
-            rows = rows[:, 1:]
-            if overlap or rows.shape[1] != self._widths[player]:  # rare, so that it may copy the player's log
-                logged, rows = np.split(stack_moves([self.of(player), rows]), [self._counts[player]])
-                if overlap < 0 or not np.array_equal(logged[len(logged) - overlap :][: len(rows)], rows[:overlap]):
-                    self._give_up("a player was taken back to a checkpoint, and not all of its moves are known")
-                    return
-                self._widths[player], self._numbers[player] = logged.shape[1], array("i", logged.tobytes())
-                rows = rows[overlap:]
-            self._numbers[player].frombytes(rows.tobytes())
-            self._counts[player] += len(rows)
-            self._moves += len(rows)
-            if self._moves > _MOST_MOVES:
-                self._give_up(f"the run has more than {_MOST_MOVES:,} moves")
-
-    def _give_up(self, why: str) -> None:
-        self.lack, self._numbers = why, [array("i") for _ in self._numbers]
-
-    def of(self, player: int) -> NDArray[np.int32]:
-        """The moves of a player without their numbers: `[moves, 2 + heard]`."""
-        return np.array(self._numbers[player], np.int32).reshape(-1, self._widths[player])
-
-
-def stack_moves(parts: Sequence[NDArray[np.int32]]) -> NDArray[np.int32]:
-    """Rows of several logs of one player as one array; those of fewer neighbours end in -1."""
-    width = max((part.shape[1] for part in parts), default=3)
-    stacked = np.full((sum(map(len, parts)), width), -1, np.int32)
-    end = 0
-    for part in parts:
-        begin, end = end, end + len(part)
-        stacked[begin:end, : part.shape[1]] = part
-    return stacked
 
 
 @dataclass(frozen=True, eq=False)
@@ -192,6 +123,7 @@ def replay(
     records: NDArray[np.int64],
     *,
     graphs: "Sequence[nx.DiGraph[Any]]" = (),
+    absent: Sequence[Container[Hashable]] = (),
     equilibrium: Callable[[int], Array] | None = None,
     closed_form: ClosedForm | None = None,
     vector: NDArray[Any] | None = None,
@@ -208,6 +140,7 @@ def replay(
     Arguments:
         records: moves that each player had made at each record, `[T, N]`.
         graphs: graphs of all players that took over from each other; that of the game by default.
+        absent: the players that each of `graphs` leaves out; none by default.
         equilibrium: number of a record → the μ* that its errors are taken from, `[N, d]`, NaN for absent players;
             that of the game by default.
         closed_form: `ClosedForm.of(game)`, where the caller has it already.
@@ -222,7 +155,8 @@ def replay(
     closed_form = closed_form or ClosedForm.of(game)
     if any(spec.commons for spec in game.specs.values()) and not is_of_bits(closed_form):
         raise ReplayError("the rows of a commons vary in a way that their mean does not tell")
-    states = _States(game, closed_form, _Moves(game, graphs or (game.graph,), log), np.random.default_rng(seed))
+    moves = _Moves(game, graphs or (game.graph,), log, absent)
+    states = _States(game, closed_form, moves, np.random.default_rng(seed))
     errors = _Errors(states, records.shape, equilibrium, vector, since)
     for players, at in states.follow(records):
         errors.add(players, at)
@@ -266,7 +200,9 @@ class _Moves:
         memories: (listener, sender) → e, the number of a memory that forgets nothing for its age.
     """
 
-    def __init__(self, game: Game, graphs: "Sequence[nx.DiGraph[Any]]", log: MoveLog) -> None:
+    def __init__(
+        self, game: Game, graphs: "Sequence[nx.DiGraph[Any]]", log: MoveLog, absent: Sequence[Container[Hashable]] = ()
+    ) -> None:
         specs = [game.specs[player] for player in game.players]
         if any(spec.defence is not None for spec in specs):
             raise ReplayError("players with a defence weight messages by what they say, which no schedule tells")
@@ -286,16 +222,20 @@ class _Moves:
             by_rows = spec.gossip.weights == "rows"
             # the columns of a log stand for the neighbours on the graph in force, so it is cut where the graph changes
             cuts = np.flatnonzero(np.diff(logs[i][:, 0], prepend=-1, append=-1))  # no graph has the number −1
-            for begin, end in pairwise(cuts):
-                mailboxes, graph = logs[i][begin:end, 2:], graphs[logs[i][begin, 0]]
-                private, heard = heard_by(graph, player, spec.gossip)
+            numbers = logs[i][cuts[:-1], 0].tolist()
+            by_graph = senders_by_graph(game, player, place, graphs, absent, numbers)
+            for number, (begin, end) in zip(numbers, pairwise(cuts), strict=True):
+                mailboxes, senders = logs[i][begin:end, 2:], by_graph[number]
+                private: Any = senders.self_weight
+                alphas = {place[j]: alpha for j, alpha in senders.logged(mailboxes.shape[1], window).items()}
                 if by_rows:  # α only selects the senders
                     private = float(private_rows[i] * (private > 0))
-                    heard = {j: float(game.specs[j].samples) for j in heard}
-                alphas = dict(sorted((place[j], alpha) for j, alpha in heard.items()))
+                    alphas = {j: float(specs[j].samples) for j in alphas}
                 if window is not None:
                     sender, weight, sequence = _window_entries(alphas, window, mailboxes, by_rows=by_rows)
-                elif len(cuts) > 2:
+                    if len(alphas) > len(senders.current) and not by_rows:
+                        private, weight = _with_former(senders, window, weight)
+                elif len(cuts) > 2 or senders.former:
                     raise ReplayError("players keep what they heard while the graph changes")
                 else:
                     sender, weight, sequence = self._memory_entries(i, alphas, spec.gossip, mailboxes)
@@ -371,12 +311,23 @@ def _window_entries(
         mailboxes: the columns of `MoveLog.of` that say what was heard.
         by_rows: whether α is the weight of each message; otherwise the messages of a neighbour share it evenly.
     """
-    sequences = mailboxes[:, : len(alphas) * window]
+    sequences = stack_moves([np.empty((0, len(alphas) * window), np.int32), mailboxes[:, : len(alphas) * window]])
     held = (sequences >= 0).reshape(len(mailboxes), len(alphas), window)
     shares = held / (1 if by_rows else np.maximum(held.sum(axis=-1, keepdims=True), 1))
     weights = np.array(list(alphas.values()), np.float64)[:, None] * shares
     senders = np.repeat(np.array(list(alphas), np.int64), window)
     return np.broadcast_to(senders, sequences.shape), weights.reshape(sequences.shape), sequences
+
+
+def _with_former(senders: Senders, window: int, weights: Array) -> tuple[Array, Array]:
+    """α_ii, `[moves]`, and the weights of entries, `[moves, entries]`, where some moves use former edges."""
+    used = weights[:, len(senders.current) * window :] > 0
+    then = np.repeat([own for _, own in senders.former.values()], window)[: used.shape[1]]
+    own, factor = np.full(len(weights), senders.self_weight), np.ones(len(weights))
+    moves = used.any(axis=1)
+    smallest = np.where(used[moves], then, np.inf).min(axis=1)
+    own[moves], factor[moves] = weights_with_former(senders.self_weight, smallest, weights[moves].sum(axis=1))
+    return own, weights * factor[:, None]
 
 
 def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_]) -> Array:

@@ -21,6 +21,7 @@ from ...agents import Message, Move, Player, blueprints
 from ...agents.deferred_calls import DeferredCalls
 from ...agents.measures import view_player
 from ...agents.models.protocol import limited_threads
+from ...agents.placement import Placement
 from ...games import Game
 from ...games.phases import present_game
 from ...topology import GraphSequence
@@ -70,6 +71,8 @@ class Simulation:
         self._world = World(self.players, edges, seed, network, graphs)
         # Some two moves of each player may wait: they learn, and generate for each listener at most.
         self._calls = DeferredCalls(most=4 * (len(self.players) + len(edges)))
+        self._placements: dict[Hashable, Placement] = {}  # of the players present in the graph numbered `_placed`
+        self._placed = -1
         self._connect()
 
     # --- the loop ---------------------------------------------------------------------------------------------------
@@ -150,14 +153,23 @@ class Simulation:
 
     def _connect(self) -> None:
         """Gives all players their places in the graph in force."""
-        graphs, at = self._graphs, self._world.graph_at
+        graphs = self._graphs
         if graphs is None:
             return
-        absent = graphs.absent_at(at)
-        for blueprint in blueprints(present_game(self._game, graphs.at(at), absent), self._seed):
-            blueprint.place(self.players[blueprint.name], graphs.number_at(at))
-        for player in absent:
-            self.players[player].connect(1.0, {}, {}, graphs.number_at(at))
+        number = graphs.number_at(self._world.graph_at)
+        if number < self._placed:  # an earlier state was loaded
+            self._placements, self._placed = {}, -1
+        for k in range(self._placed + 1, number + 1):  # former edges depend on all earlier graphs
+            before, absent = self._placements, graphs.absent[k]
+            self._placements = {
+                new.name: before[new.name].followed_by(new, absent) if new.name in before else Placement(new)
+                for new in blueprints(present_game(self._game, graphs.graphs[k], absent), self._seed)
+            }
+        self._placed = number
+        for name, placement in self._placements.items():
+            placement.apply(self.players[name], number)
+        for name in graphs.absent[number]:
+            self.players[name].connect(1.0, {}, {}, number)
 
     # --- step by step -----------------------------------------------------------------------------------------------
 
@@ -300,7 +312,8 @@ def virtual(
         network: the world; perfect by default.
         graphs: graphs that take over from each other; the game's own by default. Players that are absent from one
             neither move nor hear nor send while it is in force; one that comes for the first time publishes what it
-            makes of its own data, one that comes back goes on from its own state.
+            makes of its own data, one that comes back goes on from its own state. A message that was sent along an
+            earlier graph is still used once; see `games.former_edges`.
         resume: a `Simulation.state()` to go on from; the observations before it are not repeated.
         on_observation: called after each observation has been consumed, with the simulation, which can be saved then.
         on_delivery: called with sender, listener and message of each delivery.

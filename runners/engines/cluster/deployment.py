@@ -291,10 +291,10 @@ class Layout:
 
     @cached_property
     def listening(self) -> list[dict[int, list[int]]]:
-        """For each graph: number of an actor → the others that may hear something from it."""
+        """For each graph: number of an actor → the others that may receive from it, also along earlier graphs."""
         by_graph = []
+        homes: dict[int, set[int]] = {index: set() for index in self.indices}
         for row in self._blueprints_by_graph:
-            homes: dict[int, set[int]] = {index: set() for index in self.indices}
             for blueprint in row:
                 others = (*blueprint.listeners, *blueprint.neighbours)  # requests travel against the edges
                 homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}

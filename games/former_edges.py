@@ -1,0 +1,48 @@
+"""The rule for messages that were sent along an edge which a later graph no longer has.
+
+Such a message is used once, in the receiver's next move, with the weight that its edge had last. Players and the replay
+both follow this rule. In rounds it gives μ(t + 1) = D(t) μ̂ + W(t) μ(t) for graphs that share no edge, where t is the
+time at which the messages were sent.
+"""
+
+from collections.abc import Container, Hashable, Mapping
+from typing import Any, TypeVar
+
+import numpy as np
+
+T = TypeVar("T")
+
+
+def former_peers(
+    former: Mapping[Hashable, T], before: Mapping[Hashable, T], now: Container[Hashable], absent: Container[Hashable]
+) -> dict[Hashable, T]:
+    """The players that were peers of one player in an earlier graph and are not now, the most recent first.
+
+    Arguments:
+        former: the result for the previous graph.
+        before: the peers in the previous graph, each with a value such as its weight.
+        now: the peers in the new graph.
+        absent: the players that the new graph leaves out. Their messages are discarded.
+
+    >>> former_peers({"a": 0.2, "b": 0.3}, {"c": 0.7}, now={"b"}, absent=())
+    {'c': 0.7, 'a': 0.2}
+    """
+    return {peer: value for peer, value in (*before.items(), *former.items()) if peer not in now and peer not in absent}
+
+
+def weights_with_former(own: Any, former_own: Any, received: Any) -> tuple[Any, Any]:
+    """The weight of the private rows, and the factor for the weights of messages, in a move that uses former edges.
+
+    The private rows get the smallest self-weight of the graphs concerned. If old and new edges together weigh more than
+    the rest, they are scaled down, so that a change of the graph never dilutes the private rows further.
+
+    Arguments:
+        own: α_ii in the graph in force.
+        former_own: the smallest α_ii in the graphs of the former edges that are used.
+        received: the sum of α over the old and new edges whose messages are used, above 0.
+
+    >>> [float(value) for value in weights_with_former(0.3, 0.3, 1.4)]
+    [0.3, 0.5]
+    """
+    own = np.minimum(own, former_own)
+    return own, np.minimum(1.0, (1 - own) / received)

@@ -155,8 +155,7 @@ _MODULES: dict[str, str] = {
     "runners.engines.cluster.supervisor": "runners.engines.cluster.play",
     "runners.engines.fleet_clocks": "runners.engines.fleet",
     "runners.engines.world": "runners.engines.network",
-    "runners.evaluation.evidence": "runners.evaluation.diagnosis",
-    "runners.evaluation.failures": "runners.evaluation.diagnosis",
+    "runners.evaluation.failures": "runners.evaluation.signatures",
     "runners.evaluation.forecast": "runners.evaluation.prediction",
     "runners.evaluation.resemblance": "runners.evaluation.examiner",
     "runners.evaluation.senders": "runners.evaluation.comparison",
@@ -189,6 +188,7 @@ _MODULES: dict[str, str] = {
 """Old module → where its names are now."""
 
 _SPLIT: dict[str, tuple[str, ...]] = {
+    "runners.evaluation.diagnosis": ("runners.evaluation.signatures",),
     "runners.experiments.data": ("runners.experiments.private_rows", "runners.experiments.data_view"),
 }
 """A module that still exists → the modules to which some of its names have moved."""

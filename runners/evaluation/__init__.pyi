@@ -1,4 +1,4 @@
-from .diagnosis import Signature as Signature
 from .diagnosis import diagnose as diagnose
 from .examiner import Measurement as Measurement
 from .monitor import Record as Record
+from .signatures import Signature as Signature

@@ -287,7 +287,7 @@ class Monitor:
         known: Prediction | None = None,
     ) -> None:
         self.players: Sequence[Hashable] = game.players
-        self.phases, self._graphs, self._examiner = phases, graphs, examiner
+        self.phases, self.graphs, self._examiner = phases, graphs, examiner
         self._game = game if isinstance(game, Game) else None
         # A run is a list of periods, one for each graph; `_period` is the number of the one in force.
         self._period, self._starts = 0, [0.0]
@@ -323,7 +323,7 @@ class Monitor:
         if isinstance(game, Game) and not (honest := honest_players(game.specs, game.players)).all():
             self.honest = honest
         self.shares = SharesTrace(self.players)
-        self._log = MoveLog(0 if self._game is None else len(self.players))
+        self.log = MoveLog(0 if self._game is None else len(self.players))
         self._late_means = RunningMean()
 
     def read(self, observed: Observation) -> Record:
@@ -369,9 +369,14 @@ class Monitor:
         return self._closed_forms[self._period]
 
     @property
+    def periods(self) -> list[tuple[float, ClosedForm | FleetClosedForm | TableClosedForm | None]]:
+        """The start and the closed form of each graph that has been in force so far."""
+        return list(zip(self._starts, self._closed_forms, strict=True))[: self._period + 1]
+
+    @property
     def changing(self) -> bool:
         """Whether the graph is not one and the same throughout."""
-        return self._game is not None and (self._graphs is not None or self.phases is not None)
+        return self._game is not None and (self.graphs is not None or self.phases is not None)
 
     @property
     def evidence(self) -> Sequence[Record]:
@@ -458,8 +463,8 @@ class Monitor:
             raise ReplayError("the players are arrays")
         if not self.changing and not isinstance(self.closed_form, ClosedForm):
             raise NoClosedFormError("the game has no equilibrium in closed form")
-        if self._log.lack:
-            raise ReplayError(self._log.lack)
+        if self.log.lack:
+            raise ReplayError(self.log.lack)
         times, phases, mode = self._times, self.phases, self.prediction.mode
         # The mode of tables has an entry for each cell, not for each player.
         vector = None if mode is None or self._game.tables else mode.vector
@@ -475,9 +480,10 @@ class Monitor:
 
         return replay(
             self._game,
-            self._log,
+            self.log,
             _moves(self.trace),
-            graphs=() if self._graphs is None else self._graphs.graphs,
+            graphs=() if self.graphs is None else self.graphs.graphs,
+            absent=() if self.graphs is None else self.graphs.absent,
             equilibrium=equilibrium if self.changing else None,
             closed_form=None if self.changing or not isinstance(self.closed_form, ClosedForm) else self.closed_form,
             vector=vector,
@@ -495,7 +501,7 @@ class Monitor:
             return tuple(measurements)
         moves = _moves(self.trace[times.index(measurements[k].time)] for k in recorded)
         with contextlib.suppress(NoClosedFormError, ReplayError):
-            for k, mixtures in zip(recorded, expected_mixtures(self._game, self._log, moves, private), strict=True):
+            for k, mixtures in zip(recorded, expected_mixtures(self._game, self.log, moves, private), strict=True):
                 distances = tuple(
                     None if shares is None or not expected.any() else total_variation(shares, expected)
                     for shares, expected in zip(measurements[k].shares, mixtures, strict=True)
@@ -541,7 +547,7 @@ class Monitor:
         self.shares.add(record.time, views)
         heard = views.heard if isinstance(views, PlayerArrays) else [view.heard for view in views]
         for k, rows in enumerate(heard or [None]):
-            self._log.add(k, rows)
+            self.log.add(k, rows)
         self.trace.append(record, means=self.closed_form is None or isinstance(views, PlayerArrays))
         return record
 

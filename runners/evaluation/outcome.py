@@ -17,13 +17,15 @@ from ...games.phases import Change, Phases
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
 from ...topology.old_names import old_member, takes_old
-from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
+from ..engines.observation import LazySequence, Observation, total_moves
 from ..storage.paths import finite
 from .comparison import Array, is_certain
 from .costs import attack_name, honest_error, honesty_sentence, privacy_figures
-from .diagnosis import Diagnosis, diagnose, judge_variety
+from .diagnosis import Diagnosis
 from .examiner import Examiner, Measurement, Quality, References, Variety
 from .monitor import WINDOW, Monitor, Record, examine_present
+from .verdict import diagnose_run
+from .verdict import final_phase as final_phase
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -206,9 +208,11 @@ class Outcome:
             sentence = honesty_sentence({p.player: p.conduct for p in self.players}, self.honest_error)
             if sentence is not None:
                 return f"{sentence[0].upper()}{sentence[1:]}."
+        if self.outcome == "budget reached" and self.diagnosis.objections:
+            return f"Convergence is not confirmed: {self.diagnosis.objections[0]}."
         verdicts = {comparison.verdict for comparison in self.diagnosis.comparisons}
         theory = "; theory and measurement differ" if "disagrees" in verdicts else ""
-        if verdicts == {"agrees"}:
+        if verdicts == {"agrees"} and not self.diagnosis.objections:
             theory = ", as theory predicts" if self.outcome == "converged" else "; until then theory was right"
         ended = _ENDS.get(self.outcome, self.outcome)
         if self.outcome == "budget reached" and self.diagnosis.stationary:
@@ -216,7 +220,8 @@ class Outcome:
             where = ", and nothing says whether they reached the equilibrium" if unknown else " above the noise floor"
             ended = f"the players stopped changing{where}"
         if self.outcome == "converged":
-            ended = self._learned() or ended
+            shares = "the class shares of the players settled near those of the equilibrium"
+            ended = self._learned() or (shares if self.diagnosis.by_class_shares else ended)
         return f"{ended[0].upper()}{ended[1:]}{theory}."
 
     def _learned(self) -> str | None:
@@ -576,7 +581,8 @@ def conclude(
     if monitor.last is None:
         raise ValueError("the monitor has seen no observation, expected at least one")
     errors, regrets, prediction = monitor.errors(), monitor.regrets(), monitor.replayed()
-    diagnosis = _diagnosis(game, monitor, prediction)
+    measured_rows = max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
+    diagnosis = diagnose_run(game, monitor, prediction, examiner, measured_rows)
     # Summary and diagnosis tell the same two slopes, fitted to the same records. In prompt rounds the formula is exact.
     speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
     if speed is not None and not is_certain(prediction.schedule):
@@ -611,29 +617,6 @@ def conclude(
         changes=() if phases is None else tuple(_changes(monitor.trace.together, monitor.last.time, phases)),
         graph=None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph,
     )
-
-
-def _diagnosis(game: Game | FleetGame, monitor: Monitor, prediction: Prediction) -> Diagnosis:
-    """How the run ended; where players came or went, how its last phase did."""
-    if isinstance(game, FleetGame):
-        return diagnose(game, monitor.trace, prediction)
-    if (phases := monitor.phases) is not None:
-        trace, begun = final_phase(monitor.trace, phases)
-        if prediction.replay is None or prediction.floors is None:
-            prediction = phases.prediction(len(phases) - 1)
-        else:  # cut it down to the same records and players
-            here = phases.present[-1]
-            late = np.flatnonzero([record.time >= phases.starts[-1] for record in monitor.trace.together])
-            prediction = replace(prediction, floors=prediction.floors[here], replay=prediction.replay.part(late, here))
-        return diagnose(phases.games[-1], trace, prediction, before=begun)
-    diagnosis = diagnose(game, monitor.trace, prediction, senders=monitor.senders(prediction.replay))
-    evidence = monitor.evidence
-    if evidence is not monitor.trace and diagnosis.outcome != "stalled":  # measurements are too few to show a stall
-        diagnosis = diagnose(game, evidence, monitor.prediction, measured=True)
-    diversities = (
-        [v.diversity for v in measurement.varieties if v is not None] for measurement in monitor.measurements
-    )
-    return judge_variety(diagnosis, game, [float(np.mean(values)) for values in diversities if values])
 
 
 def _players(
@@ -691,42 +674,6 @@ def _with_measurements(
             owner=None if spec.owner == str(name) else spec.owner,
             class_names=class_names,
         )
-
-
-def final_phase(trace: Sequence[Record], phases: Phases) -> tuple[Sequence[Record], float]:
-    """The records of the last phase as those of a run of `phases.games[-1]`, and the time of the first of them.
-
-    They hold those present alone, and time, moves and messages are counted from the first of them.
-    """
-    late = [k for k, record in enumerate(trace) if record.time >= phases.starts[-1]]
-    if not late:
-        return [], 0.0
-    here, first = phases.present[-1], trace[late[0]]
-    start = PlayerArrays.of(first.players, here)
-
-    def make(k: int) -> Record:
-        record = trace[late[k]]
-        now = PlayerArrays.of(record.players, here)
-        return replace(
-            record,
-            time=record.time - first.time,
-            seconds=record.seconds - first.seconds,
-            messages=record.messages - first.messages,
-            bytes=record.bytes - first.bytes,
-            undelivered=record.undelivered - first.undelivered,
-            players=PlayerArrays(
-                (now.moves - start.moves)[here],
-                None if now.mean is None else now.mean[here],
-                {name: (counts - start.received.get(name, 0))[here] for name, counts in now.received.items()},
-                now.staleness[here],
-                (now.rejected - start.rejected)[here],
-            ),
-            regrets=None if record.regrets is None else record.regrets[here],
-            errors=None if record.errors is None else record.errors[here],
-            present=None,
-        )
-
-    return LazySequence(len(late), make), first.time
 
 
 def _changes(trace: Sequence[Record], now: float, phases: Phases) -> Iterator[Change]:

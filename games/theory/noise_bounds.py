@@ -1,0 +1,56 @@
+"""Upper bounds on the error and the regret that the noise of messages can cause, under any schedule.
+
+A move sets μ_i to a weighted sum of messages. By the Cauchy–Schwarz inequality the variance q of one statistic obeys
+
+    q_i ≤ r_i Σ_j w_ij (q_j + v_j),    r_i = Σ_j w_ij,
+
+however the messages are correlated; v_j is the variance of the mean of a message of j. Smaller steps and longer
+memories only average such sums. The bounds therefore need no record of a run, and hold for every clock, delay and loss.
+"""
+
+from typing import Any
+
+import numpy as np
+
+from ...topology import solve_listening
+from ..families.base import Array
+
+
+def variance_bound(listening: Any, noise: Array, added: Array | float = 0.0) -> Array:
+    """The largest stationary variance of each player's statistics, `[N, d]`.
+
+    Arguments:
+        listening: W, `[N, N]`, dense or sparse, with a spectral radius below 1.
+        noise: v_j, `[N, d]`.
+        added: the variance that each move adds independently of the messages, `[N, d]`.
+
+    Two players that learn from each other attain the bound, w² v / (1 − w²):
+
+    >>> variance_bound(np.array([[0.0, 0.5], [0.5, 0.0]]), np.full((2, 1), 3.0)).round(6).ravel()
+    array([1., 1.])
+    """
+    from scipy.sparse import csr_array, diags_array
+
+    w = csr_array(listening, dtype=np.float64)
+    step = csr_array(diags_array(w.sum(axis=1)) @ w)
+    drive = step @ noise + added
+    if isinstance(listening, np.ndarray):
+        return np.maximum(np.linalg.solve(np.eye(len(noise)) - step.toarray(), drive), 0.0)
+    return np.maximum(solve_listening(step, drive), 0.0)
+
+
+def regret_bound(listening: Any, variances: Array, row_variances: Array) -> Array:
+    """The largest mean regret of each player that such variances explain, to second order, in nats: `[N]`.
+
+    The regret is about ½ Σ_k (μ_ik − m_ik)² / V_ik, and the standard deviation of μ_i − m_i is at most that of μ_i plus
+    Σ_j w_ij times that of μ_j.
+
+    Arguments:
+        listening: W, `[N, N]`, dense or sparse.
+        variances: the result of `variance_bound`, `[N, d]`.
+        row_variances: V, the variance of each statistic of one row at the equilibrium, `[N, d]`.
+    """
+    deviations = np.sqrt(variances)
+    squares = (deviations + listening @ deviations) ** 2
+    ratios = np.divide(squares, row_variances, out=np.zeros_like(squares), where=row_variances > 0)
+    return np.asarray(ratios.sum(axis=1) / 2, np.float64)

@@ -1,0 +1,211 @@
+"""Checks that a run must pass to be called converged, none of which relies on the replay of its moves.
+
+The replay agrees with whatever the engine did, also if no message was ever used. These checks compare the players with
+the game itself. Each returns objections: sentences without a capital or a full stop, which name the players concerned.
+"""
+
+from collections.abc import Hashable, Sequence
+from itertools import compress
+
+import numpy as np
+
+from ...agents.blueprint import model_of
+from ...agents.player import own_sources
+from ...games import FleetGame, Game, PlayerSpec, predict
+from ...games.fleet.game import FleetClosedForm
+from ...games.game import learned_weights
+from ...games.theory.equilibrium import ClosedForm, row_rms
+from ...games.theory.noise_bounds import regret_bound, variance_bound
+from ...games.theory.prediction import floor_limits
+from ...topology.graph import names_of
+from .comparison import Array
+from .evidence import Evidence
+from .monitor import average
+
+_ONE, _ALL = 3.0, 1.6
+"""Factors by which the root mean square error of one player, and of all, may exceed the bound on its noise.
+
+The second is above the most that the comparison with a known floor ever allows, √(1.2² + 1).
+"""
+
+_REGRET = 4.0
+"""Factor by which the median regret of a player may exceed the bound on what noise explains."""
+
+APPROXIMATE = 0.1
+"""Where the equilibrium is known only approximately: the share of its distance from the model trained alone that may
+remain besides noise."""
+
+
+def refusals(run: Evidence) -> tuple[str, ...]:
+    """Objects if a player rejected every message that was delivered to it in the last half of the run."""
+    if run.counts is None:
+        return ()
+    first, last = run.counts[run.half][0], run.counts[-1]
+    accepted = last.received.get("accepted", 0) - first.received.get("accepted", 0)
+    refused = (last.rejected > first.rejected) & (accepted == 0)
+    if not refused.any():
+        return ()
+    players = list(compress(run.game.players, refused))
+    return (f"every message that reached {names_of(players)} in the last half of the run was rejected",)
+
+
+def distances(run: Evidence) -> tuple[str, ...]:
+    """Objects if players that have stopped changing are further from the equilibrium than noise explains."""
+    game = run.game
+    if isinstance(game, FleetGame):
+        return _of_arrays(run) if run.floors is None else ()
+    if run.errors is None:
+        return _without_family(run)
+    errors = np.sqrt(average(errors**2 for errors in run.errors[run.half]))
+    if run.closed_form is not None:
+        return _of_one_family(run, run.closed_form, errors)
+    if not game.tables:
+        return ()  # the errors are those of class shares, which the caller checks
+    if run.floors is not None:
+        return beyond_noise(game.players, errors, run.floors)
+    floors = predict(game, "rounds").floors  # clocks and delays change a floor by well under a factor of 2
+    return () if floors is None else beyond_noise(game.players, errors, 2 * floors)
+
+
+def beyond_noise(
+    players: Sequence[Hashable],
+    errors: Array,
+    noise: Array,
+    slack: Array | float = 0.0,
+    *,
+    what: str = "distance to the equilibrium",
+) -> tuple[str, ...]:
+    """Objects if the error of one player, or of all together, is far above a bound on its noise.
+
+    Arguments:
+        errors: root mean square over the last half of the run, `[N]`.
+        noise: the largest root mean square that noise explains, `[N]`.
+        slack: what is allowed besides, `[N]`.
+        what: names the error in the sentence.
+    """
+    slack = slack + np.zeros_like(errors)
+    # A player that receives nothing has no noise, but may keep a trace of its start.
+    far = errors > np.maximum(_ONE * noise, row_rms(noise)) + slack
+    if far.any():
+        worst = int(np.argmax(np.where(far, errors, 0.0)))
+        return (
+            f"the {what} of {names_of(list(compress(players, far)))} is far above what the noise of messages explains "
+            f"({errors[worst]:.3g} for player {players[worst]}, against at most {noise[worst]:.3g})",
+        )
+    return _all_beyond_noise(float(row_rms(errors)), float(row_rms(noise)), float(row_rms(slack)), what)
+
+
+def _all_beyond_noise(
+    error: float, noise: float, slack: float = 0.0, what: str = "distance to the equilibrium"
+) -> tuple[str, ...]:
+    if error <= _ALL * noise + slack:
+        return ()
+    return (f"the {what} is {error:.3g}, but the noise of messages explains at most {noise:.3g}",)
+
+
+def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tuple[str, ...]:
+    """Regret and error beside their bounds, in a game with a closed form."""
+    game: Game = run.game
+    specs = [game.specs[player] for player in game.players]
+    family, at = closed_form.family, closed_form.equilibrium
+    variances, samples = family.variance(at), np.array([spec.samples for spec in specs], np.float64)
+    rows = np.minimum(samples, min(spec.gossip.keeps.budget or np.inf for spec in specs)) * _least_passed(run)
+    noise = variances / rows[:, None]
+    if closed_form.limit is not None:  # all rows are pooled, so that less than the noise of one message remains
+        bound = noise
+    else:
+        streams = np.array([np.inf if spec.stream is None else spec.stream.rows for spec in specs])
+        drawn = family.variance(closed_form.anchors) * (closed_form.self_weights**2 / streams)[:, None]
+        bound = variance_bound(closed_form.listening, noise, drawn)
+    if closed_form.limit is not None or closed_form.verifiers or any(spec.commons for spec in specs):
+        slack = APPROXIMATE * row_rms(closed_form.anchors - at)
+        return beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)), slack)
+    objections = _regrets(run, regret_bound(closed_form.listening, bound, variances))
+    objections += beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)))
+    if objections or run.exact or (rows < samples).any():
+        return objections
+    limits = floor_limits(run.declared or game)  # tighter, but only for all players together
+    return () if limits is None else _all_beyond_noise(float(row_rms(errors)), limits[1])
+
+
+def _least_passed(run: Evidence) -> float:
+    """The smallest share of received rows that a verifier let pass; 1 without verifiers."""
+    received = {} if run.counts is None else run.counts[-1].received
+    if "passed" not in received:
+        return 1.0
+    passed = received["passed"]
+    return float((passed / np.maximum(passed + received["failed"], 1))[passed > 0].min(initial=1.0))
+
+
+def _regrets(run: Evidence, bound: Array) -> tuple[str, ...]:
+    if run.regrets is None:
+        return ()
+    # The median, as one message on the boundary of a family makes a regret infinite.
+    half = run.regrets[run.half]
+    regrets = np.median(np.array(half[:: -(-len(half) // _MOST_RECORDS)]), axis=0)
+    far = (regrets > np.maximum(_REGRET * bound, bound.mean())) & np.isfinite(regrets)
+    if not far.any():
+        return ()
+    players, worst = run.game.players, int(np.argmax(np.where(far, regrets, 0.0)))
+    return (
+        f"the regret of {names_of(list(compress(players, far)))} is far above what the noise of messages explains "
+        f"({regrets[worst]:.3g} nats for player {players[worst]}, against at most {bound[worst]:.3g})",
+    )
+
+
+_MOST_RECORDS = 128
+"""Records from which a median is taken."""
+
+
+def _of_arrays(run: Evidence) -> tuple[str, ...]:
+    """The error of all players of a game of arrays beside its bound."""
+    if run.squares is None:
+        return ()
+    bound = variance_bound(run.game.listening, FleetClosedForm(run.game).variances()[:, None])
+    return _all_beyond_noise(float(np.sqrt(run.squares[run.half].mean())), float(np.sqrt(bound.mean())))
+
+
+def _without_family(run: Evidence) -> tuple[str, ...]:
+    """Compares models that share no family, but have mean parameters, with μ* = (I − W)⁻¹ D μ̂.
+
+    That equation holds for the means of any statistics that all models fit. μ̂ is what each model learns from its
+    private rows alone, and the noise is the fluctuation that the run shows.
+    """
+    game: Game = run.game
+    if run.means is None:
+        return ()
+    means = run.means[run.half]
+    level = average(means)
+    own, listening = learned_weights(game)
+    alone = [
+        _trained_alone(game.specs[player]) if weight > 0 else np.zeros(level.shape[1])
+        for player, weight in zip(game.players, own, strict=True)
+    ]
+    if not own.any() or any(mean is None or mean.shape != level.shape[1:] for mean in alone):
+        return ("the players stopped changing, but their equilibrium is not known, so that it was not tested",)
+    anchors = np.array(alone)
+    at = np.linalg.solve(np.eye(len(own)) - listening, own[:, None] * anchors)
+    noise = np.sqrt(average(((mu - level) ** 2).mean(axis=1) for mu in means))
+    slack = APPROXIMATE * row_rms(anchors - at) * (own > 0)
+    return beyond_noise(game.players, row_rms(level - at), noise, slack, what="mean distance to the equilibrium")
+
+
+_MOST_STEPS, _STILL = 200, 1e-3
+"""A model trains alone for so many steps, or until a step changes its mean parameters by less than this share."""
+
+
+def _trained_alone(spec: PlayerSpec) -> Array | None:
+    """The mean parameters of a new model that learns from the private rows alone; None if these are not at hand."""
+    if spec.model is None and spec.family is not None:
+        return spec.private_mean()
+    if not spec.parts or spec.private is not None:
+        return None
+    model, rng, path = model_of(spec), np.random.default_rng(0), list[Array]()
+    for _ in range(_MOST_STEPS):
+        model.learn(own_sources(spec.parts, 1.0), rng)
+        if (mean := getattr(model, "mean_parameters", None)) is None:
+            return None
+        path.append(np.array(mean, np.float64))
+        if len(path) > 1 and np.linalg.norm(path[-1] - path[-2]) <= _STILL * np.linalg.norm(path[-1] - path[0]):
+            break
+    return path[-1]

@@ -1,0 +1,222 @@
+"""The trace of a run as series of arrays, on which its outcome and its signatures are tested."""
+
+import math
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from scipy.sparse import csr_array
+
+from ...games import BoundaryError, FleetGame, Game, GameError, Prediction, predict
+from ...games.game import unreached_players
+from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ...games.theory.schedule import Schedule
+from ...topology import UnanchoredError, validate
+from ..engines.observation import LazySequence, PlayerArrays
+from .comparison import Array
+from .monitor import Record
+
+_MOST_VALUES = 20_000_000
+"""Records × players × statistics to which a trace is thinned."""
+
+_MOST_PLAYERS = 20_000
+"""Players beyond which their counts and mean parameters are left out."""
+
+
+@dataclass(frozen=True, eq=False)
+class Evidence:
+    """The trace of a run: T records of N players; None where a figure does not apply.
+
+    Figures of single players are sequences of T arrays, each of which is read anew when it is asked for. So a pass
+    over them needs no more memory for a long run than for a short one.
+
+    Arguments:
+        game: a `Game`, or a `FleetGame`, whose players are seen together, as if they were one.
+        times: of the records, `[T]`.
+        errors: root mean square of μ_i − μ*_i, T times `[N]`.
+        floors: noise floor of each player, predicted for the schedule played, or else for one without loss and delay.
+        exact: whether `floors` are those of the schedule played.
+        slowest: predicted asymptotic slope of the log-error, for the schedule played or one without loss and delay.
+        moves: T times `[N]`.
+        heard: messages of neighbours that came, refused and outdated ones too, copies not, T times `[N]`.
+        sent: messages to each player that would come without delay and loss, for each move of each other: `[N, N]`.
+        staleness: T times `[N]`.
+        means: mean parameters, T times `[N, d]`.
+        closed_form: the closed form. A black box that names a family is held against that family.
+        ideal: the prediction of `closed_form` for the same clock without loss and delay.
+        lost: players that no real data reaches.
+        regrets: in nats, T times `[N]`.
+        counts: moves and message counts of the players, at each record.
+        declared: the game of `closed_form`.
+    """
+
+    game: Any
+    times: Array
+    errors: Sequence[Array] | None
+    floors: Array | None
+    exact: bool
+    slowest: float | None
+    moves: Sequence[Array] | None = None
+    heard: Sequence[Array] | None = None
+    sent: csr_array | None = None
+    staleness: Sequence[Array] | None = None
+    means: Sequence[Array] | None = None
+    closed_form: ClosedForm | None = None
+    ideal: Prediction | None = None
+    lost: tuple[Hashable, ...] = ()
+    regrets: Sequence[Array] | None = None
+    counts: Sequence[PlayerArrays] | None = None
+    declared: Game | None = None
+
+    @property
+    def half(self) -> slice:
+        """The records of the last half of the run, which every test of how it ended looks at."""
+        return slice(int(np.searchsorted(self.times, self.times[-1] / 2)), None)
+
+    @property
+    def floor(self) -> float | None:
+        """Root mean square of `floors`; None unless both floors and errors are known."""
+        return None if self.floors is None or self.errors is None else float(np.sqrt((self.floors**2).mean()))
+
+    @cached_property
+    def squares(self) -> Array | None:
+        """Mean square error of all players, `[T]`."""
+        return None if self.errors is None else np.array([(errors**2).mean() for errors in self.errors])
+
+    @cached_property
+    def loss_and_delay(self) -> tuple[float, float] | None:
+        """Share of messages that never come, and how many moves the others come late, by a line through the counts."""
+        if self.heard is None or self.sent is None or self.moves is None:
+            return None
+        half, per_mover = self.half, self.sent.sum(axis=0)
+        came = np.array([heard.sum() for heard in self.heard[half]])
+        sent = np.array([per_mover @ moves for moves in self.moves[half]])  # would have come without delay and loss
+        if len(self.times) < 4 or sent[-1] <= 0 or np.ptp(sent) <= 0:
+            return None
+        slope = float(np.polyfit(sent, came, 1)[0])
+        lost = min(max(1 - slope, 0.0), 1.0)
+        missing = (sent - came / max(slope, 0.05)).mean()
+        per_move = float(sent[-1] / max(self.moves[-1].mean(), 1e-300))
+        late = max(float(missing) / max(per_move, 1e-300), 0.0) if slope > 0.05 else 0.0
+        return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
+
+
+def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
+    """The evidence of a trace. Records are thinned evenly to a bounded size, players of huge games left out."""
+    floors, slowest = prediction.floors, prediction.asymptotic_rate
+    if isinstance(game, FleetGame):
+        together = [record.without_players() for record in trace]
+        pooled = [np.array([r.error_rms], np.float64) for r in together]  # NaN for None
+        floors = None if prediction.noise_floor_rms is None else np.array([prediction.noise_floor_rms])
+        return Evidence(game, np.array([r.time for r in together]), pooled, floors, exact=True, slowest=slowest)
+    by_player = len(game.players) <= _MOST_PLAYERS
+    first = _arrays(trace[0]).mean if by_player else None
+    values = len(trace) * len(game.players) * (1 if first is None else max(first.shape[1], 1))
+    stride = max(1, math.ceil(values / _MOST_VALUES))
+    kept = LazySequence(len(trace), trace.__getitem__)[(len(trace) - 1) % stride :: stride]  # ends with the last record
+    together = [record.without_players() for record in kept]
+
+    def series(read: Callable[[Record], Any]) -> Sequence[Array]:
+        return LazySequence(len(kept), lambda k: np.asarray(read(kept[k]), np.float64))
+
+    means = series(lambda r: _arrays(r).mean) if by_player and _have_means(kept) else None
+    declared, closed_form, ideal = _declared_theory(game, prediction, means)
+    errors = series(lambda r: r.errors) if all(r.error_rms is not None for r in together) else None
+    if errors is None and closed_form is not None and means is not None:
+        errors = LazySequence(len(means), lambda k: np.sqrt(((means[k] - closed_form.equilibrium) ** 2).mean(axis=-1)))
+    regrets = series(lambda r: r.regrets) if all(r.nash_gap is not None for r in together) else None
+    if regrets is None and closed_form is not None and means is not None:
+        regrets = LazySequence(len(means), lambda k: closed_form.regrets(means[k]))
+    heard = series(_messages_heard) if by_player else None
+    if heard is not None and together[-1].messages and not heard[-1].any():
+        heard = None  # an engine that does not count messages
+    return Evidence(
+        game=game,
+        times=np.array([r.time for r in together]),
+        errors=errors,
+        floors=ideal.floors if floors is None and ideal is not None else floors,
+        exact=floors is not None or (ideal is not None and ideal.schedule == prediction.schedule),
+        slowest=ideal.asymptotic_rate if slowest is None and ideal is not None else slowest,
+        moves=series(lambda r: _arrays(r).moves) if by_player else None,
+        heard=heard,
+        sent=messages_per_move(game) if by_player else None,
+        staleness=series(lambda r: _arrays(r).staleness) if by_player else None,
+        means=means,
+        closed_form=closed_form,
+        ideal=ideal,
+        lost=unreached_by_real_data(game),
+        regrets=regrets,
+        counts=LazySequence(len(kept), lambda k: _arrays(kept[k])) if by_player else None,
+        declared=declared,
+    )
+
+
+def _arrays(record: Record) -> PlayerArrays:
+    return PlayerArrays.of(record.players, record.present)
+
+
+def _have_means(records: Sequence[Record]) -> bool:
+    """Whether the mean parameters of all players are known in all records, and of one size."""
+    means = (_arrays(record).mean for record in records)
+    first = next(means)
+    return first is not None and all(mean is not None and mean.shape == first.shape for mean in means)
+
+
+def _messages_heard(record: Record) -> Any:
+    players = _arrays(record)
+    return players.rejected + players.received.get("accepted", 0) + players.received.get("outdated", 0)
+
+
+def messages_per_move(game: Game) -> csr_array:
+    """Messages to each player, by row, that policies send for each move of each player, `[N, N]`."""
+    graph, names = game.graph, game.players
+    position = {p: k for k, p in enumerate(names)}
+    senders = {p: [j for j in graph.pred[p] if j != p and graph.edges[j, p]["alpha"] > 0] for p in names}
+    audience = Counter(j for neighbours in senders.values() for j in neighbours)
+    entries = []
+    for i, player in enumerate(names):
+        for j in senders[player]:
+            gossip = game.specs[j].gossip
+            if gossip.pushes:
+                share = 1.0 if gossip.fan_out is None else min(1.0, gossip.fan_out / audience[j])
+                entries.append((share / (gossip.every or np.inf), i, position[j]))
+        gossip, degree = game.specs[player].gossip, len(senders[player])
+        if gossip.pulls:
+            asked = degree if gossip.fan_out is None else min(degree, gossip.fan_out)
+            entries.append((asked / (gossip.every or np.inf), i, i))
+    messages, listeners, movers = np.reshape(entries, (-1, 3)).T
+    return csr_array((messages, (listeners.astype(np.int64), movers.astype(np.int64))), shape=(len(names), len(names)))
+
+
+def _declared_theory(
+    game: Game, prediction: Prediction, means: Sequence[Array] | None
+) -> tuple[Game | None, ClosedForm | None, Prediction | None]:
+    """`declared`, `closed_form` and `ideal` of `Evidence`: a black box that names a family counts as its model."""
+    if any(spec.family is None for spec in game.specs.values()):
+        return None, None, None
+    try:
+        specs = {p: spec if spec.model is None else replace(spec, model=None) for p, spec in game.specs.items()}
+        declared = Game(game.graph, specs, anchored=game.anchored)
+        closed_form = ClosedForm.of(declared)
+    except (NoClosedFormError, BoundaryError, GameError):
+        return None, None, None
+    if means is not None and means[0].shape != closed_form.equilibrium.shape:
+        return None, None, None
+    lossless = Schedule(prediction.schedule.clock)
+    if prediction.schedule == lossless and prediction.floors is not None:
+        return declared, closed_form, prediction
+    return declared, closed_form, predict(declared, lossless, closed_form=closed_form)
+
+
+def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
+    """Players that no real data reaches."""
+    if game.anchored:
+        return ()
+    try:
+        validate(game.graph)
+    except UnanchoredError as error:
+        return error.players
+    return unreached_players(game)

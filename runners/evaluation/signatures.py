@@ -1,0 +1,300 @@
+"""Signatures: known ways in which a run fails, each with a test and a remedy."""
+
+from collections.abc import Hashable, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games.theory.schedule import Schedule, mode_rates
+from ...topology import listening_matrix, self_weights
+from ...topology.graph import names_of
+from .comparison import FALSE_ALARMS, Array, SenderScores, critical, measured_slope
+from .evidence import Evidence
+from .monitor import average
+
+UNSTABLE = "oscillation or divergence"
+POOR_DATA = "poor synthetic data"
+LAGGING = "lagging player"
+BOTTLENECK = "communication bottleneck"
+MISLEADING = "misleading sender"
+
+SIGNATURES = (UNSTABLE, POOR_DATA, LAGGING, BOTTLENECK, MISLEADING)
+"""The names of signatures."""
+
+
+@dataclass(frozen=True)
+class Signature:
+    """A way of failing that a run shows.
+
+    Arguments:
+        name: one of `SIGNATURES`.
+        sentence: what was seen, with numbers.
+        remedy: what to do.
+        players: those concerned; empty for all.
+    """
+
+    name: str
+    sentence: str
+    remedy: str
+    players: tuple[Hashable, ...] = ()
+
+
+_LEAST_BLOCKS, _BLOCKS = 6, 16
+"""Fewest and most blocks into which a series is cut."""
+
+
+def find_signatures(
+    run: Evidence, *, movement: str | None, settled: bool, significance: float, tolerance: float
+) -> tuple[Signature, ...]:
+    """The signatures that a run shows, in the order of `SIGNATURES`.
+
+    Arguments:
+        movement: what is known of oscillation or divergence, in words.
+        settled: whether the run converged.
+        significance: probability with which one test may raise a false alarm.
+        tolerance: by how much errors may exceed their floors.
+    """
+    if movement is not None:
+        remedy = "take a smaller step (model.step.size below 1), or a larger alpha.self_weight"
+        return (Signature(UNSTABLE, movement, remedy),)
+    if run.lost:
+        return ()
+    poor, blame = _poor_data(run, significance)
+    slow = None if settled else _bottleneck(run)
+    lagging = None if slow else _lagging(run, blame, significance, tolerance)
+    return tuple(s for s in (poor, lagging, slow) if s is not None)
+
+
+_MOST = 1000
+"""Players of games in which senders and laggards are looked for: it takes dense matrices."""
+
+_MOVING = 2.0
+"""A sender's bias must be so many times what the models move in a unit of time and of delay: else it is a transient."""
+
+_FAR = 2.0
+"""How many times its noise floor a listener must be driven off by a sender: its error is then more than doubled."""
+
+
+def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Array | None]:
+    """Finds a sender whose rows are biased; also returns the error that it causes in each player, `[N]`.
+
+    b_i = mean of μ_i − m_i, plus what μ_i moved per move, is 0 but for noise if each player answers best and sends what
+    its model says. A sender j with rows off by δ makes b = W_·j δ, a player that does not learn what it is told
+    b = e_j δ. The candidate that explains most is tested by the means of blocks of the last half, with a limit that
+    allows for all candidates. It counts as poor if a listener is driven further off than twice its floor, (I − W)⁻¹ b,
+    and if b is not what delay makes of models that still move.
+    """
+    means, half, names = run.means, run.half, run.game.players
+    if means is None or run.floors is None or len(names) > _MOST or (biases := _biases(run)) is None:
+        return None, None
+    bias, moving = biases
+    w = listening_matrix(run.game.graph)
+    speaks = moving & w.any(axis=0)
+    candidates = np.concatenate([w.T[speaks], np.eye(len(w))[speaks]])
+    senders = np.tile(np.flatnonzero(speaks), 2)
+    blocks, n, d = bias.shape
+    error = np.sqrt((bias.var(axis=0, ddof=1) / blocks).mean(axis=1))  # `[N]`, of a mean over blocks, in each statistic
+    weights = candidates * moving / np.maximum(error, 1e-12) ** 2
+    scale = (weights * candidates).sum(axis=1)
+    usable = scale > 0
+    if not usable.any():
+        return None, None
+    weights, candidates, senders = weights[usable] / scale[usable, None], candidates[usable], senders[usable]
+    estimates = np.einsum("ci,bid->cbd", weights, bias)  # δ of each candidate and block
+    delta = estimates.mean(axis=1)
+    spread = np.sqrt(estimates.var(axis=1, ddof=1).mean(axis=-1) / blocks)  # pooled over statistics
+    gain = (delta**2).sum(axis=-1) * scale[usable]
+    black_box = np.array([run.game.specs[names[s]].model is not None for s in senders])
+    best = int(np.argmax(gain * np.where(black_box, 1.01, 1.0)))  # a tie goes to a black box
+    score = float(np.abs(delta[best]).max() / max(spread[best], 1e-300))
+    limit = critical(significance / (2 * len(senders) * d), blocks - 1)
+    sender, off = int(senders[best]), float(np.sqrt((delta[best] ** 2).mean()))
+    pushed = np.linalg.solve(np.eye(n) - w, candidates[best][:, None] * delta[best])
+    blame = np.sqrt((pushed**2).mean(axis=1))
+    span = float(run.times[-1] - run.times[half][0])
+    velocity = np.sqrt((((means[-1] - means[half][0]) / max(span, 1e-300)) ** 2).mean(axis=1)).max()
+    lost, late = run.loss_and_delay or (0.0, 0.0)
+    transient = off <= _MOVING * float(velocity) * (1 + late + lost / max(1 - lost, 0.05))
+    listeners = np.flatnonzero(w[:, sender] > 0)
+    ratio = blame / np.maximum(run.floors, 1e-300)
+    worst = int(listeners[np.argmax(ratio[listeners])])
+    if score <= limit or transient or ratio[worst] <= _FAR:
+        return None, None
+    name = names[sender]
+    signature = Signature(
+        POOR_DATA,
+        f"player {name} does not generate what it was taught. Its statistics are off by {off:.3g} ({score:.0f} "
+        f"standard errors). That pushes player {names[worst]} {blame[worst]:.3g} away from the equilibrium, "
+        f"{ratio[worst]:.1f} times its noise floor",
+        f"look at what player {name} generates. If its model has lost classes or is not trained enough, give it "
+        "more steps a move, or less weight",
+        (name,),
+    )
+    return signature, blame
+
+
+_MESSAGES = 3.0
+"""Messages of each neighbour that a block must see, lest blocks share the noise of one that is held for long."""
+
+
+def _biases(run: Evidence) -> tuple[Array, NDArray[np.bool_]] | None:
+    """Mean of μ − m in each block of the last half, plus what μ moved per step, and which players moved in all.
+
+    `[blocks, N, d]` and `[N]`; None where there are too few records, or steps decrease.
+    """
+    if run.closed_form is None or run.means is None or run.moves is None:
+        return None
+    means, moves = run.means[run.half], run.moves[run.half]
+    median_moves = float(np.median(moves[-1] - moves[0]))
+    lost, _ = run.loss_and_delay or (0.0, 0.0)
+    blocks = min(_BLOCKS, (len(means) - 1) // 3, int(median_moves * (1 - lost) / _MESSAGES))
+    steps = [run.game.specs[p].step for p in run.game.players]
+    if blocks < _LEAST_BLOCKS or any(s.horizon is not None for s in steps):
+        return None
+    if not all(np.isfinite(mu).all() for mu in means):
+        return None
+    respond = run.closed_form.best_response
+    size = np.array([s.size for s in steps])
+    ends = np.linspace(0, len(means) - 1, blocks + 1).astype(int)
+    block_moves: Array = np.diff([moves[k] for k in ends], axis=0)
+    moved = np.diff([means[k] for k in ends], axis=0) / np.maximum(block_moves * size, 1e-300)[..., None]
+    rest = np.array([average(mu - respond(mu) for mu in means[a:b]) for a, b in pairwise(ends)])
+    moving: NDArray[np.bool_] = block_moves > 0
+    return rest + np.where(moving[..., None], moved, 0.0), np.logical_and.reduce(moving)
+
+
+_AHEAD = 2.0
+"""How many times the median error, noise left out, a lagging player's must be; its listeners lag a little too."""
+
+
+def _lagging(run: Evidence, blame: Array | None, significance: float, tolerance: float) -> Signature | None:
+    """Few players whose error is far above their floor, and far above the others', and what sets them apart.
+
+    At its floor a squared error is that many times a χ² of as many degrees as it is a mean of independent values. Over
+    the last quarter these are as many as correlation leaves, in each statistic (but one, since shares sum to 1).
+    """
+    from scipy.special import chdtri
+
+    if run.moves is None or run.errors is None or run.floors is None:
+        return None
+    if len(run.floors) > _MOST or not (run.floors > 0).all():
+        return None
+    half, names = run.half, run.game.players
+    late = run.errors[half][-max(1, len(run.errors[half]) // 2) :]
+    if len(late) < 4:
+        return None
+    level = average(errors**2 for errors in late)
+    ratio = np.sqrt(level) / run.floors
+    spacing = float(run.times[-1] - run.times[-2])
+    phi = 0.0 if run.slowest is None else float(np.exp(2 * min(run.slowest, 0.0) * spacing))
+    statistics = 1 if run.means is None else max(run.means[0].shape[1] - 1, 1)
+    count = max(len(late) * (1 - phi) / (1 + phi), 1.0) * statistics
+    allowed = (1 + tolerance) ** 2 * float(chdtri(count, significance / len(names))) / count
+    excess = np.sqrt(np.maximum(level - run.floors**2, 0.0))
+    behind = (ratio**2 > allowed) & (excess > _AHEAD * np.median(excess))
+    if blame is not None:
+        behind &= blame**2 < level / 4
+    if not behind.any() or 2 * behind.sum() > len(names):
+        return None
+    worst = int(np.argmax(np.where(behind, ratio, 0.0)))
+    explanation = _cause(run, worst)
+    if explanation is None:
+        return None
+    cause, remedy = explanation
+    factor = excess[worst] / max(float(np.median(excess)), 1e-300)
+    laggards = tuple(names[k] for k in np.flatnonzero(behind))
+    return Signature(
+        LAGGING,
+        f"{names_of(laggards)} {'lags' if len(laggards) == 1 else 'lag'} behind: player {names[worst]} is "
+        f"{ratio[worst]:.3g} times as far from the equilibrium as predicted, and {factor:.3g} times as far as most; "
+        f"{cause}",
+        remedy,
+        laggards,
+    )
+
+
+_BEHIND = 2.0
+"""How many times slower, or further from real data, than the others a cause must make a player."""
+
+
+def _cause(run: Evidence, player: int) -> tuple[str, str] | None:
+    """What sets a player apart from the others, and what to do; None where it is neither pace, α nor staleness."""
+    graph, name = run.game.graph, run.game.players[player]
+    if run.moves is not None:
+        moves, usual = float(run.moves[-1][player]), float(np.median(run.moves[-1]))
+        if moves * _BEHIND < usual:
+            return (
+                f"it made {moves:.0f} moves, the median is {usual:.0f}",
+                f"give player {name} a faster machine or less work a move, or play on until it has caught up",
+            )
+    own = self_weights(graph)
+    # Each hop ends at real data with probability α_ii, so that the mean number of hops solves h = 1 + W h.
+    hops = np.linalg.solve(np.eye(len(own)) - listening_matrix(graph), np.ones(len(own)))
+    if hops[player] > _BEHIND * np.median(hops):
+        return (
+            f"what it learns comes from far away: rows pass through {hops[player]:.3g} players on average, "
+            f"{np.median(hops):.3g} for most (its self-weight is {own[player]:.3g}, {np.median(own):.3g} for most)",
+            f"raise the self-weight of player {name} or of those it listens to, or let it listen to more players",
+        )
+    if run.staleness is not None:
+        ages = np.array(run.staleness[run.half])
+        age, usual = float(ages[:, player].mean()), float(np.median(ages))
+        if age > _BEHIND * max(usual, 1.0):
+            return (
+                f"the messages it learns from are {age:.3g} moves old, the median is {usual:.3g}",
+                f"look at the links into player {name}",
+            )
+    return None
+
+
+_SLOWER = 0.5
+"""Share of the loss-free speed below which play is called slow: half of what is said does not come across."""
+
+
+def _bottleneck(run: Evidence) -> Signature | None:
+    """Messages lost or late, and play slower than half the speed that it would have without.
+
+    The speed without is that of the same mode on a Poisson clock, 1 − |λ|, which no clock falls short of.
+    """
+    ideal = run.ideal
+    if ideal is None or ideal.rate is None or not ideal.rate < 0 or run.loss_and_delay is None:
+        return None
+    lost, late = run.loss_and_delay
+    clock = float(np.exp(ideal.rate)) - 1 if ideal.schedule.clock == "rounds" else ideal.rate
+    rho = max(1 + clock, 0.0)
+    delayed = mode_rates(rho, 1.0, Schedule("poisson", delay=late))  # none for delays of hundreds of moves
+    explained = (1 - lost) * (delayed[0] / (rho - 1) if delayed else 1 / late)
+    if explained > _SLOWER:
+        return None
+    slope = None
+    if run.means is not None and run.closed_form is not None and ideal.mode is not None:
+        amplitudes = [ideal.mode.amplitude(mu - run.closed_form.equilibrium) for mu in run.means]
+        slope = measured_slope(run.times.tolist(), amplitudes, ideal.mode, ideal.schedule)
+    if slope is not None and slope.value < _SLOWER * clock:
+        return None
+    shown = "too slowly to be measured" if slope is None else f"at {max(-slope.value, 0.0):.3g} per unit of time"
+    what = f"{100 * lost:.0f} % of messages never come" if lost > 0 else "no message is lost"
+    return Signature(
+        BOTTLENECK,
+        f"{what}, the others come {late:.3g} moves late. The logarithm of the distance falls {shown}; with good links "
+        f"it would at {-clock:.3g} (loss and delay explain a factor {explained:.2f})",
+        "use better links, or send more rows less often; more moves between messages do not help",
+    )
+
+
+def misleading_senders(senders: SenderScores, names: Sequence[Hashable]) -> Signature:
+    """The signature of the accused senders, whose messages are not rows of their models."""
+    groups = [[names[k] for k in group] for group in senders.accused]
+    certain = [group[0] for group in groups if len(group) == 1]
+    subjects = [names_of(certain)] if certain else []
+    subjects += [f"one of {names_of(group)}" for group in groups if len(group) > 1]
+    verb = "seems" if len(groups) == 1 else "seem"
+    return Signature(
+        MISLEADING,
+        f"{' and '.join(subjects)} {verb} to send false data (score {max(senders.scores):.3g}; "
+        f"honest players have about 1, and are accused in {100 * FALSE_ALARMS:.0f} of 100 runs)",
+        "compare messages with what the model generates, give their sender less weight, or the others a defence",
+        tuple(dict.fromkeys(name for group in groups for name in group)),
+    )

@@ -1,0 +1,182 @@
+"""The diagnosis of a whole run: chooses the records that it rests on, and adds the checks that need the monitor."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games import FleetGame, Game, Prediction, predict
+from ...games.game import learned_weights
+from ...games.phases import Phases
+from ...games.theory.equilibrium import ClosedForm, row_rms
+from ...games.theory.noise_bounds import variance_bound
+from ...games.theory.schedule import Schedule
+from ..engines.observation import LazySequence, PlayerArrays
+from .confirmation import APPROXIMATE, beyond_noise
+from .diagnosis import SIGNIFICANCE, Diagnosis, diagnose, judge_variety, with_objections
+from .examiner import Examiner
+from .monitor import Monitor, Record, average
+from .unused_edges import unused_edges
+
+
+def diagnose_run(
+    game: Game | FleetGame, monitor: Monitor, prediction: Prediction, examiner: Examiner | None, rows: int
+) -> Diagnosis:
+    """How a run ended; where the graph changed, how its last phase did.
+
+    Arguments:
+        monitor: of the run, which has ended.
+        prediction: `monitor.replayed()`.
+        examiner: gives the class shares by which black boxes are judged.
+        rows: that each player generated for a measurement.
+    """
+    if isinstance(game, FleetGame):
+        return diagnose(game, monitor.trace, prediction)
+    if (phases := monitor.phases) is not None:
+        final, since = phases.games[-1], phases.starts[-1]
+        diagnosis = _of_last_players(monitor, phases, prediction)
+    elif monitor.graphs is not None:
+        final = Game(monitor.graphs.graphs[len(monitor.periods) - 1], game.specs, anchored=game.anchored)
+        since = _stable_since(monitor, final)
+        diagnosis = _of_last_graph(final, monitor, prediction, since)
+    else:
+        final, since = game, 0.0
+        diagnosis = _of_one_graph(game, monitor, prediction, examiner, rows)
+    times = np.array([record.time for record in monitor.trace.together])
+    middle = min(int(np.searchsorted(times, (since + times[-1]) / 2)), len(times) - 1)
+    graphs, absent = ((game.graph,), ()) if monitor.graphs is None else (monitor.graphs.graphs, monitor.graphs.absent)
+    first, last = monitor.trace[middle], monitor.trace[-1]
+    unused = unused_edges(game, monitor.log, first, last, graphs, absent, final, significance=SIGNIFICANCE)
+    return with_objections(diagnosis, unused)
+
+
+def _of_one_graph(
+    game: Game, monitor: Monitor, prediction: Prediction, examiner: Examiner | None, rows: int
+) -> Diagnosis:
+    diagnosis = diagnose(game, monitor.trace, prediction, senders=monitor.senders(prediction.replay))
+    evidence = monitor.evidence
+    if evidence is not monitor.trace and diagnosis.outcome != "stalled":  # measurements are too few to show a stall
+        diagnosis = replace(diagnose(game, evidence, monitor.prediction, measured=True), by_class_shares=True)
+        if diagnosis.outcome == "converged" and examiner is not None:
+            diagnosis = with_objections(diagnosis, _class_shares(game, evidence, examiner, rows))
+    diversities = (
+        [v.diversity for v in measurement.varieties if v is not None] for measurement in monitor.measurements
+    )
+    return judge_variety(diagnosis, game, [float(np.mean(values)) for values in diversities if values])
+
+
+_CLASSIFIED = 1 / 3
+"""Takes the place of `APPROXIMATE` where an evaluation classifier assigns the classes: its errors shift the shares."""
+
+
+def _class_shares(game: Game, evidence: Sequence[Record], examiner: Examiner, rows: int) -> tuple[str, ...]:
+    """Objects if class shares are further from those of the equilibrium than messages and measurements explain."""
+    predicted, private = examiner.predicted, examiner.private
+    if predicted is None or private is None:
+        return ()
+    late = [record for record in evidence if record.time >= evidence[-1].time / 2]
+    errors = np.sqrt(average(record.errors**2 for record in late if record.errors is not None))
+    variances = predicted * (1 - predicted)
+    own, listening = learned_weights(game)
+    noise = variances / np.array([game.specs[player].samples for player in game.players])[:, None]
+    bound = (variance_bound(listening, noise) if own.any() else noise) + variances / max(rows, 1)
+    slack = (APPROXIMATE if examiner.references is None else _CLASSIFIED) * row_rms(private - predicted)
+    return beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)), slack, what="error of the class shares")
+
+
+def _of_last_players(monitor: Monitor, phases: Phases, prediction: Prediction) -> Diagnosis:
+    """The diagnosis of the records since the last player joined or left."""
+    trace, begun = final_phase(monitor.trace, phases)
+    if prediction.replay is None or prediction.floors is None:
+        prediction = phases.prediction(len(phases) - 1)
+    else:  # cut it down to the same records and players
+        here = phases.present[-1]
+        late = np.flatnonzero([record.time >= phases.starts[-1] for record in monitor.trace.together])
+        prediction = replace(prediction, floors=prediction.floors[here], replay=prediction.replay.part(late, here))
+    return diagnose(phases.games[-1], trace, prediction, before=begun)
+
+
+def _stable_since(monitor: Monitor, final: Game) -> float:
+    """The time since which the equilibrium has been that of the last graph, up to half of the noise floor."""
+    periods = monitor.periods
+    since, last = periods[-1]
+    if not isinstance(last, ClosedForm):
+        return since
+    floor = predict(final, Schedule(monitor.prediction.schedule.clock), closed_form=last).noise_floor_rms or 0.0
+    for start, earlier in reversed(periods[:-1]):
+        if not isinstance(earlier, ClosedForm) or row_rms(last.errors(earlier.equilibrium)) > floor / 2:
+            break
+        since = start
+    return since
+
+
+def _of_last_graph(final: Game, monitor: Monitor, prediction: Prediction, since: float) -> Diagnosis:
+    """The diagnosis of a run on changing graphs. Only the records from `since` on can show convergence.
+
+    The floor of the whole run includes the lag behind a moving equilibrium. It serves to compare theory and
+    measurement, but a run that lags as predicted has not converged.
+    """
+    whole = diagnose(final, monitor.trace, prediction)
+    if whole.outcome not in ("converged", "budget reached") or prediction.noise_floor_rms == 0:
+        return whole
+    times = np.array([record.time for record in monitor.trace.together])
+    trace, begun = _records_since(monitor.trace, since, np.ones(len(final.players), bool))
+    floors = None
+    if trace and prediction.replay is not None:
+        floors = np.sqrt(prediction.replay.variances[times >= (begun + times[-1]) / 2].mean(axis=0))
+    static = Prediction(prediction.schedule, prediction.spectral_radius, floors=floors)
+    phase = diagnose(final, trace, static, before=begun) if trace else None
+    compared = tuple(comparison.sentence for comparison in whole.comparisons)
+    # A reason that the phase shares with the whole run, such as that only samples are known, is not one of length.
+    if phase is not None and (phase.stationary or not since or whole.reasons[0] == phase.reasons[0]):
+        reasons = (*phase.reasons, *compared)
+        return replace(
+            whole, outcome=phase.outcome, reasons=reasons, stationary=phase.stationary, objections=phase.objections
+        )
+    short = (
+        f"the equilibrium last changed with the graph at time {since:.4g} of {times[-1]:.4g}, and the last phase is "
+        "too short to show that the players have settled"
+    )
+    return with_objections(replace(whole, reasons=compared, stationary=False, objections=()), (short,))
+
+
+def final_phase(trace: Sequence[Record], phases: Phases) -> tuple[Sequence[Record], float]:
+    """The records of the last phase as those of a run of `phases.games[-1]`, and the time of the first of them."""
+    return _records_since(trace, phases.starts[-1], phases.present[-1])
+
+
+def _records_since(trace: Sequence[Record], since: float, here: NDArray[np.bool_]) -> tuple[Sequence[Record], float]:
+    """The records from a time on as those of a run of the players `here`, and the time of the first of them.
+
+    Time, moves and messages are counted from that record.
+    """
+    late = [k for k, record in enumerate(trace) if record.time >= since]
+    if not late:
+        return [], 0.0
+    first = trace[late[0]]
+    start = PlayerArrays.of(first.players, here)
+
+    def make(k: int) -> Record:
+        record = trace[late[k]]
+        now = PlayerArrays.of(record.players, here)
+        return replace(
+            record,
+            time=record.time - first.time,
+            seconds=record.seconds - first.seconds,
+            messages=record.messages - first.messages,
+            bytes=record.bytes - first.bytes,
+            undelivered=record.undelivered - first.undelivered,
+            players=PlayerArrays(
+                (now.moves - start.moves)[here],
+                None if now.mean is None else now.mean[here],
+                {name: (counts - start.received.get(name, 0))[here] for name, counts in now.received.items()},
+                now.staleness[here],
+                (now.rejected - start.rejected)[here],
+            ),
+            regrets=None if record.regrets is None else record.regrets[here],
+            errors=None if record.errors is None else record.errors[here],
+            present=None,
+        )
+
+    return LazySequence(len(late), make), first.time

@@ -1,8 +1,9 @@
 """Functions and arguments of released versions that have no successor of their shape."""
 
-from collections.abc import Callable, Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import chain, repeat
 from pathlib import Path
 from typing import Any, Literal, final
 
@@ -292,8 +293,23 @@ def random_table_game(
     return Game(attach_alpha(graph, self_weight), specs)
 
 
-def observation(
-    make: Callable[..., None], *arguments: Any, held_out: Mapping[Hashable, float | None], **options: Any
-) -> None:
-    """Give `figures={player: {"held_out": value}}`."""
-    make(*arguments, figures={player: {"held_out": value} for player, value in held_out.items()}, **options)
+def player_figures(held_out: Any, figures: Mapping[str, Any] | None) -> Mapping[str, Any]:
+    """The metrics of one player, given its held-out log-density in their place."""
+    return held_out if isinstance(held_out, Mapping) else {**(figures or {}), "held_out": held_out}
+
+
+def observed_figures(
+    held_out: Mapping[Hashable, Any], figures: Mapping[Hashable, Any] | None
+) -> Mapping[Hashable, Any]:
+    """The same for an observation, which has them by player."""
+    return {player: player_figures(value, (figures or {}).get(player)) for player, value in held_out.items()}
+
+
+def measured_figures(held_out: Sequence[Any], figures: Sequence[Any] | None) -> tuple[Any, ...]:
+    """The same for a measurement, which has them in the order of the players."""
+    return tuple(map(player_figures, held_out, chain(figures or (), repeat(None))))
+
+
+def renamed_field(value: Any, _: Any) -> Any:
+    """The value of a field that has only changed its name."""
+    return value

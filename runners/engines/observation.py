@@ -13,10 +13,10 @@ from ...agents.measures import PlayerView as PlayerView
 from ...agents.measures import RegretEstimate, Scores
 from ...games import Batch
 from ...games.space import is_text
-from ...topology.old_names import takes_old
+from ...topology.old_fields import old_field
 
 
-@takes_old("runners.released.observation", "held_out")
+@old_field("held_out", "figures", "runners.released.observed_figures")
 @dataclass(frozen=True, eq=False)
 class Observation:
     """All players at one moment.

@@ -16,6 +16,7 @@ from ...games import Batch, FleetGame, Game, Prediction
 from ...games.phases import Change, Phases
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
+from ...topology.old_fields import old_field
 from ...topology.old_names import old_member, takes_old
 from ..engines.observation import LazySequence, Observation, total_moves
 from ..storage.paths import finite
@@ -37,6 +38,7 @@ CAN_GENERATE = 0.005
 """Share from which on a class counts as one that a player can generate."""
 
 
+@old_field("held_out", "figures", "runners.released.player_figures")
 @dataclass(frozen=True, eq=False)
 class PlayerOutcome:
     """One player at the end of a run; None where a figure does not apply.

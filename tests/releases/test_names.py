@@ -2,6 +2,7 @@
 
 import asyncio
 import copy
+import dataclasses
 import importlib
 import json
 import warnings
@@ -361,3 +362,24 @@ def test_names_that_moved_out_of_a_module_stay_importable_from_it():
     with pytest.warns(DeprecationWarning, match="it is now nashgossip.runners.experiments.data_view.view_data"):
         assert data.view_data is data_view.view_data
     assert not hasattr(data, "no_such_name")
+
+
+def test_held_out_is_a_field_of_players_observations_and_measurements():
+    outcome = play(measure=5)
+    player, measurement = outcome.players[0], outcome.measurements[-1]
+    changed = dataclasses.replace(player, held_out=-2.0)
+    assert (changed.figures["held_out"], dataclasses.asdict(changed)["held_out"]) == (-2.0, -2.0)
+    assert dataclasses.replace(changed, moves=1).held_out == -2.0
+    assert dataclasses.replace(changed, figures={"held_out": -3.0}).held_out == -3.0
+    assert runners.PlayerOutcome(**dataclasses.asdict(changed)).held_out == -2.0
+    assert runners.PlayerOutcome("a", 1, None, None, None, -4.0, None, None, [], {}, 0.0).figures == {"held_out": -4.0}
+
+    for figures in ({"a": -1.0}, {"a": {"held_out": -1.0}}):
+        observed = runners.Observation(1.0, 0.1, 2, 3, [], 0, True, {}, figures, {})
+        assert (observed.held_out, observed.figures) == ({"a": -1.0}, {"a": {"held_out": -1.0}})
+    assert dataclasses.replace(observed, held_out={"a": -5.0}).held_out == {"a": -5.0}
+    assert dataclasses.asdict(observed)["held_out"] == {"a": -1.0}
+
+    values = (-1.0, -2.0, None, -4.0)
+    assert dataclasses.asdict(dataclasses.replace(measurement, held_out=values))["held_out"] == values
+    assert dataclasses.asdict(dataclasses.replace(measurement, surprises=values))["surprises"] == values

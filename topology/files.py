@@ -2,6 +2,7 @@
 
 import gzip
 import io
+import logging
 import os
 import zlib
 from collections import Counter
@@ -15,6 +16,7 @@ from xml.parsers import expat
 
 import networkx as nx
 
+from .characters import NOT_IN_XML, escaped
 from .encodings import encoding_of
 from .formats.assembly import FileGraph, assembled, shown_names
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
@@ -102,12 +104,13 @@ def write_graph(G: AnyGraph, path: str | os.PathLike[str] | BinaryIO) -> None:
     """Write G as GraphML, `alpha` to the last bit, the whole file or none of it.
 
     Arguments:
-        G: the graph. Attributes whose values are text, numbers or truth values are written, others left out.
+        G: the graph. Attributes whose values are text, numbers or truth values are written, others left out. In text
+            values, characters that XML cannot hold become escapes, and a warning is logged.
         path: a name ending in `.graphml` or `.graphml.gz`, or a binary file open for writing, which gets GraphML.
 
     Raises:
         GraphFileError: another suffix, a folder that is not there, two players with the same name as text, or
-            text that XML cannot hold.
+            a name that XML cannot hold.
 
     >>> import tempfile
     >>> from nashgossip.topology import attach_alpha
@@ -144,6 +147,11 @@ _IDS = "players"
 
 
 def _graphml(name: str, G: AnyGraph) -> bytes:
+    if illegal := [repr(str(player)) for player in G if NOT_IN_XML.search(str(player))]:
+        raise GraphFileError(
+            f"cannot write {name}, expected names that XML can hold: control characters are in "
+            f"{', '.join(illegal[:5])}; rename them"
+        )
     H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
     H.graph.update(_scalars(G.graph))
     if shown_names(dict(G.nodes(data=True))) != {player: str(player) for player in G}:
@@ -158,14 +166,17 @@ def _graphml(name: str, G: AnyGraph) -> bytes:
         raise GraphFileError(
             f"cannot write {name}, expected names and attributes that XML can hold: {reason}; rename them"
         ) from reason
-    return buffer.getvalue()
+    return buffer.getvalue().replace(b"\r", b"&#13;")  # parsers turn a literal one into a line feed
 
 
 def _scalars(attributes: Mapping[Any, Any]) -> dict[str, Any]:
     """What GraphML can hold, numbers as Python's own, so that they are written to the last bit."""
     plain: dict[str, Any] = {}
     for key, value in attributes.items():
-        if isinstance(value, bool | str):
+        if isinstance(value, str) and NOT_IN_XML.search(value):
+            logging.getLogger(__name__).warning("GraphML holds the control characters of %r as escapes", value[:40])
+            plain[str(key)] = escaped(value, NOT_IN_XML)
+        elif isinstance(value, bool | str):
             plain[str(key)] = value
         elif isinstance(value, Integral) and key != "alpha":
             plain[str(key)] = int(value)

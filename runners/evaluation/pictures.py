@@ -2,7 +2,9 @@
 
 import functools
 import io
+import logging
 import math
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, ParamSpec
@@ -12,11 +14,12 @@ from matplotlib.axes import Axes
 from matplotlib.axis import Axis
 from matplotlib.figure import Figure
 from matplotlib.text import Text
-from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
+from matplotlib.ticker import Formatter, FuncFormatter, LogLocator, NullFormatter
 from numpy.typing import NDArray
 
 from ...games import Prediction
 from ...games.phases import Change
+from ...topology.characters import NOT_PRINTED, escaped
 from .monitor import Record
 
 COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#8C6D31", "#7F7F7F", "#332288", "#882255")
@@ -34,6 +37,8 @@ _ACROSS = 3
 _LONGEST = 200
 """Letters of a text in a figure: matplotlib takes minutes for one that fills a file."""
 
+_NO_GLYPH = re.compile(rf"{NOT_PRINTED.pattern}|[\t\r]")
+
 Arguments = ParamSpec("Arguments")
 
 
@@ -41,7 +46,8 @@ class Picture(Figure):
     """A figure that a notebook shows by itself, without `%matplotlib inline`."""
 
     def encoded(self, kind: str = "png", dpi: int = 150) -> bytes:
-        """The bytes of the figure as a `png` or `svg` file."""
+        """The bytes of the figure as a `png` or `svg` file. Control characters in its text become escapes."""
+        _escape_controls(self)
         buffer = io.BytesIO()
         self.savefig(buffer, format=kind, dpi=dpi)
         return buffer.getvalue()
@@ -87,9 +93,31 @@ def plain_texts(draw: Callable[Arguments, Picture | None]) -> Callable[Arguments
         for text in [] if figure is None else figure.findobj(Text):
             if written := text.get_text():
                 text.set(parse_math=False, text=written[:_LONGEST])
+        if figure is not None:
+            _escape_controls(figure)
         return figure
 
     return drawn
+
+
+def _escape_controls(figure: Figure) -> None:
+    """Replaces control characters by escapes, with a warning: fonts have no glyphs for them, and SVG forbids them."""
+    found = []
+    for axis in figure.findobj(Axis):  # an axis writes its tick labels anew whenever it is drawn
+        formatter = axis.get_major_formatter()
+        if labels := list(filter(_NO_GLYPH.search, formatter.format_ticks(list(axis.get_majorticklocs())))):
+            found += labels
+            axis.set_major_formatter(FuncFormatter(functools.partial(_escaped_label, formatter)))
+    for text in figure.findobj(Text):
+        if _NO_GLYPH.search(text.get_text()):
+            found.append(text.get_text())
+            text.set_text(escaped(text.get_text(), _NO_GLYPH))
+    if found:
+        logging.getLogger(__name__).warning("a figure shows control characters as escapes, as in %r", found[0][:40])
+
+
+def _escaped_label(formatter: Formatter, value: float, position: int | None) -> str:
+    return escaped(formatter(value, position), _NO_GLYPH)
 
 
 def round_ticks(axis: Axis) -> None:

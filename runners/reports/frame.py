@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from importlib import resources
 from typing import Any
 
@@ -14,12 +15,15 @@ import yaml
 from markupsafe import Markup, escape
 from matplotlib import rc_context
 
+from ...topology.characters import NOT_PRINTED, escaped
 from ..evaluation.pictures import Picture
 from ..runs.run import RunDirectoryError
 from ..storage.paths import RunPath, run_path, without_credentials, write_whole
 
 MOST_ROWS, MOST_FAILURES = 1_000, 50
 """Rows of a table on a page, and of a table of failures."""
+
+_ESCAPES_NOTE = "Some text contains control characters. This page shows them as escapes, such as \\x01."
 
 
 @dataclass(frozen=True)
@@ -75,15 +79,18 @@ def render_page(
     environment = jinja2.Environment(
         loader=jinja2.FunctionLoader(_source), autoescape=True, undefined=jinja2.StrictUndefined, trim_blocks=True
     )
-    page: str = environment.get_template(template).render(
+    render = partial(
+        environment.get_template(template).render,
         policy=Markup("; ".join(policy)),
         style=Markup(_source("report_page.css")),
         scripts=[Markup(source) for source in sources],
         data=None if data is None else Markup(_json(data)),
         settings=yaml.safe_dump(settings, sort_keys=False, allow_unicode=True),
         live=live,
-        **fields,
     )
+    page = render(**fields)
+    if NOT_PRINTED.search(page):
+        page = escaped(render(**{**fields, "notes": [*fields["notes"], _ESCAPES_NOTE]}))
     return without_credentials(page)  # type: ignore[no-any-return]
 
 

@@ -21,6 +21,7 @@ from numpy.typing import NDArray
 from rich.filesize import decimal
 
 from ...games.game import titles_of
+from ...topology.characters import escaped
 from ..evaluation.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS
 from ..runs.records import evenly_spaced
@@ -329,12 +330,12 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> d
         "curves": {name: values for name, values in curves.items() if any(v is not None for v in values)},
         "predicted": {"floor": predicted.get("noise_floor_rms"), "rate": predicted.get("rate")},
         "bands": _bands(view, view.times[at], columns),
-        "names": [titles.get(name, name) for name in (drawing or view).names],
+        "names": [escaped(titles.get(name, name)) for name in (drawing or view).names],
         "measures": measures,
         "graph": None if drawing is None else drawing.data(),
         "sheets": [_sheet_data(sheet, titles) for sheet in read_sheets(view.folder)],
         "story": [_sheet_data(sheet, titles) for sheet in read_story(view.folder)],
-        "classes": (view.summary or {}).get("class_names") or [],
+        "classes": [escaped(str(name)) for name in (view.summary or {}).get("class_names") or []],
     }
 
 
@@ -352,7 +353,7 @@ def _bands(view: Run, times: NDArray[np.float64], columns: NDArray[np.int64]) ->
 
 
 def _sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:
-    players = [titles.get(name, name) for name in sheet.players]
+    players = [escaped(titles.get(name, name)) for name in sheet.players]
     return {"time": sheet.time, "players": players, "url": png_url(sheet.png)}
 
 

@@ -188,7 +188,7 @@ def whole_file(path: Path) -> Iterator[IO[bytes]]:
 
     The data goes to a file of another name, which is synchronised to disk with its folder and then renamed.
     """
-    draft = path.with_name(f".{path.name}.{secrets.token_hex(4)}{DRAFT}")
+    draft = path.with_name(_draft_name(path))
     try:
         with draft.open("xb") as file:
             yield file
@@ -199,6 +199,35 @@ def whole_file(path: Path) -> Iterator[IO[bytes]]:
         draft.unlink(missing_ok=True)
         raise
     synchronise(path.parent)
+
+
+@contextmanager
+def whole_folder(path: Path) -> Iterator[Path]:
+    """Yields a hidden folder that becomes `path` when the block ends without an error, and is removed otherwise.
+
+    If `path` is an empty folder already, it stays (it may be a mount point or a working directory), and the finished
+    entries are moved into it one by one.
+    """
+    exists = path.is_dir()
+    draft = (path if exists else path.parent) / _draft_name(path)
+    draft.mkdir()
+    try:
+        yield draft
+        if exists:
+            with os.scandir(draft) as entries:
+                for entry in entries:
+                    os.rename(entry, path / entry.name)
+            set_aside(draft, path)  # a listing may skip entries while its folder changes
+        else:
+            draft.rename(path)
+    except BaseException:
+        remove_folder(draft)
+        raise
+
+
+def _draft_name(path: Path) -> str:
+    """A hidden, unique name that stays within the length that file systems allow."""
+    return f".{path.name[:56]}.{secrets.token_hex(4)}{DRAFT}"
 
 
 def synchronise(folder: Path) -> None:

@@ -21,7 +21,8 @@ from ..reports.figures import (
 from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, svg_markup, write_page
 from ..reports.numbers import MISSING
 from ..runs.run import Run, read_run
-from ..storage.paths import RunPath, run_path, write_whole
+from ..storage.export import write_latex, write_table
+from ..storage.paths import RunPath, run_path
 from .figures import caption_of, draw_figure
 from .measures import axis_title, column_title
 from .results import FAILED, MAIN_COLUMNS, Study, figure_columns, mean_words, read_study
@@ -169,6 +170,8 @@ _Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]
 def save_for_paper(source: RunPath | str | Run, folder: RunPath | str) -> list[RunPath]:
     """Writes every figure as PDF, SVG and PNG, a column of a paper wide or two, and every table as CSV and LaTeX.
 
+    No text becomes a spreadsheet formula or a LaTeX command. A warning is logged if this changes how a text reads.
+
     Arguments:
         source: the directory or URL of a run or a study, or a run that was read.
         folder: where the files go; it is made if it is not there.
@@ -193,8 +196,8 @@ def save_for_paper(source: RunPath | str | Run, folder: RunPath | str) -> list[R
             written += save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
     for name, (everything, excerpt) in tables.items():
         csv, latex = where / f"{name}.csv", where / f"{name}.tex"
-        write_whole(csv, everything.dropna(axis="columns", how="all").to_csv(index=False).encode())
-        write_whole(latex, excerpt.to_latex(index=False, escape=True, float_format="%.4g", na_rep="–").encode())
+        write_table(csv, [everything.dropna(axis="columns", how="all")])
+        write_latex(latex, excerpt)
         written += [csv, latex]
     return written
 

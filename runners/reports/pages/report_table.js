@@ -45,7 +45,16 @@ function offer(box, words, name, kind, text) {
   });
   box.append(button);
 }
-const cellText = (cell) => `"${cell.innerText.trim().replaceAll('"', '""')}"`;
+/* Text that a spreadsheet would execute gets an apostrophe, by the patterns of storage/export.py. */
+const FORMULA = /^[=+\-@\t\r].*[\p{L}\p{N}_"]/su, NUMBER = /^[+-]?[.,\s]*\d[\d.,\s]*(?![\d.,\s])([eE][+-]?\d+)?[^\d()|!=+@*&:^<>-]*$/;
+const isFormula = (text) => FORMULA.test(text) && !NUMBER.test(text);
+const csvCell = (text) => `"${isFormula(text) ? "'" : ""}${text.replaceAll('"', '""')}"`;
+function csvOf(table) {
+  const rows = [...table.rows].map((row) => [...row.cells].map((cell) => cell.textContent.trim())), box = table.closest(".scroll");
+  if (rows.flat().some(isFormula) && !box.nextElementSibling?.matches(".saved"))
+    box.after(Object.assign(document.createElement("p"), { className: "note saved screen", role: "status", textContent: "In the saved file, text that looks like a formula begins with an apostrophe." }));
+  return rows.map((row) => row.map(csvCell).join(",") + "\n").join("");
+}
 document.querySelectorAll("figure.paper").forEach((figure, k) => {
   const svg = figure.querySelector("svg"), image = figure.querySelector("img"), caption = figure.querySelector("figcaption");
   if (svg && caption) offer(caption, "Save as SVG", `figure-${k + 1}.svg`, "image/svg+xml", () => new XMLSerializer().serializeToString(svg));
@@ -53,6 +62,6 @@ document.querySelectorAll("figure.paper").forEach((figure, k) => {
 });
 document.querySelectorAll("table.sortable").forEach((table, k) => {
   const caption = table.caption?.querySelector("span");
-  if (caption) offer(caption, "Save as CSV", `table-${k + 1}.csv`, "text/csv", () => [...table.rows].map((row) => [...row.cells].map(cellText).join(",")).join("\n") + "\n");
+  if (caption) offer(caption, "Save as CSV", `table-${k + 1}.csv`, "text/csv", () => csvOf(table));
 });
 window.addEventListener("beforeprint", () => { for (const folded of document.querySelectorAll("details.printed")) folded.open = true; });

@@ -1,0 +1,244 @@
+"""The writer of all tables that are meant for people: CSV, TSV, Excel, Parquet, JSON Lines and LaTeX."""
+
+import io
+import itertools
+import logging
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from functools import partial
+from pathlib import Path
+from typing import IO, Any, final
+
+from ...topology.characters import NOT_IN_XML, NOT_PRINTED, escaped
+from .paths import RunPath, whole_file, write_whole
+
+_EXCEL_ROWS, _EXCEL_COLUMNS, _EXCEL_CELL = 1_048_576, 16_384, 32_767
+"""Size of a worksheet, including the header row, and UTF-16 code units of a cell."""
+
+_ROW_GROUP = 1 << 23
+"""Bytes of a Parquet row group. The writer keeps metadata for each group, so small groups would fill the memory."""
+
+
+class TableLimitError(ValueError):
+    """A table exceeds a limit of the file format.
+
+    Not `OSError`: the file system has refused nothing.
+    """
+
+
+def write_table(path: RunPath, frames: Iterable[Any], *, like: Any = None, sheet: str = "table") -> None:
+    """Writes pandas frames below each other, whole or not at all, in the format that the suffix of `path` names.
+
+    For a local file only one frame is in memory at a time. Text never becomes a formula. If text had to be escaped, a
+    warning is logged.
+
+    Arguments:
+        path: ends in one of `TABLE_SUFFIXES`; its folder must exist.
+        frames: at least one, all with the same columns.
+        like: a frame with the column types of the whole table; the first frame if None.
+        sheet: name of the worksheet in a workbook.
+
+    Raises:
+        TableLimitError: the format cannot hold the table. `require_fit` finds this out in advance.
+    """
+    rest = iter(frames)
+    first = next(rest)
+    target = _Target(path, first if like is None else like, sheet)
+    with _opened(path) as file:
+        _WRITERS[path.suffix.lower()](file, itertools.chain([first], rest), target)
+    target.log_changes()
+
+
+def write_latex(path: RunPath, frame: Any) -> None:
+    """Writes a pandas frame as a `tabular` for booktabs, whole or not at all. No text acts as a command."""
+    target = _Target(path, frame)
+    visible = partial(target.change, partial(escaped, characters=_NOT_IN_LATEX), "control characters became escapes")
+    text = _map_texts(frame, visible).to_latex(index=False, escape=True, float_format="%.4g", na_rep="–")
+    # After the `\\` of the previous row, LaTeX would read `[` and `*` as arguments.
+    write_whole(path, re.sub(r"(?m)^(?= *[\[*])", "{}", text).translate(_LATEX_SIGNS).encode())
+    target.log_changes()
+
+
+def require_fit(path: RunPath, rows: int, columns: int, texts: Iterable[str] = ()) -> None:
+    """Checks that the format of `path` can hold a table. Only Excel has limits.
+
+    Arguments:
+        rows: without the header.
+        texts: cells and column names, as far as they are known.
+
+    Raises:
+        TableLimitError: it cannot.
+    """
+    if path.suffix.lower() == ".xlsx":
+        _require_at_most(path, rows, _EXCEL_ROWS - 1, "rows below the header")
+        _require_at_most(path, columns, _EXCEL_COLUMNS, "columns")
+        for text in texts:
+            _require_short(path, _excel_text(text))
+
+
+@final
+class _Target:
+    """The table that is being written, and the changes made to its text."""
+
+    def __init__(self, path: RunPath, like: Any, sheet: str = "") -> None:
+        self.path, self.like, self.sheet = path, like, sheet
+        self._examples: dict[str, str] = {}
+
+    def change(self, convert: Callable[[str], str], note: str, text: str) -> str:
+        """Converts a text, and remembers the first one that this changes."""
+        converted = convert(text)
+        if converted != text:
+            self._examples.setdefault(note, text[:40])
+        return converted
+
+    def log_changes(self) -> None:
+        for note, example in self._examples.items():
+            logging.getLogger(__name__).warning("%s: %s, as in %r", self.path.name, note, example)
+
+
+@contextmanager
+def _opened(path: RunPath) -> Iterator[IO[bytes]]:
+    if isinstance(path, Path):
+        with whole_file(path) as file:
+            yield file
+    else:
+        buffer = io.BytesIO()
+        yield buffer
+        write_whole(path, buffer.getvalue())
+
+
+def _map_texts(frame: Any, convert: Callable[[str], str]) -> Any:
+    """A copy of the frame with all text converted, in cells and in column names."""
+
+    def converted(cell: Any) -> Any:
+        return convert(cell) if isinstance(cell, str) else cell
+
+    result = frame.copy().rename(columns=converted)
+    for k, dtype in enumerate(frame.dtypes):
+        if dtype.kind in "OU":
+            cells = frame.iloc[:, k].to_numpy(object, copy=True)
+            for row, cell in enumerate(cells):
+                cells[row] = converted(cell)
+            result.isetitem(k, cells)
+    return result
+
+
+# --- CSV and TSV ------------------------------------------------------------------------------------------------------
+
+# pages/report_table.js applies the same two patterns to the tables that a page saves.
+_FORMULA = re.compile(r'[=+\-@\t\r].*[\w"]', re.DOTALL)
+"""What a spreadsheet may execute. It does not execute signs alone, such as the `+` and `-` of a test result."""
+
+_NUMBER = re.compile(r"[+-]?[.,\s]*\d[\d.,\s]*+([eE][+-]?\d+)?[^\d()|!=+@*&:^<>-]*")
+"""A number, perhaps with a unit."""
+
+
+def _no_formula(text: str) -> str:
+    return f"'{text}" if _FORMULA.match(text) and not _NUMBER.fullmatch(text) else text
+
+
+def _write_delimited(file: IO[bytes], frames: Iterable[Any], target: _Target, separator: str) -> None:
+    protect = partial(target.change, _no_formula, "text that looks like a formula begins with an apostrophe")
+    for k, frame in enumerate(frames):
+        # The csv module quotes a lone carriage return only if the line terminator contains one.
+        text = _map_texts(frame, protect).to_csv(sep=separator, index=False, header=k == 0, lineterminator="\r\n")
+        parts = text.split('"')
+        parts[::2] = [unquoted.replace("\r\n", "\n") for unquoted in parts[::2]]
+        file.write('"'.join(parts).encode())
+
+
+# --- Excel ------------------------------------------------------------------------------------------------------------
+
+_NOT_IN_EXCEL = re.compile(rf"{NOT_IN_XML.pattern}|\r|_(?=x[0-9A-Fa-f]{{4}}(?:[_\r]|{NOT_IN_XML.pattern}))")
+"""What XML cannot hold, the carriage return that its parsers drop, and an underscore that would begin an escape."""
+
+
+def _excel_text(text: str) -> str:
+    """The text with the `_xHHHH_` escapes of Office Open XML."""
+    return _NOT_IN_EXCEL.sub(lambda match: f"_x{ord(match[0]):04X}_", text)
+
+
+def _require_short(path: RunPath, text: str) -> None:
+    _require_at_most(path, len(text.encode("utf-16-le")) // 2, _EXCEL_CELL, "characters in a cell")
+
+
+def _require_at_most(path: RunPath, count: int, most: int, what: str) -> None:
+    if count > most:
+        raise TableLimitError(
+            f"{path.name} would have {count:,} {what}, but Excel holds at most {most:,}; write .csv or .parquet instead"
+        )
+
+
+def _write_workbook(file: IO[bytes], frames: Iterable[Any], target: _Target) -> None:
+    import pandas as pd
+    from openpyxl import Workbook
+    from openpyxl.cell import WriteOnlyCell
+
+    book = Workbook(write_only=True)
+    sheet = book.create_sheet(target.sheet)
+    note = "control characters are stored as Excel's escapes (_x0001_), which some other programs do not decode"
+
+    def cell_of(value: Any) -> Any:
+        if not isinstance(value, str):
+            return None if pd.isna(value) else value
+        text = target.change(_excel_text, note, value)
+        _require_short(target.path, text)  # openpyxl would truncate it
+        cell = WriteOnlyCell(sheet, text)
+        cell.data_type = "s"  # even if it begins with `=`
+        return cell
+
+    rows = 0
+    try:
+        sheet.append([cell_of(name) for name in target.like])
+        for frame in frames:
+            rows += len(frame)
+            require_fit(target.path, rows, frame.shape[1])
+            for row in frame.astype(object).itertuples(index=False, name=None):
+                sheet.append([cell_of(value) for value in row])
+    except BaseException:
+        with suppress(Exception):  # an open sheet prints a traceback when it is collected
+            sheet.close()
+        raise
+    book.save(file)
+
+
+# --- other formats ----------------------------------------------------------------------------------------------------
+
+_NOT_IN_LATEX = re.compile(rf"{NOT_PRINTED.pattern}|[\t\n\r]")
+
+_LATEX_SIGNS = str.maketrans({"<": r"\textless{}", ">": r"\textgreater{}", "|": r"\textbar{}"})
+"""Signs that pandas leaves as they are, and that LaTeX's default font encoding prints as other ones."""
+
+
+def _write_parquet(file: IO[bytes], frames: Iterable[Any], target: _Target) -> None:
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    schema = pa.Schema.from_pandas(target.like, preserve_index=False)
+    group, size = [], 0
+    with pq.ParquetWriter(file, schema) as writer:
+        for frame in frames:
+            group.append(pa.Table.from_pandas(frame, schema, preserve_index=False, nthreads=1))
+            size += group[-1].nbytes
+            if size >= _ROW_GROUP:
+                writer.write_table(pa.concat_tables(group))
+                group, size = [], 0
+        if group:
+            writer.write_table(pa.concat_tables(group))
+
+
+def _write_json_lines(file: IO[bytes], frames: Iterable[Any], _: _Target) -> None:
+    for frame in frames:
+        file.write(frame.to_json(orient="records", lines=True, force_ascii=False, double_precision=15).encode())
+
+
+_WRITERS: Mapping[str, Callable[[IO[bytes], Iterable[Any], _Target], None]] = {
+    ".csv": partial(_write_delimited, separator=","),
+    ".tsv": partial(_write_delimited, separator="\t"),
+    ".parquet": _write_parquet,
+    ".xlsx": _write_workbook,
+    ".jsonl": _write_json_lines,
+}
+
+TABLE_SUFFIXES: Sequence[str] = tuple(_WRITERS)

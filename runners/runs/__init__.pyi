@@ -1,9 +1,9 @@
-from .generate import GenerationError as GenerationError
-from .generate import Synthetic as Synthetic
 from .records import RecordWriter as RecordWriter
 from .run import RunDirectoryError as RunDirectoryError
 from .samples import Sheet as Sheet
 from .samples import read_sheets as read_sheets
+from .synthetic import GenerationError as GenerationError
+from .synthetic import Synthetic as Synthetic
 from .trackers import MissingExtraError as MissingExtraError
 from .trackers import MlflowObserver as MlflowObserver
 from .trackers import Observer as Observer

@@ -6,7 +6,7 @@ import logging
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import IO, Any, final
 
@@ -111,8 +111,10 @@ def _opened(path: RunPath) -> Iterator[IO[bytes]]:
 def _map_texts(frame: Any, convert: Callable[[str], str]) -> Any:
     """A copy of the frame with all text converted, in cells and in column names."""
 
+    once = cache(convert)  # most columns repeat a few categories
+
     def converted(cell: Any) -> Any:
-        return convert(cell) if isinstance(cell, str) else cell
+        return once(cell) if isinstance(cell, str) else cell
 
     result = frame.copy().rename(columns=converted)
     for k, dtype in enumerate(frame.dtypes):

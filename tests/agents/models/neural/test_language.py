@@ -146,11 +146,42 @@ def test_likely_tokens_alone_are_said_where_that_is_asked(folders: tuple[Path, P
     assert levels[0] + 2 < min(levels[1:])
 
 
-def test_half_precision_learns_and_resumes(folders: tuple[Path, Path]) -> None:
-    models = [LanguageModel(over(24), model=folders[1], precision="bfloat16", steps=3) for _ in range(2)]
-    models[0].learn([Source(batch_of(TEXTS), 1.0)], np.random.default_rng(0))
+def test_half_precision_resumes_exactly(folders: tuple[Path, Path]) -> None:
+    models = [LanguageModel(over(24), model=folders[1], precision="bfloat16", steps=3, rate=2e-5) for _ in range(2)]
+    sources = [Source(batch_of(TEXTS), 1.0)]
+    models[0].learn(sources, np.random.default_rng(0))
     models[1].load(models[0].state())
+    for model in models:
+        model.learn(sources, np.random.default_rng(1))
+    assert all(map(torch.equal, models[0].network.parameters(), models[1].network.parameters()))
     assert models[0].generate(5, np.random.default_rng(1)) == models[1].generate(5, np.random.default_rng(1))
+
+
+@pytest.mark.filterwarnings("ignore:fan_in_fan_out")
+@pytest.mark.parametrize("lora", [None, 2, {"r": 2, "bias": "all", "modules_to_save": ["ln_f"]}])
+def test_half_precision_keeps_small_updates(lora: Any, folders: tuple[Path, Path]) -> None:
+    updates, computed = [], set()
+    for precision in ("float32", "bfloat16"):
+        model = LanguageModel(over(24), model=folders[0], precision=precision, lora=lora, rate=2e-5, steps=4, batch=4)
+        before = model.get_parameters()
+        computed.clear()
+        model.network.get_output_embeddings().register_forward_hook(lambda _, __, logits: computed.add(logits.dtype))
+        model.learn([Source(batch_of(TEXTS), 1.0)], np.random.default_rng(0))
+        updates.append({name: now - before[name] for name, now in model.get_parameters().items()})
+    full, half = updates
+    for name in (name for name in full if full[name].any()):  # each update is nearer to that of float32 than to none
+        assert np.linalg.norm(half[name] - full[name]) < np.linalg.norm(half[name]), name
+    model.generate(2, np.random.default_rng(0))
+    assert computed == {torch.bfloat16}
+    assert {p.dtype for p in model.network.parameters() if not p.requires_grad} <= {torch.bfloat16}
+
+
+@pytest.mark.parametrize(("lora", "gigabytes"), [(None, (16_000, 16_000)), (8, (4000, 2000))])
+def test_memory_estimate_halves_for_frozen_weights_only(lora: Any, gigabytes: tuple[int, int]) -> None:
+    huge = {"model_type": "gpt2", "n_embd": 1000, "n_head": 1, "n_layer": 1, "n_positions": 10**9}
+    for precision, needed in zip(("float32", "bfloat16"), gigabytes, strict=True):
+        with pytest.raises(MemoryLimitError, match=f"1,000.0 billion parameters takes {needed:,} GB"):
+            LanguageModel(over(24), model=huge, lora=lora, precision=precision)
 
 
 def test_texts_that_exceed_the_context_are_counted_and_refused() -> None:

@@ -4,11 +4,12 @@ import os
 import re
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cached_property, partial
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from functools import cached_property
 from inspect import signature
 from pathlib import Path
-from typing import Any, Protocol, TypeVar, cast, final
+from typing import Any, Protocol, cast, final
 
 import numpy as np
 import torch
@@ -22,10 +23,8 @@ from ....topology import require_name
 from ..protocol import Source
 from .pretrained import PretrainedError, loading, without_progress
 from .steps import MemoryLimitError, RowLosses, use_threads
-from .tensors import Rows, call_with_weights, chunk_sizes, cut, to_float64
+from .tensors import Rows, chunk_sizes, cut, to_float64
 from .training import SourceRows, TorchModel, refuse_privacy
-
-_Result = TypeVar("_Result")
 
 _EXTRA = "language-models"
 
@@ -63,9 +62,9 @@ class LanguageModel(TorchModel[nn.Module]):
             others learn from this player, so that the equilibrium is no longer that of its model.
         sampler: how a token is drawn; both are exact. `gumbel` takes a random number for each word of the vocabulary,
             so that rounding hardly ever changes a text. `cumulative` takes one in all, and is much faster on a CPU.
-        precision: `float32`, or `bfloat16` for forward and backward passes. Activations and frozen weights then take
-            half of the memory. Trainable weights and Adam's moments stay in float32 (master weights), because bfloat16
-            would round most small updates to zero.
+        precision: `float32`, or `bfloat16`. Trainable weights stay in float32, because bfloat16 would round most small
+            updates to zero. If LoRA adapters alone learn, the frozen weights are in bfloat16 and take half of the
+            memory. Otherwise all weights are in float32, and `torch.autocast` computes in bfloat16 (mixed precision).
         training: how it learns, see `TorchModel`; 20 steps on minibatches of 32 texts unless it says otherwise.
 
     Raises:
@@ -77,8 +76,7 @@ class LanguageModel(TorchModel[nn.Module]):
     Dropout is off. `log_density` is that of the tokens that the tokenizer itself makes of a text.
 
     Sources: Hu et al., *LoRA: Low-Rank Adaptation of Large Language Models*, 2022; for `top_p` Holtzman et al., *The
-    curious case of neural text degeneration*, 2020; for master weights Micikevicius et al., *Mixed Precision
-    Training*, 2018.
+    curious case of neural text degeneration*, 2020; Micikevicius et al., *Mixed Precision Training*, 2018.
 
     >>> from nashgossip.games.data.texts import text_variable
     >>> space = Space((text_variable(8),))
@@ -120,13 +118,14 @@ class LanguageModel(TorchModel[nn.Module]):
         self._temperature, self._top_p = float(temperature), float(top_p)
         source = tokenizer if tokenizer is not None or isinstance(model, Mapping) else model
         self._tokens: _Tokens = _Bytes() if source is None else _Pieces(source)
+        self._mixed = precision == "bfloat16" and not _adapters_only(lora)
+        stored = "float32" if self._mixed else precision
         super().__init__(
-            space, lambda: _network(model, self._tokens, lora, precision), **{"batch": 32, "chunk": 100, **training}
+            space, lambda: _network(model, self._tokens, lora, stored), **{"batch": 32, "chunk": 100, **training}
         )
         self._context = getattr(self.network.config, "max_position_embeddings", None) or 1 << 30
         self._checked = False
         _require_causal(self.network, self._tokens, model, self.device)
-        self._masters = _widen_trainable(self.network)
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
         """−log p of each text."""
@@ -141,7 +140,8 @@ class LanguageModel(TorchModel[nn.Module]):
 
     def draw(self, n: int, stream: Any) -> Rows:
         """n texts, as rows of bytes."""
-        parts = [self._in_precision(partial(self._draw_texts, size, stream)) for size in chunk_sizes(n, self.chunk)]
+        with self._autocast():
+            parts = [self._draw_texts(size, stream) for size in chunk_sizes(n, self.chunk)]
         return {self._text.name: torch.from_numpy(np.concatenate(parts))}
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
@@ -167,12 +167,9 @@ class LanguageModel(TorchModel[nn.Module]):
         with without_progress():
             network.save_pretrained(folder)
 
-    def _in_precision(self, compute: Callable[[], _Result]) -> _Result:
-        """Calls `compute` with bfloat16 copies in place of the master weights, to which the gradients flow back."""
-        if not self._masters:
-            return compute()
-        copies = {name: self.network.get_parameter(name).bfloat16() for name in self._masters}
-        return call_with_weights(self.network, copies, compute)
+    def _autocast(self) -> AbstractContextManager[Any]:
+        """The context of forward passes."""
+        return torch.autocast(self.device.type, torch.bfloat16) if self._mixed else nullcontext()
 
     def _score(self, texts: NDArray[Any]) -> NDArray[np.float64]:
         """`_token_losses` of texts, computed in groups of about one length, which need little filling."""
@@ -194,9 +191,8 @@ class LanguageModel(TorchModel[nn.Module]):
         """−log p of each token but the first, `[n, longest − 1]`; 0 behind the end."""
         longest = int((tokens != _IGNORED).sum(1).max())
         tokens = tokens[:, :longest]
-        logits = self._in_precision(
-            partial(self.network, input_ids=tokens[:, :-1].clamp(min=0), use_cache=False)
-        ).logits
+        with self._autocast():
+            logits = self.network(input_ids=tokens[:, :-1].clamp(min=0), use_cache=False).logits
         goal = tokens[:, 1:]
         each = nn.functional.cross_entropy(logits.flatten(0, 1).float(), goal.flatten(), reduction="none")
         return each.view(goal.shape)
@@ -375,8 +371,16 @@ _SAMPLERS = {"gumbel": _gumbel, "cumulative": _cumulative}
 
 # --- the network ------------------------------------------------------------------------------------------------------
 
-_TRAINING_BYTES = 16
-"""Bytes for each trainable parameter in either precision: itself, its gradient and Adam's two moments, in float32."""
+_COPIES = 4
+"""Numbers that learning keeps for each parameter: itself, its gradient, and two moments of Adam."""
+
+
+def _adapters_only(lora: int | Mapping[str, Any] | None) -> bool:
+    """Whether nothing but adapters learns. peft keeps these in float32, but not the weights that it unfreezes."""
+    if isinstance(lora, Mapping):
+        unfreezes = lora.get("modules_to_save") or lora.get("trainable_token_indices")
+        return lora.get("bias", "none") == "none" and not unfreezes
+    return lora is not None
 
 
 def _network(
@@ -405,18 +409,6 @@ def _network(
     return cast("nn.Module", network.eval())
 
 
-def _widen_trainable(network: nn.Module) -> tuple[str, ...]:
-    """Converts the trainable bfloat16 parameters to float32 in place, and returns their names.
-
-    bfloat16 has 8 significant bits: an update of 2e-5 leaves every weight above 0.008 unchanged. LoRA adapters are in
-    float32 already, but not what `modules_to_save` and `bias` train beside them.
-    """
-    narrow = {name: p for name, p in network.named_parameters() if p.requires_grad and p.dtype == torch.bfloat16}
-    for p in narrow.values():
-        p.data = p.data.float()  # the optimiser and tied layers keep the same parameter
-    return tuple(narrow)
-
-
 def _require_room(config: Any, kind: torch.dtype, *, adapted: bool) -> None:
     """Refuses a model that this machine cannot hold as it learns, before the system ends the process for it."""
     from transformers import AutoModelForCausalLM
@@ -425,7 +417,7 @@ def _require_room(config: Any, kind: torch.dtype, *, adapted: bool) -> None:
         return
     with torch.device("meta"):
         count = sum(p.numel() for p in AutoModelForCausalLM.from_config(config).parameters())
-    needed = count * (kind.itemsize if adapted else _TRAINING_BYTES)
+    needed = kind.itemsize * count * (1 if adapted else _COPIES)
     there = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
     if needed > there:
         remedy = "take a smaller one" if adapted else "take a smaller one, or let adapters learn (lora: 8)"

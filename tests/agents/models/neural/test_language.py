@@ -173,7 +173,8 @@ def test_half_precision_keeps_small_updates(lora: Any, folders: tuple[Path, Path
         assert np.linalg.norm(half[name] - full[name]) < np.linalg.norm(half[name]), name
     model.generate(2, np.random.default_rng(0))
     assert computed == {torch.bfloat16}
-    assert {p.dtype for p in model.network.parameters() if not p.requires_grad} <= {torch.bfloat16}
+    if lora == 2:
+        assert {p.dtype for p in model.network.parameters() if not p.requires_grad} == {torch.bfloat16}
 
 
 @pytest.mark.parametrize(("lora", "gigabytes"), [(None, (16_000, 16_000)), (8, (4000, 2000))])

@@ -22,6 +22,7 @@ from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total
 from ...topology import UnanchoredError
 from ...topology.old_names import old_member, takes_old
 from ..engines.observation import Observation
+from .class_presence import ClassPresence
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +33,8 @@ class Variety:
         diversity: their variance ÷ that of real rows, summed over features in units of the real spread: 1 where they
             are as varied, 0 where all are the same.
         distance: energy coefficient to real rows, from 0 (alike) to 1.
-        lost: real classes that make less than a tenth of their real share; None where nothing tells the classes.
+        lost: real classes that make less than a tenth of their real share; None where there are no classes. Errors of
+            an evaluation classifier can hide a lost class.
         distinct: of texts, different pairs of words over all pairs of words: 1 where none comes twice.
         copied: of texts, share of passages of six words that a private text holds too.
         unknown: of texts, share that the judge takes for none of the kinds.
@@ -179,6 +181,10 @@ class References:
         """The judge's features of each row, `[n, d]`; None without what the judge looks at."""
         return np.asarray(self.judge.features(batch[self.variable])) if self.variable in batch.space else None
 
+    @cached_property
+    def _presence(self) -> ClassPresence:
+        return ClassPresence(self.features, self.labels)
+
 
 _MOST_COMPARED = 200
 """Players whose variety is compared with that of real rows."""
@@ -285,6 +291,18 @@ class Examiner:
         if self.references is not None:
             return self.references.classes(batch)
         return batch[self.label] if self.label is not None and self.label in batch.space else None
+
+    def classes_present(self, batch: Batch | None) -> list[int] | None:
+        """The classes among generated rows that errors of the evaluation classifier do not explain.
+
+        See `ClassPresence` for the test. None where it does not apply: rows are classified by their own label or by a
+        `Labeller` without features, such as `LanguageIdentifier`, or they lack the variable that is classified.
+        """
+        references = self.references
+        if not batch or not isinstance(references, References) or not len(references.labels):
+            return None
+        features = references.view(batch)
+        return None if features is None else references._presence.present(features)
 
     look = old_member("examine")
 

@@ -14,4 +14,4 @@ vary:
 seeds: 3
 measure: [players]
 figures:
-  classes: {x: alpha.self_weight, y: [mean_classes], title: classes that a player draws}
+  classes: {x: alpha.self_weight, y: [mean_classes], title: classes with typical samples}

@@ -169,7 +169,10 @@ def _draw_many(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]]) -> 
 
 @plain_texts
 def draw_samples(outcome: Outcome | Run) -> Picture | None:
-    """What players generate before and after, as many of each class as fit, ordered by class.
+    """What players generate before the first move and after the last, as many of each class as fit, ordered by class.
+
+    The two panels differ by all training in between, on own data and on messages. They do not isolate the effect of the
+    exchange: for that, compare with a run of the same length with `alpha.self_weight=1`.
 
     Of a run that was read back: the sheets in its directory, see `draw_sheets`.
 
@@ -187,14 +190,19 @@ def draw_samples(outcome: Outcome | Run) -> Picture | None:
     figure = Picture(figsize=(10.5, 0.55 + 0.52 * len(names) * plan.lines), layout="constrained")
     before, after = figure.subplots(1, 2)
     for panel, title, batches in (
-        (before, "before: from their own data alone", outcome.before),
-        (after, "after listening to synthetic data", outcome.after),
+        (before, "at the start, before the first move", outcome.before),
+        (after, f"at the end, after {_training(outcome.last.time)}", outcome.after),
     ):
         sheet = plan.pixels(batches, outcome.examiner)
         shown = np.where(np.isnan(sheet), 1.0, sheet.clip(0, 1)) if sheet.ndim == 3 else sheet
         show_image(panel, shown, names, title, cmap="gray_r", vmin=0, vmax=1)
     before.set_ylabel("player", fontsize=9)
     return figure
+
+
+def _training(time: float) -> str:
+    moves = f"{time:,.1f}".removesuffix(".0")
+    return f"{moves} {'move' if moves == '1' else 'moves'} of training per player"
 
 
 @plain_texts
@@ -601,7 +609,7 @@ def _frames(view: Run) -> Iterator[Image.Image]:
             draw.rounded_rectangle(frame, 5, "white", _INK, 1)
             picture.paste(cell.resize(size, Image.Resampling.NEAREST if scale >= 1 else Image.Resampling.BOX), (x, y))
             draw.text((places[k][0], frame[3] + 8), plan.names[k][:_LONGEST_LABEL], _INK, small, anchor="mm")
-        moment = "before listening" if sheet.time == 0 else f"after {sheet.time:.3g} moves"
+        moment = "before the first move" if sheet.time == 0 else f"after {sheet.time:.3g} moves"
         draw.text((_MARGIN, 12), f"What each player generates {moment}", _INK, large)
         done = _WIDTH * (sheet.time / end if end else 1)
         draw.rectangle((0, _HEIGHT - 4, done, _HEIGHT), COLOURS[0])

@@ -79,6 +79,15 @@ def test_samples_show_a_line_for_each_player_before_and_after(digits: Outcome) -
     assert not np.array_equal(shown_in(before), shown_in(after), equal_nan=True)
 
 
+def test_captions_of_samples_state_the_training_and_do_not_credit_messages(digits: Outcome) -> None:
+    figure = draw_samples(digits)
+    assert figure is not None
+    assert [panel.get_title() for panel in figure.axes] == [
+        "at the start, before the first move",
+        "at the end, after 12 moves of training per player",
+    ]
+
+
 def test_convergence_shows_error_floor_and_regret(ring: Outcome) -> None:
     figure = ring.draw_convergence()
     assert figure is not None

@@ -5,6 +5,7 @@ import re
 import shutil
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from inspect import signature
 from pathlib import Path
@@ -61,7 +62,9 @@ class LanguageModel(TorchModel[nn.Module]):
             others learn from this player, so that the equilibrium is no longer that of its model.
         sampler: how a token is drawn; both are exact. `gumbel` takes a random number for each word of the vocabulary,
             so that rounding hardly ever changes a text. `cumulative` takes one in all, and is much faster on a CPU.
-        precision: `float32`, or `bfloat16` for half of the memory.
+        precision: `float32`, or `bfloat16`. Trainable weights stay in float32, because bfloat16 would round most small
+            updates to zero. If LoRA adapters alone learn, the frozen weights are in bfloat16 and take half of the
+            memory. Otherwise all weights are in float32, and `torch.autocast` computes in bfloat16 (mixed precision).
         training: how it learns, see `TorchModel`; 20 steps on minibatches of 32 texts unless it says otherwise.
 
     Raises:
@@ -73,7 +76,7 @@ class LanguageModel(TorchModel[nn.Module]):
     Dropout is off. `log_density` is that of the tokens that the tokenizer itself makes of a text.
 
     Sources: Hu et al., *LoRA: Low-Rank Adaptation of Large Language Models*, 2022; for `top_p` Holtzman et al., *The
-    curious case of neural text degeneration*, 2020.
+    curious case of neural text degeneration*, 2020; Micikevicius et al., *Mixed Precision Training*, 2018.
 
     >>> from nashgossip.games.data.texts import text_variable
     >>> space = Space((text_variable(8),))
@@ -115,8 +118,10 @@ class LanguageModel(TorchModel[nn.Module]):
         self._temperature, self._top_p = float(temperature), float(top_p)
         source = tokenizer if tokenizer is not None or isinstance(model, Mapping) else model
         self._tokens: _Tokens = _Bytes() if source is None else _Pieces(source)
+        self._mixed = precision == "bfloat16" and not _adapters_only(lora)
+        stored = "float32" if self._mixed else precision
         super().__init__(
-            space, lambda: _network(model, self._tokens, lora, precision), **{"batch": 32, "chunk": 100, **training}
+            space, lambda: _network(model, self._tokens, lora, stored), **{"batch": 32, "chunk": 100, **training}
         )
         self._context = getattr(self.network.config, "max_position_embeddings", None) or 1 << 30
         self._checked = False
@@ -135,7 +140,8 @@ class LanguageModel(TorchModel[nn.Module]):
 
     def draw(self, n: int, stream: Any) -> Rows:
         """n texts, as rows of bytes."""
-        parts = [self._draw_texts(size, stream) for size in chunk_sizes(n, self.chunk)]
+        with self._autocast():
+            parts = [self._draw_texts(size, stream) for size in chunk_sizes(n, self.chunk)]
         return {self._text.name: torch.from_numpy(np.concatenate(parts))}
 
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
@@ -161,6 +167,10 @@ class LanguageModel(TorchModel[nn.Module]):
         with without_progress():
             network.save_pretrained(folder)
 
+    def _autocast(self) -> AbstractContextManager[Any]:
+        """The context of forward passes."""
+        return torch.autocast(self.device.type, torch.bfloat16) if self._mixed else nullcontext()
+
     def _score(self, texts: NDArray[Any]) -> NDArray[np.float64]:
         """`_token_losses` of texts, computed in groups of about one length, which need little filling."""
         use_threads(self.threads)
@@ -181,7 +191,8 @@ class LanguageModel(TorchModel[nn.Module]):
         """−log p of each token but the first, `[n, longest − 1]`; 0 behind the end."""
         longest = int((tokens != _IGNORED).sum(1).max())
         tokens = tokens[:, :longest]
-        logits = self.network(input_ids=tokens[:, :-1].clamp(min=0), use_cache=False).logits
+        with self._autocast():
+            logits = self.network(input_ids=tokens[:, :-1].clamp(min=0), use_cache=False).logits
         goal = tokens[:, 1:]
         each = nn.functional.cross_entropy(logits.flatten(0, 1).float(), goal.flatten(), reduction="none")
         return each.view(goal.shape)
@@ -364,6 +375,14 @@ _COPIES = 4
 """Numbers that learning keeps for each parameter: itself, its gradient, and two moments of Adam."""
 
 
+def _adapters_only(lora: int | Mapping[str, Any] | None) -> bool:
+    """Whether nothing but adapters learns. peft keeps these in float32, but not the weights that it unfreezes."""
+    if isinstance(lora, Mapping):
+        unfreezes = lora.get("modules_to_save") or lora.get("trainable_token_indices")
+        return lora.get("bias", "none") == "none" and not unfreezes
+    return lora is not None
+
+
 def _network(
     model: str | Path | Mapping[str, Any], tokens: _Tokens, lora: int | Mapping[str, Any] | None, precision: str
 ) -> nn.Module:
@@ -375,10 +394,10 @@ def _network(
         if isinstance(model, Mapping):
             ends = {"bos_token_id": tokens.start, "eos_token_id": tokens.end, "vocab_size": tokens.size}
             config = AutoConfig.for_model(**{**ends, **model})
-            _require_room(config, adapted=lora is not None)
+            _require_room(config, kind, adapted=lora is not None)
             network = AutoModelForCausalLM.from_config(config, dtype=kind)
         else:
-            _require_room(AutoConfig.from_pretrained(str(model)), adapted=lora is not None)
+            _require_room(AutoConfig.from_pretrained(str(model)), kind, adapted=lora is not None)
             with without_progress():
                 network = AutoModelForCausalLM.from_pretrained(str(model), dtype=kind, use_safetensors=True)
     if lora is not None:
@@ -390,7 +409,7 @@ def _network(
     return cast("nn.Module", network.eval())
 
 
-def _require_room(config: Any, *, adapted: bool) -> None:
+def _require_room(config: Any, kind: torch.dtype, *, adapted: bool) -> None:
     """Refuses a model that this machine cannot hold as it learns, before the system ends the process for it."""
     from transformers import AutoModelForCausalLM
 
@@ -398,7 +417,7 @@ def _require_room(config: Any, *, adapted: bool) -> None:
         return
     with torch.device("meta"):
         count = sum(p.numel() for p in AutoModelForCausalLM.from_config(config).parameters())
-    needed = 4 * count * (1 if adapted else _COPIES)
+    needed = kind.itemsize * count * (1 if adapted else _COPIES)
     there = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
     if needed > there:
         remedy = "take a smaller one" if adapted else "take a smaller one, or let adapters learn (lora: 8)"

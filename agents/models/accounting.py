@@ -1,7 +1,7 @@
 """Budgets of privacy: what models spend of them, and the noise that a plan can be paid with."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, final
 
@@ -30,10 +30,13 @@ class PrivacyPlan:
     Arguments:
         rows: n, the number of private rows, which is public.
         calls: (weight, calls): so many calls of `learn` in which the private rows have this weight together.
+        public_gaps: whether it is public how many private rows lack each variable. Only then may a loss be divided by
+            the number of rows that hold its variable.
     """
 
     rows: int
     calls: tuple[tuple[float, int], ...]
+    public_gaps: bool = field(default=False, repr=False)
 
     def __post_init__(self) -> None:
         if self.rows < 1 or not self.calls or any(not 0 < weight <= 1 or count < 1 for weight, count in self.calls):

@@ -14,7 +14,7 @@ from torch.nn import functional
 
 from ....games import Batch, Space, SpaceError, Variable
 from ..protocol import require_at_least, require_choice
-from .steps import RowLosses, use_threads
+from .steps import RowLosses, has_secret_gaps, use_threads
 from .tensors import (
     HALF_LOG_TAU,
     Rows,
@@ -122,6 +122,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             raise SpaceError("a model that learns its classifier alone needs a scalar categorical variable")
         self._has_latents, self._alone = bool(latents), self._label if learns == "classifier" else None
         self._sweeps, self._class_sweeps, self._hide, self._pixel_noise = sweeps, class_sweeps, hide, pixel_noise
+        self._secret_gaps = has_secret_gaps(training.get("plan"))
         taught = [v.name for v in space if learns == "all" or v.name == self._label]
         super().__init__(
             space,
@@ -137,11 +138,18 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             SpaceError: the classifier alone learns, and no source has a label.
         """
         net, groups = self.network, grouped(self._network_rows(part.rows) for part in minibatch)
+        secret = [part.private and self._secret_gaps for part in minibatch]
+
+        def counted(name: str) -> float:
+            """Rows that teach a network. A divisor that followed secret gaps would let one row rescale all others."""
+            parts = zip(minibatch, secret, strict=True)
+            return sum(part.count for part, hidden in parts if hidden or name in net.taught(part.rows))
+
         if (label := self._alone) is not None:
-            require_label(label, minibatch)
-            count = sum(part.count for part in minibatch if label in part.rows)
-            lessons = [net.lesson_alone(label, rows, stream) for rows in groups if label in rows]
-            yield RowLosses(partial(net.losses, label), joined(lessons), label, count)
+            if not any(secret):  # the error would reveal that no private row has a label
+                require_label(label, minibatch)
+            if lessons := [net.lesson_alone(label, rows, stream) for rows in groups if label in rows]:
+                yield RowLosses(partial(net.losses, label), joined(lessons), label, counted(label))
             return
         with torch.no_grad():
             whole = [
@@ -155,8 +163,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             if teaching:
                 lesson = net.lesson(name, joined(teaching), self._hide, stream)
                 generated = self.batch if name in net.taught(()) else 0
-                count = generated + sum(part.count for part in minibatch if name in net.taught(part.rows))
-                yield RowLosses(partial(net.losses, name), lesson, name, count)
+                yield RowLosses(partial(net.losses, name), lesson, name, generated + counted(name))
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """n rows: a start from nothing, then `sweeps` Gibbs sweeps over all variables."""

@@ -15,7 +15,7 @@ from torch.nn import functional
 
 from ....games import Batch, Space, SpaceError, Variable
 from ..protocol import require_at_least, require_choice
-from .steps import RowLosses, use_threads
+from .steps import RowLosses, has_secret_gaps, use_threads
 from .tensors import (
     HALF_LOG_TAU,
     Result,
@@ -126,6 +126,7 @@ class HVAE(TorchModel["Hierarchy"]):
             raise ValueError(f"corruption is {corruption}, expected at least 0, and below 0.5 for binary pixels")
         self._image, self._label = image.name, None if label is None else label.name
         self._corruption, self._importance, self._learns, self._sweeps = corruption, importance, learns, sweeps
+        self._secret_gaps = has_secret_gaps(training.get("plan"))
         hidden = [Variable(name, "binary", (bits,), publish=publish_latents) for name, bits in latents.items()]
         parts: dict[str, tuple[str, ...]] = {}
         if learns == "all":
@@ -162,11 +163,13 @@ class HVAE(TorchModel["Hierarchy"]):
         if self._label is not None:
             # q(c | x) learns from the rows with a label, and from as many generated rows as there are own ones
             names = [self._label, self._image]
-            if self._learns == "classifier":
+            secret = [part.private and self._secret_gaps for part in minibatch]
+            if self._learns == "classifier" and not any(secret):
                 require_label(self._label, minibatch)
             own = round(sum(part.count for part in minibatch if part.source.own))
             as_many = {name: values[:own] for name, values in generated.items()}
-            count = length(as_many) + sum(part.count for part in minibatch if all(name in part.rows for name in names))
+            parts = zip(minibatch, secret, strict=True)
+            count = length(as_many) + sum(p.count for p, hidden in parts if hidden or all(n in p.rows for n in names))
             yield RowLosses(net.class_losses, holding([as_many, *groups], names), "classifier", count)
 
     def draw(self, n: int, stream: TorchStream) -> Rows:

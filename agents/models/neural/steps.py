@@ -14,7 +14,7 @@ from torch.func import grad, vmap
 
 from ....games import Batch
 from ....games.privacy import PrivacyError
-from ..accounting import GradientAccountant
+from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import Source, State, took_step
 from ..sampling import PrivateMinibatches
 from .tensors import Rows, call_with_weights, cut, length, torch_stream
@@ -51,7 +51,8 @@ class RowLosses:
         part: which part of the network learns from it, see `TorchModel`. None: no private row is among the rows, so
             that the gradient needs no noise.
         count: number of rows that the sum is divided by; None for the size of a minibatch. With a budget of privacy it
-            must not depend on how many private rows came: add up the `count` of `SourceRows`.
+            must not depend on how many private rows came: add up the `count` of `SourceRows`. Nor may it depend on
+            their gaps: count all private rows, also those that lack the variable.
     """
 
     loss: Callable[[Rows], Tensor]
@@ -63,6 +64,11 @@ class RowLosses:
         """The loss in terms over `chunk` rows each, which sum to it, for minibatches of `size` rows."""
         for rows in cut(self.rows, chunk):
             yield self.loss(rows).sum() / (size if self.count is None else self.count)
+
+
+def has_secret_gaps(plan: PrivacyPlan | None) -> bool:
+    """Whether losses must count every private row, as the variables that a row holds are secret like its values."""
+    return plan is None or not plan.public_gaps
 
 
 # --- guarded steps ----------------------------------------------------------------------------------------------------

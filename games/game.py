@@ -12,7 +12,7 @@ from .. import topology
 from .adversaries import FreeRider, Poisoner
 from .families.base import Array, BoundaryError, ExponentialFamily
 from .player_spec import GameError, Gossip, Memory, ModelTraits, PlayerSpec, Tabulated, row_spaces
-from .privacy import Privacy, PrivacyError, row_bound
+from .privacy import Privacy, PrivacyError, inferred_columns, row_bound
 from .space import Space, SpaceError, Variable
 
 if TYPE_CHECKING:
@@ -260,6 +260,19 @@ def _in_words(variable: Variable) -> str:
     if variable.low is not None or variable.high is not None:
         words += f" from {variable.low} to {variable.high}"
     return words
+
+
+def privacy_caveats(game: Game) -> tuple[str, ...]:
+    """Sentences on what the ε of a game's players does not cover, each with its remedy; empty if there is nothing.
+
+    They come from `Privacy.exclusions`, which experiments fill in. A budget without any is checked against the columns
+    of its player's table.
+    """
+    sentences: list[str] = []
+    for spec in game.specs.values():
+        if spec.private is not None:
+            sentences += spec.private.exclusions or inferred_columns(spec.columns)
+    return tuple(dict.fromkeys(sentences))
 
 
 def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:

@@ -1,10 +1,13 @@
 """Differential privacy of private rows: a budget, and the release of statistics that keeps it."""
 
-from dataclasses import dataclass
+from collections.abc import Iterable
+from dataclasses import dataclass, field
 from functools import lru_cache
 
 import numpy as np
 
+from .data.columns import Column
+from .data.errors import abridged
 from .families.base import Array, ExponentialFamily
 from .space import Batch
 
@@ -40,6 +43,7 @@ class Privacy:
         noise: of a network, the noise multiplier σ, noise of a step having standard deviation σC; None for the least
             that the planned moves can be paid with. An exponential family always takes the least.
         seed: of the noise that a family releases its statistics with; of its own for each player.
+        exclusions: sentences on what ε does not cover, such as categories that were taken from the private rows.
 
     Source: Dwork & Roth, *The Algorithmic Foundations of Differential Privacy*, 2014.
     """
@@ -49,6 +53,7 @@ class Privacy:
     clip: float | None = None
     noise: float | None = None
     seed: int = 0
+    exclusions: tuple[str, ...] = field(default=(), repr=False, compare=False)
 
     def __post_init__(self) -> None:
         if self.seed < 0:
@@ -80,6 +85,18 @@ class PrivacySpent:
     epsilon: float
     delta: float
     exhausted: bool = False
+
+
+def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
+    """A sentence on the columns of a table that no reviewed schema declares; none if there are no such columns."""
+    names = [column.name for column in columns if not column.public and column.kind not in ("player", "dropped")]
+    if not names:
+        return ()
+    return (
+        f"ε does not cover the kinds, categories, scales and decimals of the column{'s' * (len(names) > 1)} "
+        f"{abridged(names, 8)}, which were taken from the private rows; declare them in data.schema (`nashgossip data "
+        "TABLE --draft-schema` prints a draft, which counts once you have reviewed it and deleted `draft: true`).",
+    )
 
 
 _BLOCK = 1024

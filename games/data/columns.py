@@ -21,9 +21,9 @@ from ...topology import require_name
 from ..space import Batch, SpaceError
 from .errors import DatasetCorrupt
 
-_EPOCH = datetime(1970, 1, 1)
-_MOST_DAYS = (datetime.max - _EPOCH).days
-_LEAST_DAYS = (datetime.min - _EPOCH).days + 1
+EPOCH = datetime(1970, 1, 1)
+_MOST_DAYS = (datetime.max - EPOCH).days
+_LEAST_DAYS = (datetime.min - EPOCH).days + 1
 _LARGEST_LOGARITHM = 700.0  # of numbers that float64 holds
 
 
@@ -47,6 +47,8 @@ class Column:
         least: what no number is below; 0 where the table has no negative one, such as an age.
         offset: added to the numbers before their logarithm is taken, which is then what mean and deviation are of; None
             where it is not taken.
+        most: what no number is above; None unless a schema declares it.
+        public: whether a reviewed schema declares the column, so that nothing here was taken from the rows.
 
     >>> fever = Column("fever", "fever", "real", mean=38.0, deviation=0.5, decimals=1)
     >>> fever.cells([0.0, 1.23, 2.0], missing=[False, False, True])
@@ -69,6 +71,8 @@ class Column:
     pattern: str = "{}"
     least: float | None = None
     offset: float | None = None
+    most: float | None = None
+    public: bool = False
 
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Values of a variable that is no category as numbers of the table, `[n]`, with the column's digits."""
@@ -76,12 +80,12 @@ class Column:
         if self.kind == "real":
             numbers = self._unscaled(numbers)
         if self.least is not None:
-            numbers = np.maximum(numbers, self.least)
+            numbers = np.clip(numbers, self.least, self.most)
         return numbers if self.decimals is None or self.date is not None else numbers.round(self.decimals)
 
     def too_low(self, values: ArrayLike) -> float:
-        """The share of values that stand for numbers below `least`, which then become that."""
-        if self.kind != "real" or self.least is None:
+        """The share of values that stand for numbers below `least`, which then become that; 0 for declared bounds."""
+        if self.kind != "real" or self.least is None or self.most is not None:
             return 0.0
         return float((self._unscaled(np.asarray(values, np.float64)) < self.least).mean())
 
@@ -105,12 +109,12 @@ class Column:
             words = [self._cell(float(word)) if self.decimals is not None else word for word in self.words]
             words += [None] * 2  # a single category is one of two
             return [None if gap else words[k] for k, gap in zip(values.tolist(), gaps, strict=True)]
-        numbers = (self.numbers(values) if self.kind == "real" else values).tolist()
+        numbers = (self.numbers(values) if self.kind == "real" or self.most is not None else values).tolist()
         return [None if gap else self._cell(number) for number, gap in zip(numbers, gaps, strict=True)]
 
     def _cell(self, number: float) -> Any:
         if self.date is not None:
-            return (_EPOCH + timedelta(days=min(max(number, _LEAST_DAYS), _MOST_DAYS))).strftime(self.date)
+            return (EPOCH + timedelta(days=min(max(number, _LEAST_DAYS), _MOST_DAYS))).strftime(self.date)
         # Without digits after the point a number is a whole one.
         rounded = number if self.decimals is None else round(number, self.decimals or None)
         if self.pattern == "{}":
@@ -119,7 +123,10 @@ class Column:
 
     def as_json(self) -> dict[str, Any]:
         """Plain values, for a JSON file."""
-        return {**asdict(self), "words": list(self.words)}
+        plain = {**asdict(self), "words": list(self.words)}
+        if self.most is None and not self.public:  # as versions without schemas read it
+            del plain["most"], plain["public"]
+        return plain
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Column":

@@ -1,7 +1,6 @@
 """A data set of checked rows, the rules that make one of a table, and what all loaders share."""
 
 import os
-import re
 import warnings
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -32,6 +31,8 @@ from .columns import (
     words_of,
 )
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+from .identifiers import MOST_CATEGORIES, why_numbers_identify, why_texts_identify
+from .schema import DeclaredColumn, Schema
 
 _MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
 
@@ -121,10 +122,14 @@ class Dataset:
     @property
     def views(self) -> list["ColumnView"]:
         """What was made of each column of a table, in its order, and of each variable that is no column."""
-        views = [
-            ColumnView(c.name, "date" if c.date else c.kind, c.unit, c.gaps, c.note.removeprefix(f"{c.name}: "))
-            for c in self.columns
-        ]
+        # A declared column holds nothing of the rows, not even the number of its gaps.
+        counted = {} if self.gaps is None else dict(zip(self.batch.space.names, self.gaps.sum(axis=0), strict=True))
+        views = []
+        for c in self.columns:
+            gaps = c.gaps or int(counted.get(c.name, 0))
+            views.append(
+                ColumnView(c.name, "date" if c.date else c.kind, c.unit, gaps, c.note.removeprefix(f"{c.name}: "))
+            )
         in_table = {column.variable for column in self.columns}
         # a note that begins with the name of a variable is about it
         meanings = {name: text for name, colon, text in (note.partition(": ") for note in self.notes) if colon}
@@ -281,7 +286,6 @@ _FEW = 10
 _STEADY = 2.0
 """By which factor the variance of counts may differ from their mean, which the Poisson law makes equal."""
 
-_MOST_CATEGORIES = 1000
 _MOST_COLUMNS = 5000
 
 
@@ -296,6 +300,7 @@ def dataset_of(
     decimal: str | None = None,
     day_first: bool | None = None,
     name: str = "table",
+    schema: Mapping[str, Any] | None = None,
 ) -> Dataset:
     """A pandas frame, or anything `pandas.DataFrame` takes, as a data set: a column a variable, empty cells as gaps.
 
@@ -305,7 +310,8 @@ def dataset_of(
       twice their mean, as the Poisson law has it, and real values otherwise.
     - Real values are scaled to mean 0 and variance 1 over all rows. Dates and times are real values, in days.
     - Other texts and truth values become categories, in alphabetical order. Only empty cells are gaps among them.
-    - Columns that name or number the rows are left out, and so are empty ones.
+    - Columns that identify rows or people are left out, and so are empty ones.
+    - None of these rules applies to a column that `schema` declares.
 
     `Dataset.notes` says what was made of each column, and `Dataset.columns` has the way back.
 
@@ -320,6 +326,8 @@ def dataset_of(
         decimal: the sign before decimals, `.` or `,`, where the table does not say what 1.234 is.
         day_first: whether 01/02/2024 is in February, where the table does not say.
         name: what reports call the data set.
+        schema: declares kinds, categories, bounds and decimals, so that they are not taken from the rows, such as
+            `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see docs/data.md.
 
     Raises:
         UnknownNameError: there is no such column, or kind.
@@ -345,6 +353,7 @@ def dataset_of(
         require_name("kind of column", kind, _KINDS)
     kinds = {table.find(column): kind for column, kind in (kinds or {}).items()}
     label, player = (None if column is None else table.find(column) for column in (label, player))
+    declared = {} if schema is None else _declared_columns(table, Schema.of(schema), label, player, kinds)
     if label is not None:
         kinds[label] = "categorical"
     asked = {player, *kinds, *map(table.find, () if columns is None else columns)}
@@ -360,12 +369,16 @@ def dataset_of(
     if player is not None:
         owners, merged = _row_owners(table, cells.pop(player))
         described[player] = Column(player, None, "player", note="; ".join([f"{player}: whose row it is", *merged]))
-    readers = {c: NumberReader(column, table.place, decimal) for c, column in cells.items()}
+    readers = {c: NumberReader(column, table.place, decimal) for c, column in cells.items() if c not in declared}
     conventions = conventions_of(readers.values(), day_first)
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
-    variables = []
-    for c, reader in readers.items():
-        described[c], data = _convert(table, reader, conventions, kinds.get(c), asked=c in asked)
+    variables, changes = [], []
+    for c in cells:
+        if c in declared:
+            described[c], data, change = _as_declared(declared[c], cells[c], decimal or ".")
+            changes += [change] if change else []
+        else:
+            described[c], data = _convert(table, readers[c], conventions, kinds.get(c), asked=c in asked)
         if data is not None:
             variables.append(data)
     notes = [described[c].note for c in cells]
@@ -373,7 +386,8 @@ def dataset_of(
         why = "; ".join(notes) or "there is none besides that of the players"
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {why}")
     batch, gaps = batch_with_gaps(variables)
-    return Dataset(table.name, batch, label, gaps, owners, (*notes, *merged, *table.notes), tuple(described.values()))
+    notes += [*changes, *merged, *table.notes]
+    return Dataset(table.name, batch, label, gaps, owners, tuple(notes), tuple(described.values()))
 
 
 def distinct(names: Sequence[str]) -> list[str]:
@@ -399,6 +413,36 @@ def require_few_columns(table: str, count: int) -> None:
             f"{table} has {count:,} columns, expected at most {_MOST_COLUMNS:,}; name those to keep in the option "
             "columns, or put them into one array of an .npz file"
         )
+
+
+def _declared_columns(
+    table: Table, schema: Schema, label: str | None, player: str | None, kinds: Mapping[str, str]
+) -> dict[str, DeclaredColumn]:
+    """The columns of a schema by their names in the table; refuses what contradicts the other options."""
+    declared: dict[str, DeclaredColumn] = {}
+    for given, one in schema.columns.items():
+        name, column = table.find(given), one.column
+        if name in declared:
+            raise DatasetOptionError(f"the schema declares column {name!r} twice; leave one out")
+        if name == player or name in kinds:
+            option = "player" if name == player else "kinds"
+            raise DatasetOptionError(f"column {name!r} is in the schema and in the option {option}; leave one out")
+        if name == label and column.kind != "categorical":
+            raise DatasetOptionError(f"the label {name!r} is not categorical in the schema; declare its categories")
+        note = name + column.note.removeprefix(given)
+        declared[name] = replace(one, column=replace(column, name=name, variable=column.variable and name, note=note))
+    return declared
+
+
+def _as_declared(declared: DeclaredColumn, cells: Any, decimal: str) -> tuple[Column, Values | None, str]:
+    """The variable that a declared column becomes, None if it is left out, and a note on the cells that changed."""
+    column = declared.column
+    if column.variable is None:
+        return column, None, ""
+    values, missing, note = declared.encode(cells, decimal)
+    categories = max(len(column.words), 2) if column.words else None
+    variable = Variable(column.name, column.kind, categories=categories)  # type: ignore[arg-type]
+    return column, Values(variable, values.astype(variable.dtype), missing), note
 
 
 def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]:
@@ -440,7 +484,7 @@ def _convert(
         # Whole numbers may be identifiers, counts, real values or categories.
         different = np.unique(present)
         first = name == str(table.frame.columns[0])
-        if not asked and (why := _why_numbers_identify(name, present, len(different), first)):
+        if not asked and (why := why_numbers_identify(name, present, len(different), first)):
             return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
         if len(different) > _FEW:
             poisson = present.min() >= 0 and 1 / _STEADY <= present.var() / present.mean() <= _STEADY
@@ -452,17 +496,17 @@ def _convert(
     words = words_of(reader.column)
     if not words.words:
         return Column(name, None, "empty", note=f"{name}: left out, as it is empty"), None
-    if not asked and (why := _why_texts_identify(name, words)):
+    if not asked and (why := why_texts_identify(name, words)):
         return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
     return _as_words(table, name, words, {})
 
 
 def _as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) -> tuple[Column, Values]:
     count = len(words.words)
-    if count > _MOST_CATEGORIES:
+    if count > MOST_CATEGORIES:
         raise DatasetCorrupt(
             f"column {name!r} of {table.name} holds {count:,} different texts, expected at most "
-            f"{_MOST_CATEGORIES:,} categories; leave it out with the option drop if it only names the rows"
+            f"{MOST_CATEGORIES:,} categories; leave it out with the option drop if it only names the rows"
         )
     missing = words.rows < 0
     gaps = int(missing.sum())
@@ -506,46 +550,3 @@ def _gap_note(gaps: int, strange: Mapping[str, int]) -> str:
     """How many gaps a column has, and which of its cells are taken for some."""
     cells = abridged([f"{count} with {cell[:20]!r}" for cell, count in Counter(strange).most_common()], 3)
     return f", {gaps} gap{'s' * (gaps > 1)}{cells and f' ({cells})'}" if gaps else ""
-
-
-# --- columns that only identify the rows ------------------------------------------------------------------------------
-
-_NAMELESS = re.compile(
-    r"|column \d+|unnamed: \d+|index|level_0|__index_level_\d+__|row\.?names?|no\.?|nr\.?|#", re.IGNORECASE
-)
-_OF_IDENTIFIERS = re.compile(r".*(?:[a-z](?:ID|Id)|(?:^|[\W_])(?i:id|uuid|guid|ssn|mrn|iban|e-?mail|phone))")
-_ROWS_OF_ONE = 20
-"""Rows on average below which a column called `…_id` names people rather than groups of them."""
-
-
-def _why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:
-    """Why whole numbers only number the rows; empty if they are data. `first` is whether their column comes first."""
-    low, high = numbers.min(), numbers.max()
-    years = low >= 1800 and high <= 2100
-    running = different == len(numbers) == high - low + 1 and len(numbers) > 1
-    # Some rows of a numbered table may have been left out: what is left is dense, in order, and never repeats.
-    rising = len(numbers) > _FEW and high - low < 2 * len(numbers) and bool((np.diff(numbers) > 0).all())
-    running = running or rising
-    if running and _NAMELESS.fullmatch(name):
-        return "it numbers the rows"
-    # Rows are numbered from 1 on by people, and from 0 on by programs, which put the number first.
-    if running and different > _FEW and not years and (first or low >= 1):
-        return "it numbers the rows; name it in the option columns to keep it"
-    return _why_name_identifies(name, len(numbers), different)
-
-
-def _why_texts_identify(name: str, words: Words) -> str:
-    """Why texts only name the rows; empty if they are data."""
-    filled, different = int((words.rows >= 0).sum()), len(words.words)
-    if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
-        return f"its {different:,} texts nearly all differ; name it in the option columns to keep it"
-    if different > _MOST_CATEGORIES:
-        return f"it has {different:,} different texts, and models take up to {_MOST_CATEGORIES:,} categories"
-    return _why_name_identifies(name, filled, different)
-
-
-def _why_name_identifies(name: str, filled: int, different: int) -> str:
-    """Why a column that is called like `patient_id` only names the rows; empty if it is data."""
-    if _OF_IDENTIFIERS.fullmatch(name) and different > _FEW and filled < _ROWS_OF_ONE * different:
-        return f"it holds {different:,} identifiers; name it in the option columns to keep it"
-    return ""

@@ -1,6 +1,5 @@
 """Reads a user's tables from files: delimited text, workbooks, Parquet and JSON."""
 
-import csv
 import gzip
 import io
 import json
@@ -20,6 +19,7 @@ from ...topology.encodings import encoding_of
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .dataset import Dataset, dataset_of, distinct, require_few_columns
 from .errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
+from .quotes import split_records
 
 
 def load_table(
@@ -40,7 +40,7 @@ def load_table(
         file: `.csv`, `.tsv` or `.txt`, `.xlsx`, `.xls` or `.ods`, `.parquet`, `.json` or `.jsonl`; or one of them with
             `.gz` after it.
         header: whether the first line names the columns; None to find it. Without one they are `column 1`, `column 2`…
-        encoding: of a text file, such as `cp1252`; None to find it.
+        encoding: of a text file, such as `cp1252`; None to find it. With a `schema` only Unicode is found.
         sheet: of a workbook; None for the one with most cells.
         label, options: as for `dataset_of`.
 
@@ -50,7 +50,9 @@ def load_table(
         DatasetOptionError, UnknownNameError: as `dataset_of`.
     """
     wide = options.get("columns") is not None or bool(options.get("drop"))
-    return dataset_of(read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide), label, **options)
+    declared = options.get("schema") is not None
+    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, declared=declared)
+    return dataset_of(cells, label, **options)
 
 
 _OF_FILES = ("file", "header", "encoding", "sheet")
@@ -77,7 +79,8 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
         )
     tables: list[Table] = []
     for one in files:
-        table = read_cells(**{key: one[key] for key in _OF_FILES if key in one}, wide=bool(options[0]))
+        how = {key: one[key] for key in _OF_FILES if key in one}
+        table = read_cells(**how, wide=bool(options[0]), declared=one.get("schema") is not None)
         as_in_first = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
         names = {column: as_in_first.get(key_of(column), column) for column in table.frame.columns}
         for role in ("label", "player"):
@@ -112,7 +115,7 @@ _ROOM = 12
 def read_cells(file: str | Path, **how: Any) -> Table:
     """The cells of a table in a file as they stand: no text becomes a number, a date or a gap.
 
-    `how` takes the options of `_File`: header, encoding, sheet and wide.
+    `how` takes the options of `_File`: header, encoding, sheet, wide and declared.
     """
     where = Path(file)
     packed = where.suffix.lower() == ".gz"
@@ -166,6 +169,18 @@ class _File:
     sheet: str | None = None
     wide: bool = True
     """Whether it may have more columns than models can learn, because some are left out later."""
+    declared: bool = False
+    """Whether it has a schema, so that no row may decide how the others are decoded."""
+
+    def found_encoding(self) -> str | None:
+        """The encoding that was given, or else the one that the content shows; None if it is no text."""
+        encoding = self.encoding or encoding_of(self.data)
+        if self.declared and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
+            raise DatasetOptionError(
+                f"{self.name} is no UTF-8, and with a schema its encoding is not guessed from the rows; set the option "
+                f"encoding, perhaps to {encoding}"
+            )
+        return encoding
 
 
 _Row = tuple[int, list[Any]]
@@ -191,7 +206,7 @@ _NONE = "\x1f"  # the separator of a file with one column
 
 
 def _read_delimited(file: _File) -> Table:
-    encoding = file.encoding or encoding_of(file.data)
+    encoding = file.found_encoding()
     if encoding is None:
         raise DatasetCorrupt(f"{file.name} is no text; save it as CSV UTF-8")
     stream = io.TextIOWrapper(io.BytesIO(file.data), encoding, newline="")
@@ -200,7 +215,8 @@ def _read_delimited(file: _File) -> Table:
         start = [line for line in head if line.strip()]
         start = start[: max(_FEW_ROWS, _SAMPLE_LETTERS // max(map(len, start), default=1))]
         separator = _separator(file, start)
-        rows = _split_lines(chain(head, stream), separator)
+        strays: list[int] = []
+        rows = _split_lines(chain(head, stream), separator, start, strays)
         layout = _find_layout(file, list(islice(rows, len(start) + 1)), separator, start)
         frame, lines = _frame(file, layout, chain(layout.rows, rows))
     except UnicodeDecodeError as error:
@@ -209,7 +225,11 @@ def _read_delimited(file: _File) -> Table:
         raise DatasetCorrupt(f"line {line} of {file.name} is not {encoding}; set the option encoding") from error
     note = f"{file.name} is no UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
     guessed = file.encoding is None and not encoding.startswith("utf")
-    return _finished(file, frame, lines, layout, [note] if guessed else [])
+    notes = [note] if guessed else []
+    if strays:
+        place = f"line{'s' * (len(strays) > 1)} {abridged([str(line) for line in strays], 6)} of {file.name}"
+        notes.append(f"a stray quote in {place} was read as an ordinary character, as it would join several rows")
+    return _finished(file, frame, lines, layout, notes)
 
 
 def _separator(file: _File, start: Sequence[str]) -> str:
@@ -232,17 +252,14 @@ def _separator(file: _File, start: Sequence[str]) -> str:
     return best
 
 
-def _split_lines(stream: Iterator[str], separator: str) -> Iterator[_Row]:
+def _split_lines(
+    stream: Iterator[str], separator: str, sample: Sequence[str] = (), strays: list[int] | None = None
+) -> Iterator[_Row]:
     if separator == " ":
         for number, line in enumerate(stream, 1):
             yield number, [cell.strip('"') for cell in _BLANK_SEPARATED.findall(line)]
-        return
-    csv.field_size_limit(1 << 30)  # texts may be long
-    reader = csv.reader(stream, delimiter=separator, skipinitialspace=separator != "\t")
-    begin = 1
-    for cells in reader:
-        yield begin, cells
-        begin = reader.line_num + 1
+    else:
+        yield from split_records(stream, separator, sample, [] if strays is None else strays)
 
 
 def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, NDArray[np.int64]]:
@@ -493,7 +510,7 @@ def _read_json(file: _File) -> Table:
     """JSON lines, or one list of objects."""
     import pandas as pd
 
-    text = file.data.decode(file.encoding or encoding_of(file.data) or "utf-8")
+    text = file.data.decode(file.found_encoding() or "utf-8")
     if text.lstrip().startswith("["):
         records, lines = json.loads(text), None
     else:

@@ -625,6 +625,9 @@ def data(
     settings: Settings = None,
     as_json: AsJson = False,
     modules: Trusted = None,
+    draft: Annotated[
+        bool, typer.Option("--draft-schema", help="Print a draft of the table's schema in YAML, to be reviewed.")
+    ] = False,
 ) -> None:
     """Show how data is understood: its columns, what is left out, and who has how many rows.
 
@@ -632,10 +635,12 @@ def data(
     """
     from ..experiments.data_view import view_data, view_file
     from ..experiments.experiment import ExperimentError, experiment_names, load_experiment
+    from ..experiments.schema_draft import draft_schema
     from ..storage.paths import run_path
     from .tables import data_parts
 
     changes = _changes(settings, {"data.label": label, "data.player": player, "data.drop": drop or None})
+    output = sys.stdout
     with terminal(as_json=as_json) as term:
         with term.request():
             experiment = run_path(source) / "experiment.yaml"
@@ -647,7 +652,11 @@ def data(
                 view = view_file(source, changes)
             else:
                 raise ExperimentError(f"there is no file {source}, and no built-in experiment of this name")
-        term.answer(view.as_json(), data_parts(view))
+            text = draft_schema(view) if draft else None
+        if text is None:
+            term.answer(view.as_json(), data_parts(view))
+        else:  # as it is: a terminal would wrap and style it
+            typer.echo(json.dumps({"schema": text}) if as_json else text.encode(), file=output)
 
 
 @app.command()

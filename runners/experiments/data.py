@@ -34,11 +34,14 @@ T = TypeVar("T")
 
 LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "npz": (load_npz, "file label classes binarize"),
-    "table": (load_table, "file label player kinds columns drop decimal day_first header encoding sheet"),
+    "table": (load_table, "file label player kinds columns drop decimal day_first header encoding sheet schema"),
     "images": (load_images, "file size binarize"),
     "text": (load_texts, "file label player hub column by length long encoding"),
 }
 """Source that is a user's file → its loader, and the loader's options."""
+
+BLIND_SPLITS = ("iid", "quantity")
+"""Splits that give each row to one player at most, whatever it holds."""
 
 
 @unique
@@ -101,7 +104,7 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
     """Each player's part of its data set. Players with the same options split one data set, less its test rows."""
     section = experiment.data
     groups = groups_of(experiment, players)
-    if len(groups) > 1 and _is_table(experiment, groups[0][0]) and section.where == "players":
+    if len(groups) > 1 and is_table(experiment, groups[0][0]) and section.where == "players":
         raise ExperimentError(
             "tables of several players are read together, for one set of categories and one scale, and with "
             "data.where=players no process reads them all; set data.where=driver, or give each player an .npz file"
@@ -112,6 +115,8 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
         _, members = groups[number]
         private, _ = _split_off_tests(experiment, dataset)
         rng = spawned_rng(experiment, Purpose.SPLIT, number) if number else spawned_rng(experiment, Purpose.SPLIT)
+        if private.owners is not None or section.split.kind in BLIND_SPLITS:
+            private = _unstratified(experiment, private)
         if private.owners is not None:
             require_unused("data.player", section, ("split",))
             shards = split_by_owner(private, [str(players[k]) for k in members], rng, holdout_fraction=section.holdout)
@@ -142,8 +147,9 @@ def entries_of(key: str, section: Mapping[str, T], players: Sequence[Hashable]) 
 
 def load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> list[Dataset]:
     """The data set of each group, given its options. Tables are read as one; others share their words."""
-    if len(groups) < 2 or not all(_is_table(experiment, options) for options in groups):
-        return with_same_words([load_data(experiment, **options) for options in groups])
+    if len(groups) < 2 or not all(is_table(experiment, options) for options in groups):
+        datasets = [load_data(experiment, **options) for options in groups]
+        return datasets if _has_schema(experiment) else with_same_words(datasets)  # declared words keep their order
     with naming_options("data.players"):
         datasets = load_tables([_file_options(experiment, options)[1] for options in groups])
     return [_noisy(experiment, dataset, options) for dataset, options in zip(datasets, groups, strict=True)]
@@ -168,18 +174,28 @@ def load_data(experiment: Experiment, **options: Any) -> Dataset:
     return _noisy(experiment, dataset, options)
 
 
-def _is_table(experiment: Experiment, options: Mapping[str, Any]) -> bool:
+def is_table(experiment: Experiment, options: Mapping[str, Any]) -> bool:
     """Whether the file of an experiment, or of some of its players, is a table."""
     section = experiment.data
     file = str({"file": section.file, **section.options, **options}["file"]).lower().removesuffix(".gz")
     return section.source == "table" or (section.source == "npz" and file.endswith(TABLE_SUFFIXES))
 
 
+def _has_schema(experiment: Experiment) -> bool:
+    section = experiment.data
+    return section.schema is not None or any(own.get("schema") for own in (section.options, *section.players.values()))
+
+
+def _unstratified(experiment: Experiment, dataset: Dataset) -> Dataset:
+    """The data set to hold rows out of: with a schema without its label, or a row's class would move other rows."""
+    return replace(dataset, label=None) if _has_schema(experiment) else dataset
+
+
 def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:
     """The source that reads a user's file, and the arguments of its loader."""
     section = experiment.data
-    source = "table" if _is_table(experiment, options) else section.source
-    keys = {key: getattr(section, key) for key in ("file", "label", "player", "columns", "drop")}
+    source = "table" if is_table(experiment, options) else section.source
+    keys = {key: getattr(section, key) for key in ("file", "label", "player", "columns", "drop", "schema")}
     arguments = {**{key: value for key, value in keys.items() if value}, **section.options, **options}
     for option in arguments:
         require_name(f"option of data.source {source},", option, LOADERS[source][1].split())
@@ -253,7 +269,8 @@ def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset,
     share = experiment.data.test_share
     if share == 0:
         return dataset, dataset
-    kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, Purpose.TESTS), dataset.strata)
+    strata = _unstratified(experiment, dataset).strata
+    kept, tests = holdout(np.arange(len(dataset)), share, spawned_rng(experiment, Purpose.TESTS), strata)
     return dataset.select(kept), dataset.select(tests)
 
 

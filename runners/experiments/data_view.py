@@ -11,7 +11,7 @@ from ...games.data.images import media_type
 from ...games.data.splits import owner_notes
 from ...games.data.table import TABLE_SUFFIXES
 from ...games.fleet.game import ARRAY_GRAPHS
-from ...games.game import title_of
+from ...games.game import privacy_caveats, title_of
 from .data import LOADERS, Part, groups_of, load_data, load_groups, parts_of
 from .experiment import Experiment, ExperimentError, experiment_of
 from .graph import bare_graph
@@ -35,6 +35,7 @@ class DataView:
         rows: player → its number of rows, held-out ones included.
         unplayed: owner without a player → its number of rows.
         spare: rows that are for tests, or that the split gives to no player.
+        source: `data.source`.
     """
 
     datasets: tuple[Dataset, ...]
@@ -42,6 +43,7 @@ class DataView:
     rows: Mapping[str, int]
     unplayed: Mapping[str, int]
     spare: int
+    source: str = ""
 
     def as_json(self) -> dict[str, Any]:
         """Plain values, for JSON."""
@@ -77,7 +79,9 @@ def view_data(plan: Experiment) -> DataView:
         rows[title] = len(part.shard.train) + len(part.shard.holdout)
         unplayed.pop(part.shard.owner, None)
     spare = sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values())
-    return DataView(datasets, _remarks(datasets, data_notes(plan)), rows, dict(unplayed), max(0, spare))
+    return DataView(
+        datasets, _remarks(datasets, data_notes(plan)), rows, dict(unplayed), max(0, spare), plan.data.source
+    )
 
 
 def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
@@ -97,7 +101,7 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     require_game(plan)
     dataset = load_data(plan)
     owners = Counter(() if dataset.owners is None else dataset.owners.tolist())
-    return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0)
+    return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0, plan.data.source)
 
 
 def _source_of(path: Path) -> str:
@@ -132,7 +136,7 @@ def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ..
 
 
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
-    """At most `most` lines about the data, shown before a run.
+    """At most `most` lines about the data, shown before a run, and then what ε does not cover.
 
     What was left out or decided comes before columns that are as one expects them.
 
@@ -150,7 +154,7 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     if len(first) < len(notes):
         lines.append(f"and {len(notes) - len(first)} lines more: {more}")
     owned = {p: spec.rows + (0 if spec.holdout is None else len(spec.holdout)) for p, spec in game.specs.items()}
-    return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players})]
+    return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players}), *privacy_caveats(game)]
 
 
 def shorten(text: str, most: int) -> str:

@@ -5,15 +5,17 @@ import difflib
 import json
 import re
 import shlex
+import warnings
 from collections.abc import Sequence
 from dataclasses import is_dataclass
 from functools import cache
 from pathlib import Path
 from typing import Any, Literal, get_type_hints
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError, model_validator
+from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
 from ...games import Gossip
+from ...games.data.schema import Schema
 from ...games.player_spec import MAX_ROWS, StepSize, Stream
 from ...topology import RULES, UnknownNameError
 from ..engines.averaging import Exchange
@@ -97,12 +99,35 @@ class SplitSection(Section):
     options: dict[str, Any] = {}
 
 
-class DataSection(Section):
+with warnings.catch_warnings():
+    warnings.filterwarnings("ignore", 'Field name "schema"')  # it hides a deprecated method of pydantic
+
+    class _WithSchema(Section):
+        """The key `schema`. A file is read at once, so that a stored experiment holds its content."""
+
+        schema: dict[str, Any] | None = None  # type: ignore[assignment]
+
+        @field_validator("schema", mode="before")
+        @classmethod
+        def _read_schema(cls, value: Any) -> Any:
+            if isinstance(value, str | Path):
+                try:
+                    value = read_yaml(Path(value).read_text("utf-8-sig"), key="data.schema") or {}
+                except OSError as error:
+                    raise ValueError(f"its file cannot be read ({error.strerror})") from None
+                except ValueError as error:
+                    raise ValueError(f"its file is not YAML: {error}") from None
+            if value is not None:
+                Schema.of(value)
+            return value
+
+
+class DataSection(_WithSchema):
     """Private data: a data set by name with its options, a file, or `synthetic` rows of the model's family.
 
     A file is a `table`, an archive of arrays (`npz`), or a folder of `images`; `label` names the class of each row, and
     `player` the column of a table that says whose row it is. `columns` are the only ones of a table to keep, and `drop`
-    those to leave out.
+    those to leave out. `schema` declares the columns of a table, as a mapping or a YAML file.
 
     Of black boxes: `noise` is the standard deviation of Gaussian noise added to real values, once; `judge` makes the
     laboratory train a classifier on all rows, which tells the classes of what is generated; `test` holds options that
@@ -139,6 +164,12 @@ class DataSection(Section):
     missing: dict[str, dict[str, float]] = {}
     where: Literal["driver", "players"] = "driver"
     stream: Stream | None = None
+
+    @model_validator(mode="after")
+    def _schema_of_table(self) -> "DataSection":
+        if self.schema is not None and self.source != "table":
+            raise ValueError(f"source is {self.source!r}, but a schema declares a table; leave it out")
+        return self
 
 
 class ModelSection(Section):
@@ -536,7 +567,7 @@ def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
     data = content.get("data")
     if not file.is_file() or not isinstance(data, dict) or data.get("source") != "table":
         return content
-    if data.get("columns") is not None or data.get("players"):
+    if data.get("columns") is not None or data.get("schema") is not None:
         return content
     used = [column["name"] for column in json.loads(file.read_text("utf-8")) if column["variable"] is not None]
     return {**content, "data": {**data, "columns": used}}

@@ -53,6 +53,7 @@ _NAMES = re.compile(
     r"(.*\.)?(assignment|commons|edges|events|groups|listener|observed|player|sender)"
     r"|label|(.*\.)?data\.(.*\.)?label"  # that of a model is a switch
     r"|(experiment\.)?(data\.(columns|drop)|cluster\.(labels|nodes\..*))"
+    r"|schema|(.*\.)?data\.(options\.)?schema(\..*)?"
 )
 """Dotted keys below which words are names: of players, classes, columns and machines."""
 
@@ -116,9 +117,12 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
         raise YamlError(words) from None
 
 
-def dump_yaml(content: Any) -> str:
-    """The text in YAML that holds plain values, for readers by the rules of YAML 1.1 and of 1.2."""
-    return str(yaml.dump(content, Dumper=_Dumper, sort_keys=False, allow_unicode=True))
+def dump_yaml(content: Any, **layout: Any) -> str:
+    """The text in YAML that holds plain values, for readers by the rules of YAML 1.1 and of 1.2.
+
+    `layout` takes options of `yaml.dump`.
+    """
+    return str(yaml.dump(content, Dumper=_Dumper, sort_keys=False, allow_unicode=True, **layout))
 
 
 class _Dumper(yaml.SafeDumper):

@@ -19,6 +19,8 @@ from ...agents import GenerativeModel, HasClasses, Source
 from ...agents.models.accounting import PrivacyPlan
 from ...games import Batch, Dataset, Defence, FleetGame, Game, PlayerSpec, Privacy
 from ...games.adversaries import ATTACKS, SCORES, Attack, ByJudge, Screen, Trust, Verifier
+from ...games.data.registry import DATA_SETS
+from ...games.data.schema import Schema
 from ...games.fleet.game import ARRAY_GRAPHS, array_graph, synthetic_fleet
 from ...games.game import ROWS_OF
 from ...games.player_spec import ModelFactory, class_histogram, without_rows
@@ -38,6 +40,7 @@ from .experiment import (
 from .graph import bare_graph, by_player, graph_with_alpha, players_named
 from .models import black_box, judge_of
 from .needs import require_budgets, require_game, require_unused
+from .privacy_scope import exclusions
 from .private_rows import PrivateRows, family_of_synthetic, family_shards, pooled_rows, private_rows
 
 T = TypeVar("T")
@@ -114,6 +117,7 @@ def player_specs(
     defences = _defences(experiment, players)
     commons = players_named(experiment.commons, players, "commons")
     for player, spec in specs.items():
+        budget = None if player in commons else budgets.get(player)
         specs[player] = replace(
             spec,
             start="reference" if experiment.model.start == "reference" else "data",
@@ -123,7 +127,7 @@ def player_specs(
             conduct=attacks.get(player),
             defence=defences[player],
             verifier=verifiers[player],
-            privacy=None if player in commons else budgets.get(player),
+            privacy=budget and replace(budget, exclusions=exclusions(experiment, spec)),
         )
         if player in commons:
             specs[player] = replace(specs[player], commons=True, smoothing=0.0, holdout=None, verifier=None)
@@ -363,7 +367,20 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
             budgets[player] = Privacy(**section.model_dump(exclude={"players"}), seed=_noise_seed(experiment.seed, k))
     if budgets:
         require_budgets(experiment)
+        _require_whole_rows(experiment)
     return budgets
+
+
+def _require_whole_rows(experiment: Experiment) -> None:
+    """Refuses declared gaps beside a family, which would otherwise play or fail depending on a single row."""
+    if experiment.model.family is None or experiment.data.schema is None:
+        return
+    for name, declared in Schema.of(experiment.data.schema).columns.items():
+        if declared.fill is None and declared.column.variable is not None and name not in experiment.data.drop:
+            raise ExperimentError(
+                f"data.schema allows gaps in {name!r}, and the family {experiment.model.family} needs whole rows; "
+                "declare a fill in place of gaps, or take model.kind=dependency-network"
+            )
 
 
 def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
@@ -399,11 +416,12 @@ def private_learning(
     graph = graph_with_alpha(bare_graph(experiment.topology), experiment.alpha, sizes)
     weights = dict(zip(graph, self_weights(graph), strict=True))
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
+    public_gaps = experiment.data.source in DATA_SETS  # their only gaps are those of data.observed and data.missing
     arguments = {}
     for k in learners:
         weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0
         calls = [*first, (weight, experiment.play.moves)] if weight > 0 else [(1.0, 1)]
-        arguments[k] = {"privacy": budgets[players[k]], "plan": PrivacyPlan(rows[k], tuple(calls))}
+        arguments[k] = {"privacy": budgets[players[k]], "plan": PrivacyPlan(rows[k], tuple(calls), public_gaps)}
     return arguments
 
 

@@ -85,7 +85,7 @@ def test_a_workbook_is_read_from_its_largest_sheet(tmp_path: Path) -> None:
     [
         ("a,b\n1,x\n2,5,y\n3,z\n", r"line 3 of rivers.csv has 3 cells, more than the 2 columns"),
         ("a,b\n1,x\n2\n3,z\n", r"line 3 of rivers.csv has 1 cells, fewer than the 2 columns"),
-        ('a,b\n1,x\n2,"y\n3,z\n', r"line 3 of rivers.csv opens a quote that is never closed"),
+        ('a,b\n1,x\n2,"y\nand more\n', r"line 3 of rivers.csv opens a quote that is never closed"),
         (
             "a;b\n1.234;x\n5.678;y\n",
             r"line 2 of rivers.csv: a is '1.234', .* decimals or between thousands; set .* decimal",

@@ -1,0 +1,142 @@
+"""Recognises the columns of a table that identify rows or people, which a model must not learn."""
+
+import re
+from collections.abc import Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .columns import Words
+
+MOST_CATEGORIES = 1000
+
+_FEW = 10
+"""Different values up to which a column holds categories, unless its name or its values clearly denote people."""
+
+_ROWS_OF_ONE = 20
+"""Rows for each value, on average, up to which a column may identify people rather than groups of them."""
+
+_KEEP = "name it in the option columns to keep it"
+
+# --- names of columns, in lower case with blanks between words --------------------------------------------------------
+
+_NAMELESS = re.compile(
+    r"|column \d+|unnamed: \d+|index|level_0|__index_level_\d+__|row\.?names?|no\.?|nr\.?|#", re.IGNORECASE
+)
+_OF_IDENTIFIERS = re.compile(r".*(?:[a-z](?:ID|Id)|(?:^|[\W_])(?i:id|uuid|guid|ssn|mrn|iban|e-?mail|phone))")
+
+_PERSON = (
+    "patient|pat|pt|subject|subj|participant|proband|person|individual|respondent|volunteer|donor|customer|client|"
+    "user|member|employee|student|pupil|child|resident|applicant|paciente|patienten|teilnehmer|kunde|kunden"
+)
+_NUMBER = "id|identifier|no|nr|num|number|nummer|key|ref"
+_ABOUT_PEOPLE = re.compile(
+    rf"(?:.* )?(?:(?:{_PERSON})(?: s)? ?(?:{_NUMBER}|name)|(?:name|id) (?:of )?(?:the )?(?:{_PERSON})"
+    r"|(?:first|last|given|family|middle|maiden|sur|fore|vor|nach) ?name|u?subjid)"
+)
+"""Names that leave no doubt, such as `patient_name`."""
+
+_PERHAPS_PEOPLE = re.compile(
+    rf"(?:{_PERSON})(?: ?code)?|(?:full ?)?name|nom|nombre|pid|uid|sid"
+    rf"|(?:case|record|chart|account|study|nhs|hospital|insurance|passport) ?(?:{_NUMBER})"
+)
+"""Names that also suit a few categories, such as `patient` (yes or no)."""
+
+_ABOUT_THINGS = re.compile(
+    r"\b(?:countr|nation|state|region|province|count[yi]|district|city|cities|town|place|location|site|clinic|hospital|"
+    r"ward|school|universit|department|team|club|compan|brand|product|item|model|occupation|job|profession|role|"
+    r"position|title|industr|sector|education|degree|major|course|language|ethnic|race|religion|species|breed|"
+    r"diagnos|disease|condition|symptom|drug|medic|treatment|procedure|categor|type|class|group|genre|station|"
+    r"airport|neighbo|land|stadt|beruf|pays|ville)"
+)
+"""Names of columns whose values may look like names of people, or like their codes, and are categories."""
+
+# --- values -----------------------------------------------------------------------------------------------------------
+
+_CONTACT = re.compile(r"[^@\s]+@[^@\s]+\.\w+|\+\d[\d ()/.-]{7,}|\(?\d{3}\)?[ .-]\d{2,3}[ .-]\d{4}")
+_HASH = re.compile(r"(?=.*\d)[0-9a-f]{8}[0-9a-f-]*", re.IGNORECASE)
+_SERIAL = re.compile(r"(.{0,20}[^\d.,])(\d{1,20})")
+_NAME_PART = re.compile(r"[^\W\d_]+(?:['’-][^\W\d_]+)*\.?")
+_PARTICLES = frozenset(("van", "von", "der", "den", "de", "da", "di", "del", "la", "le", "bin", "al"))
+
+
+def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:
+    """Why whole numbers only identify rows or people; empty if they are data. `first`: their column comes first."""
+    low, high = numbers.min(), numbers.max()
+    years = low >= 1800 and high <= 2100
+    running = different == len(numbers) == high - low + 1 and len(numbers) > 1
+    # Some rows of a numbered table may have been left out: what is left is dense, in order, and never repeats.
+    rising = len(numbers) > _FEW and high - low < 2 * len(numbers) and bool((np.diff(numbers) > 0).all())
+    running = running or rising
+    if running and _NAMELESS.fullmatch(name):
+        return "it numbers the rows"
+    # Rows are numbered from 1 on by people, and from 0 on by programs, which put the number first.
+    if running and different > _FEW and not years and (first or low >= 1):
+        return f"it numbers the rows; {_KEEP}"
+    return _why_name_identifies(name, len(numbers), different)
+
+
+def why_texts_identify(name: str, words: Words) -> str:
+    """Why texts only identify rows or people; empty if they are data."""
+    filled, different = int((words.rows >= 0).sum()), len(words.words)
+    if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
+        return f"its {different:,} texts nearly all differ; {_KEEP}"
+    if different > MOST_CATEGORIES:
+        return f"it has {different:,} different texts, and models take up to {MOST_CATEGORIES:,} categories"
+    if _nearly_all([_CONTACT.fullmatch(word) for word in words.words]):
+        return f"it holds {different:,} e-mail addresses or phone numbers; {_KEEP}"
+    title = _in_words(name)
+    named_so = _PERHAPS_PEOPLE.fullmatch(title) is not None and different > 2
+    if named_so or (different > _FEW and filled <= _ROWS_OF_ONE * different and not _ABOUT_THINGS.search(title)):
+        if _nearly_all([_is_name(word) for word in words.words]):
+            return f"its {different:,} texts look like names of people; {_KEEP}"
+        if _are_serial(words.words) or _nearly_all([_HASH.fullmatch(word) for word in words.words]):
+            return f"its {different:,} texts look like codes of people; {_KEEP}"
+    if title == "subject" and not any(map(str.isdecimal, "".join(words.words))):  # as taught at school
+        return ""
+    return _why_name_identifies(name, filled, different)
+
+
+def _why_name_identifies(name: str, filled: int, different: int) -> str:
+    """Why a column with a name such as `patient_id` only identifies rows or people; empty if it is data."""
+    title, few_rows = _in_words(name), filled <= _ROWS_OF_ONE * different
+    if (
+        (_ABOUT_PEOPLE.fullmatch(title) and different > 2)
+        or (re.fullmatch(_PERSON, title) and different > _FEW)
+        or ((_OF_IDENTIFIERS.fullmatch(name) or _PERHAPS_PEOPLE.fullmatch(title)) and different > _FEW and few_rows)
+    ):
+        return f"it holds {different:,} identifiers; {_KEEP}"
+    return ""
+
+
+def _in_words(name: str) -> str:
+    """The name of a column in lower case, with blanks between its words.
+
+    >>> _in_words("PatientName"), _in_words("subject_#")
+    ('patient name', 'subject no')
+    """
+    parted = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).replace("#", " no")
+    return " ".join(re.findall(r"[^\W_]+", parted.casefold()))
+
+
+def _is_name(text: str) -> bool:
+    """Whether a text has two to four capitalised words, as the name of a person has."""
+    parts = [part for part in re.split(r"[ ,]+", text) if part not in _PARTICLES]
+    return 2 <= len(parts) <= 4 and all(_NAME_PART.fullmatch(part) and part[0].isupper() for part in parts)
+
+
+def _are_serial(texts: Sequence[str]) -> bool:
+    """Whether texts are running numbers after one of few prefixes, as `S-0012` is and the diagnosis `E11` is not."""
+    matches = [_SERIAL.fullmatch(text) for text in texts]
+    if not _nearly_all(matches):
+        return False
+    prefixes = {match[1] for match in matches if match}
+    if len(prefixes) == 1 and re.fullmatch(rf"[ps]|id|{_PERSON}", _in_words(min(prefixes))):
+        return True
+    # A single letter before the digits, and several such letters, are usual in classifications such as the ICD.
+    few = len(prefixes) == 1 or (len(prefixes) <= len(texts) / 4 and min(map(len, prefixes)) > 1)
+    return few and _nearly_all([match and len(match[2]) >= 3 for match in matches])
+
+
+def _nearly_all(results: Sequence[object]) -> bool:
+    return sum(map(bool, results)) >= 0.8 * len(results)

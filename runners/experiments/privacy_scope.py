@@ -1,0 +1,67 @@
+"""What the privacy budgets of an experiment do not cover, as far as its settings and its data show."""
+
+from ...games import PlayerSpec
+from ...games.data.columns import key_of
+from ...games.data.errors import abridged
+from ...games.data.schema import Schema
+from ...games.privacy import inferred_columns
+from .data import BLIND_SPLITS, LOADERS, is_table
+from .experiment import Experiment
+
+_GUESSABLE = 2**32
+"""Seeds below this can all be tried."""
+
+
+def exclusions(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
+    """Sentences on what a player's ε does not cover; none for synthetic and built-in data, which is public."""
+    data = experiment.data
+    if data.source not in LOADERS:
+        return ()
+    table = any(is_table(experiment, options) for options in ({}, *data.players.values()))
+    sentences = list(inferred_columns(spec.columns) if table else _inferred_variables(experiment, spec))
+    if spec.owner is None and data.split.kind not in BLIND_SPLITS:
+        sentences.append(
+            f"ε does not cover the split {data.split.kind!r}, in which one row can affect several players; take "
+            "data.split.kind=iid, or name the owner of each row in data.player."
+        )
+    if data.schema is not None and _may_be_empty(Schema.of(data.schema), spec):
+        sentences.append(
+            "ε does not cover the number of rows that are empty throughout, which players skip; declare one column "
+            "without gaps in data.schema."
+        )
+    if any(one.kind == "judge" for one in (experiment.verifier, *experiment.verifier.players.values())):
+        sentences.append("ε does not cover a verifier of kind judge, which learns from all rows; take another kind.")
+    if experiment.seed < _GUESSABLE:
+        sentences.append(
+            "ε assumes that the seed of the noise is secret, and this one can be guessed; for real data set seed to a "
+            "random number of 18 digits, and do not share the run's folder."
+        )
+    return tuple(sentences)
+
+
+def _may_be_empty(schema: Schema, spec: PlayerSpec) -> bool:
+    """Whether a schema lets a row lack all variables of a player."""
+    with_gaps = {key_of(name) for name, declared in schema.columns.items() if declared.fill is None}
+    return with_gaps.issuperset(map(key_of, spec.variables.names))
+
+
+def _inferred_variables(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
+    """The same as `inferred_columns`, for arrays, images and texts, which have no schema."""
+    data = experiment.data
+    if data.source == "npz":
+        # The values of an array decide whether it is binary or a count, and how many categories it has.
+        groups = [{"label": data.label, **data.options, **own} for own in data.players.values() or [{}]]
+        declared = {own["label"] for own in groups} if all(own.get("classes") for own in groups) else set()
+        declared -= {column.variable for column in spec.columns}  # words come from the rows all the same
+        names = [v.name for v in spec.variables if v.kind != "real" and v.name not in declared]
+    else:
+        names = [column.name for column in spec.columns if column.words]
+    sentences = []
+    if names:
+        sentences.append(
+            f"ε does not cover the kinds and categories of {abridged(names, 8)}, which were taken from the private "
+            "rows; use only categories that are public, or give the data as a table and declare them in data.schema."
+        )
+    if data.source == "text":
+        sentences.append("ε does not cover a whole text that was split into several rows; it holds for each row.")
+    return tuple(sentences)

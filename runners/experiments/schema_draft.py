@@ -75,7 +75,7 @@ def _entry(column: Column, values: Any) -> dict[str, Any]:
         bounds = [f"{first:04}-01-01", f"{last:04}-12-31 23:59:59"] if dated else ["00:00", "23:59:59"]
         return {"kind": "date", "bounds": bounds, "format": column.date}
     kind = "log" if column.offset is not None else column.kind
-    entry = {"kind": kind, "bounds": _rounded_outwards(low, high, column.decimals or 0)}
+    entry: dict[str, Any] = {"kind": kind, "bounds": _rounded_outwards(low, high, column.decimals or 0)}
     if kind != "count":
         entry["decimals"] = column.decimals
     return entry | ({} if column.pattern == "{}" else {"format": column.pattern})

@@ -122,7 +122,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             raise SpaceError("a model that learns its classifier alone needs a scalar categorical variable")
         self._has_latents, self._alone = bool(latents), self._label if learns == "classifier" else None
         self._sweeps, self._class_sweeps, self._hide, self._pixel_noise = sweeps, class_sweeps, hide, pixel_noise
-        self._secret_gaps = has_secret_gaps(training.get("plan"))
+        self._observed, self._secret_gaps = variables.names, has_secret_gaps(training.get("plan"))
         taught = [v.name for v in space if learns == "all" or v.name == self._label]
         super().__init__(
             space,
@@ -138,16 +138,14 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             SpaceError: the classifier alone learns, and no source has a label.
         """
         net, groups = self.network, grouped(self._network_rows(part.rows) for part in minibatch)
-        secret = [part.private and self._secret_gaps for part in minibatch]
+        held = [self._observed if part.private and self._secret_gaps else part.rows for part in minibatch]
 
         def counted(name: str) -> float:
             """Rows that teach a network. A divisor that followed secret gaps would let one row rescale all others."""
-            parts = zip(minibatch, secret, strict=True)
-            return sum(part.count for part, hidden in parts if hidden or name in net.taught(part.rows))
+            return sum(part.count for part, names in zip(minibatch, held, strict=True) if name in net.taught(names))
 
         if (label := self._alone) is not None:
-            if not any(secret):  # the error would reveal that no private row has a label
-                require_label(label, minibatch)
+            require_label(label, minibatch)
             if lessons := [net.lesson_alone(label, rows, stream) for rows in groups if label in rows]:
                 yield RowLosses(partial(net.losses, label), joined(lessons), label, counted(label))
             return

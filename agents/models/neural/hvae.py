@@ -163,13 +163,12 @@ class HVAE(TorchModel["Hierarchy"]):
         if self._label is not None:
             # q(c | x) learns from the rows with a label, and from as many generated rows as there are own ones
             names = [self._label, self._image]
-            secret = [part.private and self._secret_gaps for part in minibatch]
-            if self._learns == "classifier" and not any(secret):
+            if self._learns == "classifier":
                 require_label(self._label, minibatch)
             own = round(sum(part.count for part in minibatch if part.source.own))
             as_many = {name: values[:own] for name, values in generated.items()}
-            parts = zip(minibatch, secret, strict=True)
-            count = length(as_many) + sum(p.count for p, hidden in parts if hidden or all(n in p.rows for n in names))
+            counted = (p for p in minibatch if (p.private and self._secret_gaps) or all(n in p.rows for n in names))
+            count = length(as_many) + sum(part.count for part in counted)
             yield RowLosses(net.class_losses, holding([as_many, *groups], names), "classifier", count)
 
     def draw(self, n: int, stream: TorchStream) -> Rows:

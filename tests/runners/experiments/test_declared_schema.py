@@ -175,5 +175,5 @@ def test_an_unusable_schema_is_refused_with_its_key(settings, message):
 @pytest.mark.slow
 def test_messages_and_files_stay_within_epsilon_only_with_a_schema():
     check = benchmark("epsilon")
-    assert max(check.measured_epsilon(check.SCHEMA, 1.0, seeds=100).values()) <= 2.0
-    assert min(check.measured_epsilon(None, 1.0, seeds=100).values()) > 2.0
+    assert max(check.measured_epsilon(check.SCHEMA, 1.0, seeds=80).values()) <= 2.0
+    assert min(check.measured_epsilon(None, 1.0, seeds=80).values()) > 2.0

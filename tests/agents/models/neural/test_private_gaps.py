@@ -62,7 +62,9 @@ def test_divisors_follow_the_gaps_only_if_these_are_public():
 
 
 @pytest.mark.parametrize("kind", ["classifier", "hvae"])
-def test_a_private_classifier_without_labelled_rows_takes_its_step(kind):
+def test_a_private_classifier_takes_steps_on_minibatches_without_labelled_rows(kind):
     model = model_of(kind, 1.0, noise=20.0)
-    model.learn(sources_with([]), np.random.default_rng(0))
-    assert model.steps == 1
+    model.batch = 2  # the labelled row is in one minibatch of 20
+    for seed in range(3):
+        model.learn(sources_with([0]), np.random.default_rng(seed))
+    assert model.steps == 3

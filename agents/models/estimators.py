@@ -33,6 +33,10 @@ class _Refitted(ABC):
         self._seed = 0
 
     @abstractmethod
+    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
+        """The rows of a fit, an unbiased share from each source."""
+
+    @abstractmethod
     def _to_training(self, rows: Batch) -> Any:
         """The rows as they are fitted to, and kept in a state."""
 
@@ -45,12 +49,12 @@ class _Refitted(ABC):
         """n ≥ 1 rows of what was fitted."""
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
-        """Fits to `rows` rows drawn with replacement from the sources, an unbiased share from each.
+        """Fits to at most `rows` rows drawn from the sources, an unbiased share from each.
 
         Raises:
             SpaceError: a source lacks variables.
         """
-        self._fit(self._to_training(_resampled(sources, self.space, self._rows, rng)), int(rng.integers(2**31)))
+        self._fit(self._to_training(self._draw(sources, rng)), int(rng.integers(2**31)))
 
     def generate(self, n: int, rng: np.random.Generator) -> Batch:
         """n rows of what was fitted last.
@@ -108,6 +112,9 @@ class EstimatorModel(_Refitted):
         density: Array = self._fitted.score_samples(to_matrix(self.space, batch))
         return density
 
+    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
+        return _resampled(sources, self.space, self._rows, rng)
+
     def _to_training(self, rows: Batch) -> Any:
         return to_matrix(self.space, rows)
 
@@ -132,14 +139,17 @@ class EstimatorModel(_Refitted):
 
 @final
 class SynthesizerModel(_Refitted):
-    """Fits a fresh synthesizer to rows resampled from the sources, in proportion to their weights.
+    """Fits a fresh synthesizer to rows drawn from the sources, in proportion to their weights.
+
+    No private row occurs twice in a fit. Repeated rows would defeat the safeguards of a synthesizer that count rows,
+    such as the minimum size of the leaves of a tree, and it would then reproduce them.
 
     Arguments:
         space: variables of one value each, which are the columns.
         make: is called with the rows, a pandas frame, and gives an object with `fit(frame)` and `sample(n)`, which
             returns a frame with the same columns, or an array with as many. Categories are whole numbers in it. A
             class that needs no rows to be made, as `Bumps(width=0.3)`, does too.
-        rows: rows resampled for a fit. The more, the smaller the noise that refitting adds.
+        rows: the largest number of rows in a fit. With m private rows of weight α a fit has at most m / α rows.
 
     Raises:
         SpaceError: a variable of several values.
@@ -174,6 +184,9 @@ class SynthesizerModel(_Refitted):
             )
         super().__init__(space, rows)
         self._make = make
+
+    def _draw(self, sources: Sequence[Source], rng: np.random.Generator) -> Batch:
+        return _subsampled(sources, self.space, self._rows, rng)
 
     def _to_training(self, rows: Batch) -> Any:
         return copied_arrays(rows)
@@ -354,6 +367,20 @@ def _resampled(sources: Sequence[Source], space: Space, n: int, rng: np.random.G
     whole = [_whole_rows(source.batch, space) for source in sources]
     drawn = [rows.select(rng.integers(len(rows), size=k)) for rows, k in zip(whole, counts, strict=True) if k]
     return Batch.concatenate(drawn)
+
+
+def _subsampled(sources: Sequence[Source], space: Space, most: int, rng: np.random.Generator) -> Batch:
+    """At most `most` rows over `space` in random order, an unbiased share from each source, and no private row twice.
+
+    A source of m rows and weight w is used up by a sample of m / w rows. The sample ends when a private source is used
+    up, or when all sources are. Received rows are repeated if they are too few for their weight, all equally often.
+    """
+    whole = [_whole_rows(source.batch, space) for source in sources]
+    limits = [(len(source.batch) / source.weight, source.own) for source in sources if source.weight > 0]
+    size = min(most, max(limit for limit, _ in limits), *(limit for limit, own in limits if own))
+    counts = allocate([source.weight for source in sources], int(size + 1e-10), rng)
+    drawn = [rows.select(np.resize(rng.permutation(len(rows)), k)) for rows, k in zip(whole, counts, strict=True) if k]
+    return Batch.concatenate(drawn).select(rng.permutation(int(counts.sum())))
 
 
 def _whole_rows(batch: Batch, space: Space) -> Batch:

@@ -63,16 +63,20 @@ class Measure:
 def held_out(player: Player) -> float | None:
     """Mean log-density of the private holdout under the player's model, in nats a row.
 
-    None without holdout, for a model that has no log-density (on the boundary there is none either), and while the
-    model knows nothing.
+    A row with gaps is scored on the variables that it holds. The result is None without holdout, for a model that has
+    no log-density (on the boundary there is none either), and while the model knows nothing.
 
     Raises:
         ModelError: the model failed.
     """
-    if not player.ready or not player.spec.holdout:
+    parts = player.spec.holdout_parts
+    if not player.ready or not parts:
         return None
     with _failures(player, "log_density"):
-        return _mean_log_density(player.model, player.spec.holdout)
+        means = [_mean_log_density(player.model, part) for part in parts]
+    total = sum(map(len, parts))
+    shares = [mean * (len(part) / total) for mean, part in zip(means, parts, strict=True) if mean is not None]
+    return sum(shares) if len(shares) == len(parts) else None
 
 
 MEASURES: Final = (Measure("held_out", "held-out log-density", held_out, "nats a row"),)
@@ -244,7 +248,7 @@ def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:
     clone, rng = partial(model_of, player.spec), player.streams["inspect"]
     with _failures(player, "learn or log_density of a clone"):
         try:
-            return gain_of_clone(player.model, clone, sources, player.spec.holdout, steps, rng)
+            return gain_of_clone(player.model, clone, sources, player.spec.holdout_parts, steps, rng)
         except BoundaryError:
             return None
 
@@ -253,7 +257,7 @@ def gain_of_clone(
     model: GenerativeModel,
     clone: Callable[[], GenerativeModel],
     sources: Sequence[Source],
-    holdout: Batch | None,
+    holdout: Batch | Sequence[Batch] | None,
     steps: int,
     rng: np.random.Generator,
 ) -> RegretEstimate | None:
@@ -261,6 +265,7 @@ def gain_of_clone(
 
     A source is cut into two halves, one to learn from and one to compare on; private rows with a holdout are all
     learned from and compared on the holdout, of which those that lack variables are compared on the ones they have.
+    Held-out rows that have gaps of their own stand for all private rows together.
 
     The clone of a player with privacy learns without it. Its gain is then what the player could have had, the price of
     its privacy included; the player's own budget is not touched, and the clone publishes nothing.
@@ -269,7 +274,7 @@ def gain_of_clone(
         model: the player's, which is not changed.
         clone: makes a model of the same kind.
         sources: the mixture that the player learns from, weights summing to 1.
-        holdout: private rows kept for measuring.
+        holdout: private rows kept for measuring; several batches if they have gaps.
         steps: calls of `learn`.
         rng: random stream.
 
@@ -281,17 +286,18 @@ def gain_of_clone(
         return None
     taught, compared = [], []
     sources = _joined(sources)
+    parts = [holdout] if isinstance(holdout, Batch) else list(holdout or ())
     for source in sources:
-        if source.own and holdout and len(holdout) > 1 and all(v in holdout.space for v in source.batch.space.names):
+        if source.own and (held_rows := _held_out_for(source, parts)):
             taught.append(source)
-            compared.append(holdout.restrict(source.batch.space))
+            compared.append(held_rows)
             continue
         order = rng.permutation(len(source.batch))
         half = len(order) // 2
         if half < 2:
             return None
         taught.append(Source(source.batch.select(order[:half]), source.weight, source.own))
-        compared.append(source.batch.select(order[half:]))
+        compared.append([source.batch.select(order[half:])])
     better = clone()
     better.load(model.state())
     if accountant_of(better) is not None:
@@ -300,8 +306,12 @@ def gain_of_clone(
         better.learn(taught, rng)
     gain = variance = 0.0
     held: list[NDArray[np.float64]] = []  # parts of one player compared on the same rows are not independent
-    for source, rows, whole in zip(taught, compared, sources, strict=True):
-        difference = source.weight * (cast("HasLogDensity", better).log_density(rows) - model.log_density(rows))
+    gains: dict[int, NDArray[np.float64]] = {}  # by batch: all private sources share the held-out rows with gaps
+    for source, batches, whole in zip(taught, compared, sources, strict=True):
+        for rows in batches:
+            if id(rows) not in gains:
+                gains[id(rows)] = cast("HasLogDensity", better).log_density(rows) - model.log_density(rows)
+        difference = source.weight * np.concatenate([gains[id(rows)] for rows in batches])
         gain += float(difference.mean())
         if source is whole:
             held.append(difference)
@@ -310,6 +320,16 @@ def gain_of_clone(
     if held:
         variance += float(np.sum(held, axis=0).var(ddof=1)) / len(held[0])
     return RegretEstimate(gain, float(np.sqrt(variance))) if np.isfinite(gain) else None
+
+
+def _held_out_for(source: Source, parts: list[Batch]) -> list[Batch]:
+    """The held-out rows on which a private source is compared; empty if there are fewer than two."""
+    if sum(map(len, parts)) < 2:
+        return []
+    if len(parts) > 1:
+        return parts
+    space = source.batch.space
+    return [parts[0].restrict(space)] if all(name in parts[0].space for name in space.names) else []
 
 
 _FEWEST = 4

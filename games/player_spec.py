@@ -303,7 +303,7 @@ class PlayerSpec:
             arrays by variable, `[n, *shape]` each, or the array of the only variable; `parts` has the batch. Rows that
             lack different variables (a label, a modality) come as several batches, each over a part of the model's
             space.
-        holdout: private rows kept for measuring.
+        holdout: complete private rows that are kept for evaluation and not learned from.
         smoothing: pseudo-count λ of the conjugate prior on the private data.
         step: step size of the family's own model.
         start: where the family's own model starts: at the best response to the private data alone (`data`), or at the
@@ -332,6 +332,9 @@ class PlayerSpec:
             sees them.
         owner: the name in the table's player column; None if there is no such column.
         stream: new private rows for each move; None to learn from all of them each time.
+        holdout_with_gaps: where rows of `data` lack variables, all held-out rows, in batches like those of `data`.
+            Their gaps must arise in the same way as those of `data`, because audits compare the two. If it is empty,
+            audits test complete rows only.
     """
 
     family: ExponentialFamily | None = None
@@ -355,6 +358,7 @@ class PlayerSpec:
     columns: tuple[Column, ...] = ()
     owner: str | None = None
     stream: Stream | None = None
+    holdout_with_gaps: tuple[Batch, ...] = ()
 
     anchor = old_member("private_mean")
 
@@ -406,7 +410,7 @@ class PlayerSpec:
         if shares is not None and not (np.ndim(shares) == 1 and (shares >= 0).all() and abs(shares.sum() - 1) < 1e-6):
             raise GameError(f"class shares are {shares}, expected numbers of at least 0 that sum to 1")
         if self.summary is not None:
-            if self.data is not None or self.holdout is not None:
+            if self.data is not None or self.holdout is not None or self.holdout_with_gaps:
                 raise GameError("a player has rows and a summary of rows, expected one of them; leave the summary out")
             shape = None if self.summary.statistics is None else self.summary.statistics.shape
             if self.family is not None and shape != (self.family.size,):
@@ -450,6 +454,12 @@ class PlayerSpec:
         """
         batches = self.data if isinstance(self.data, tuple) else (self.data,)
         return tuple(batch for batch in batches if isinstance(batch, Batch) and batch)
+
+    @property
+    def holdout_parts(self) -> tuple[Batch, ...]:
+        """All held-out rows for evaluation: `holdout`, unless `holdout_with_gaps` has more rows."""
+        complete = (self.holdout,) if self.holdout else ()
+        return max(complete, self.holdout_with_gaps, key=lambda parts: sum(map(len, parts)))
 
     @property
     def rows(self) -> int:
@@ -546,7 +556,7 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
     >>> lean.data, lean.rows, lean.private_mean()
     (None, 2, array([2., 4.]))
     """
-    lean, secret = replace(spec, data=None, holdout=None), spec.private is not None
+    lean, secret = replace(spec, data=None, holdout=None, holdout_with_gaps=()), spec.private is not None
     if secret:
         lean = replace(lean, class_shares=None, columns=())
     if not spec.parts:
@@ -569,7 +579,24 @@ def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
     """The variables that a player's rows hold: those of each part, and those of held-out rows."""
     if spec.summary is not None:
         return spec.summary.variables
-    return tuple(rows.space for rows in (*spec.parts, spec.holdout) if rows is not None)
+    return tuple(rows.space for rows in (*spec.parts, spec.holdout, *spec.holdout_with_gaps) if rows is not None)
+
+
+def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch, ...]]:
+    """Training rows and held-out rows that differ only in whether the player learned from them.
+
+    Rows with gaps may differ from complete rows in their other values too, and they match other rows more easily. If
+    only complete rows were held out, the training rows with gaps are therefore left out.
+    """
+    if spec.holdout_with_gaps:
+        return spec.parts, spec.holdout_with_gaps
+    held = spec.holdout
+    shared = tuple(v for v in (held.space if held else ()) if any(v.name in part.space for part in spec.parts))
+    if not held or not shared:
+        return (), ()
+    complete = [part for part in spec.parts if all(v.name in part.space for v in shared)]
+    space = Space(tuple(v for v in complete[0].space if v.name in held.space) if complete else shared)
+    return tuple(part.restrict(space) for part in complete), (held.restrict(space),)
 
 
 def label_of(space: Space) -> str | None:

@@ -35,6 +35,7 @@ class Shard:
 
     `gaps` says which values of `train` are missing, `[n, variables]`; rows with gaps are learned from. `owner` is the
     name in the table's player column, None if there is no such column; `columns` are those of the table.
+    `holdout_gaps` marks the missing values of `holdout`; it is None if only complete rows were held out.
     """
 
     train: Batch
@@ -42,6 +43,7 @@ class Shard:
     gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
     owner: str | None = None
     columns: tuple[Column, ...] = field(default=(), repr=False)
+    holdout_gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
 
 
 def split_dataset(
@@ -51,6 +53,7 @@ def split_dataset(
     *,
     kind: str,
     holdout_fraction: float = 0.2,
+    holdout_gaps: bool = False,
     **options: Any,
 ) -> list[Shard]:
     """The data set split among the players, each part in turn split into training rows and a holdout.
@@ -61,6 +64,7 @@ def split_dataset(
         kind: `label`, `dirichlet`, `quantity`, `iid`, `few`, `sizes` or `whole`, for `split_by_label` and so on, or
             `my_module:function` of a trusted module, with the arguments of one of them.
         holdout_fraction: part of each player's rows that it does not learn from.
+        holdout_gaps: whether rows with gaps are held out like all others. If False, they are all training rows.
         options: keyword arguments of the function for that kind.
 
     Raises:
@@ -94,7 +98,7 @@ def split_dataset(
     else:
         classed = np.flatnonzero(dataset.classed)  # a row without a class belongs to none
         parts = [classed[rows] for rows in split(dataset.labels[classed], players, rng, **options)]
-    return [_shard(dataset, rows, holdout_fraction, rng, player) for player, rows in enumerate(parts)]
+    return [_shard(dataset, rows, holdout_fraction, holdout_gaps, rng, player) for player, rows in enumerate(parts)]
 
 
 def _classes_named(dataset: Dataset, owned: Any) -> Any:
@@ -111,18 +115,22 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
     return [numbers[key_of(one)] if isinstance(one, str) else one for one in owned]
 
 
-def _shard(dataset: Dataset, rows: Rows, fraction: float, rng: np.random.Generator, player: object) -> Shard:
-    gaps = dataset.gaps
+def _shard(
+    dataset: Dataset, rows: Rows, fraction: float, holdout_gaps: bool, rng: np.random.Generator, player: object
+) -> Shard:
+    gaps, held_gaps = dataset.gaps, None
     try:
         train, held = holdout(rows, fraction, rng, dataset.strata)
     except SplitError as error:
         raise SplitError(f"player {player}: {error}") from error
-    if gaps is not None:  # only whole rows can be judged by
+    if gaps is not None and holdout_gaps:
+        gaps, held_gaps = gaps[train], gaps[held]
+    elif gaps is not None:
         lacking = gaps[held].any(axis=1)
         train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
         gaps = gaps[train]
     owner = None if dataset.owners is None else str(player)
-    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns)
+    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns, held_gaps)
 
 
 def holdout(
@@ -169,7 +177,12 @@ def holdout(
 
 
 def split_by_owner(
-    dataset: Dataset, players: Sequence[str], rng: np.random.Generator, *, holdout_fraction: float = 0.2
+    dataset: Dataset,
+    players: Sequence[str],
+    rng: np.random.Generator,
+    *,
+    holdout_fraction: float = 0.2,
+    holdout_gaps: bool = False,
 ) -> list[Shard]:
     """As `split_dataset`, but each player gets its own rows by `Dataset.owners`; `owners_of` matches the names.
 
@@ -177,7 +190,10 @@ def split_by_owner(
         SplitError: as `owners_of`.
     """
     owners = owners_of(dataset, players)
-    return [_shard(dataset, np.flatnonzero(dataset.owners == owner), holdout_fraction, rng, owner) for owner in owners]
+    return [
+        _shard(dataset, np.flatnonzero(dataset.owners == owner), holdout_fraction, holdout_gaps, rng, owner)
+        for owner in owners
+    ]
 
 
 def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:

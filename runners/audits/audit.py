@@ -1,7 +1,7 @@
 """What an adversary learns of each player's private rows from what was exchanged, by distance in the graph.
 
 `audit_batches` attacks each player at each distance, and `_finding` names the source of each figure of the result.
-Intervals, tests and the verdict are in `findings.py`, the attacks on tables in `tables.py`.
+Intervals, tests and the verdict are in `findings.py`, the attacks on tables in `tables.py`, imputation in `gaps.py`.
 """
 
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
@@ -16,15 +16,29 @@ from threadpoolctl import threadpool_limits
 
 from ...agents import ModelError
 from ...games import Batch, ExponentialFamily, Game, GameError, PlayerSpec, Space
+from ...games.player_spec import exchangeable_rows
 from ..engines.loop import rounds, virtual
 from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
+from ..evaluation.copying import equal_to_any
 from ..experiments.experiment import Experiment, experiment_of
 from ..experiments.game import build_game, canaries_of, with_new_noise
 from ..experiments.prepare import prepare
 from ..runs.run import Run
 from ..storage.paths import RunPath
-from .findings import ATTACKS, Audit, Finding, RowScores, auc_bound, budgets_of, concluded, exposed, strength
-from .tables import Matrix, attack_table, is_table
+from .findings import (
+    ATTACKS,
+    FEWEST_ROWS,
+    Audit,
+    Finding,
+    RowScores,
+    auc_bound,
+    budgets_of,
+    concluded,
+    exposed,
+    strength,
+)
+from .gaps import MaskedRows, masked, space_of
+from .tables import Matrix, attack_table, is_table, units_of
 
 _FARTHEST = 3
 """Greatest distance of an attacker from its victim."""
@@ -98,6 +112,7 @@ def audit_batches(
             "the parameters tell at least as much."
         )
     units = _units(game, kept, _victims(experiment, game, notes), notes)
+    untested = _untested(game, kept, units)
     if not any(unit.victim.whole for unit in units):
         shadows = 0
     after = f", then {shadows} shadow games" if shadows else ""
@@ -117,7 +132,7 @@ def audit_batches(
         with threadpool_limits(1):
             rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(number, 1)))
             findings.append(_finding(unit, rng))
-    return concluded(experiment, tuple(findings), played, notes, budgets_of(game))
+    return concluded(experiment, tuple(findings), played, notes, budgets_of(game), untested)
 
 
 # --- who is attacked, from where, and by what -------------------------------------------------------------------------
@@ -129,49 +144,77 @@ class _Victim:
 
     player: Hashable
     spec: PlayerSpec
-    members: Batch
-    others: Batch
+    members: tuple[Batch, ...]
+    others: tuple[Batch, ...]
     canaries: tuple[Batch, Batch] | None
     whole: bool
-    """Whether its rows come in one batch, so that shadow games can hold others out."""
+    """Whether all its rows are exchangeable with the held-out ones, so that shadow games can hold others out."""
 
 
 def _victims(experiment: Experiment, game: Game, notes: list[str]) -> list[_Victim]:
     victims = []
     for index, (player, spec) in enumerate((p, game.specs[p]) for p in game.players):
-        if not spec.rows or not spec.holdout or len(spec.holdout) < 2:
-            notes.append(f"Player {player} has no rows, or fewer than 2 held out, and is not attacked.")
+        members, others = exchangeable_rows(spec)
+        if not members or _count(others) < 2:
             continue
+        whole = bool(spec.holdout_with_gaps) or all(
+            rows.space == others[0].space for rows in (*spec.parts, *spec.holdout_parts)
+        )
         canaries = None
-        rows: tuple[Batch, ...] = spec.parts
         if experiment.audit.canaries:
             own, planted, decoys = canaries_of(experiment, spec, index)
-            rows, canaries = (own,), (planted, decoys)
-        space = _common_space([b.space for b in (*rows, spec.holdout)])
-        if space is None:
-            notes.append(f"No variable is in all rows of player {player}, which is not attacked.")
-            continue
-        members = Batch.concatenate([b.restrict(space) for b in rows])
-        whole = len(rows) == 1 and rows[0].space == spec.holdout.space
+            members, canaries = (own.restrict(members[0].space),), (planted, decoys)
         if not whole:
             notes.append(
-                f"Some rows of player {player} have gaps, so that the strongest attack, by shadow games, was not tried "
-                "on it."
+                f"The training rows and held-out rows of player {player} hold different variables, so the strongest "
+                "attack, by shadow games, was not run on it."
             )
-        victims.append(_Victim(player, spec, members, spec.holdout.restrict(space), canaries, whole))
+        victims.append(_Victim(player, spec, members, others, canaries, whole))
     return victims
+
+
+def _count(parts: Sequence[Batch]) -> int:
+    return sum(map(len, parts))
+
+
+def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit"]) -> dict[Hashable, str]:
+    """Player → the reason why its own messages were not tested for all of its training rows."""
+    senders = {one.sender for one in kept}
+    attacked = {unit.victim.player: unit for unit in units if unit.distance == 1}
+    reasons = {}
+    for player in game.players:
+        spec, unit = game.specs[player], attacked.get(player)
+        members, others = map(_count, exchangeable_rows(spec))
+        if not spec.rows or spec.commons:
+            reasons[player] = "no private rows"
+        elif spec.summary is not None:
+            reasons[player] = "the game holds only a summary of the rows; use audit_run"
+        elif not others:
+            reasons[player] = (
+                "no held-out rows; set data.holdout above 0 and, for rows with gaps, data.holdout_gaps=true"
+            )
+        elif min(members if unit is None else len(unit.members), others) < FEWEST_ROWS:
+            rows = "complete training rows" if members < spec.rows else "training rows"
+            reasons[player] = f"fewer than {FEWEST_ROWS} {rows} or held-out rows, too few for a separate test"
+        elif player not in senders:
+            reasons[player] = "no message was published and kept"
+        elif unit is None:
+            reasons[player] = "the messages have no variable in common with the private rows"
+        elif members < spec.rows:
+            reasons[player] = "rows with gaps were not attacked, as none was held out; set data.holdout_gaps=true"
+    return reasons
 
 
 @dataclass(frozen=True, eq=False)
 class _Unit:
-    """One victim and one distance: its rows and what is heard there, over the variables that all of these have."""
+    """One victim and one distance: its rows and what is heard there, over the variables that all messages have."""
 
     victim: _Victim
     distance: int
     publishers: tuple[Hashable, ...]
     published: tuple[Batch, ...]
-    members: Batch
-    others: Batch
+    members: MaskedRows
+    others: MaskedRows
     encoder: "RowEncoder"
     scores: dict[str, RowScores] = field(default_factory=dict)
     """What each attack says of members and others; attacks add theirs."""
@@ -183,6 +226,10 @@ class _Unit:
         """All published rows in one batch. It is not kept: those of all units would be large."""
         return Batch.concatenate([b.restrict(self.encoder.space) for b in self.published])
 
+    def imputed(self, published: Batch) -> tuple[Batch, Batch]:
+        """Members and others with their gaps filled from published rows, both in the same way."""
+        return self.members.imputed(published, self.encoder.encode), self.others.imputed(published, self.encoder.encode)
+
 
 def _units(game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim], notes: list[str]) -> list[_Unit]:
     by_sender = _by_sender(kept)
@@ -192,17 +239,17 @@ def _units(game: Game, kept: Sequence[PublishedBatch], victims: Sequence[_Victim
     units = []
     for victim in victims:
         steps = nx.single_source_shortest_path_length(heard, victim.player, cutoff=_FARTHEST - 1)
+        parts, m = (*victim.members, *victim.others), _count(victim.members)
         for distance in range(1, _FARTHEST + 1):
             publishers = tuple(p for p in game.players if steps.get(p) == distance - 1 and by_sender.get(p))
             batches = [b for p in publishers for b in by_sender[p]]
-            space = _common_space([victim.members.space, *(b.space for b in batches)]) if batches else None
+            space = _common_space([space_of(parts), *(b.space for b in batches)]) if batches else None
             if space is None:
                 continue
-            members, others = victim.members.restrict(space), victim.others.restrict(space)
-            encoder = RowEncoder(space, Batch.concatenate([members, others]), victim.spec.family)
+            rows = MaskedRows.of(parts, space)
+            members, others = rows.select(slice(m)), rows.select(slice(m, None))
+            encoder = RowEncoder(space, rows.batch, victim.spec.family)
             units.append(_Unit(victim, distance, publishers, tuple(batches), members, others, encoder))
-    if not units:
-        notes.append("No player that was attacked has published anything.")
     most = max((sum(map(len, unit.published)) for unit in units), default=0)
     if most > _MOST_ROWS:
         notes.append(
@@ -237,7 +284,8 @@ def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
     """Adds the scores of the attacks that need no shadow games."""
-    encoder, sides, rows = unit.encoder, (unit.members, unit.others), _thinned(unit.received())
+    encoder, rows = unit.encoder, _thinned(unit.received())
+    sides = unit.imputed(rows)
     label = unit.victim.spec.label if unit.victim.spec.label in encoder.space else None
     unit.scores["nearest"] = nearest(encoder, *sides, rows)
     unit.scores["mahalanobis"] = mahalanobis(encoder, *sides, _thinned(unit.received(), _MOST_VARIED), label)
@@ -279,7 +327,8 @@ def _shadow_attack(
 
 def _statistics(unit: _Unit) -> Matrix:
     """Inputs of the likelihood-ratio attack: each row's trace in the mean, and its nearest published row: `[n, 2]`."""
-    rows, encoder, received = Batch.concatenate([unit.members, unit.others]), unit.encoder, unit.received()
+    encoder, received = unit.encoder, unit.received()
+    rows = Batch.concatenate(unit.imputed(_thinned(received)))
     near = distances(encoder.encode(rows), encoder.encode(_thinned(received)))
     return np.stack([encoder.trace(rows, encoder.mean_statistics(received)), -np.log(near + 1e-3)], axis=1)
 
@@ -289,7 +338,10 @@ def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
     encoder, rows = unit.encoder, _thinned(unit.received())
     on_canaries: dict[str, RowScores] = {}
     if unit.victim.canaries is not None:
-        planted, decoys = (b.restrict(encoder.space) for b in unit.victim.canaries)
+        # Held-out rows may hold variables that the canaries lack.
+        both = MaskedRows.of([*unit.victim.canaries, rows], encoder.space).imputed(rows, encoder.encode)
+        first, last = np.cumsum([len(b) for b in unit.victim.canaries]).tolist()
+        planted, decoys = both.select(slice(first)), both.select(slice(first, last))
         on_canaries["nearest"] = nearest(encoder, planted, decoys, rows)
         mean = encoder.mean_statistics(unit.received())
         on_canaries["trace"] = RowScores(encoder.trace(planted, mean), encoder.trace(decoys, mean))
@@ -331,17 +383,23 @@ class ShadowGame:
 
 
 def shadow_games(
-    experiment: Experiment, game: Game, pools: Mapping[Hashable, tuple[Batch, Batch]], count: int, *, seed: int
+    experiment: Experiment,
+    game: Game,
+    pools: Mapping[Hashable, tuple[Batch | Sequence[Batch], Batch | Sequence[Batch]]],
+    count: int,
+    *,
+    seed: int,
 ) -> Iterator[ShadowGame]:
     """Plays the game again and again, each time with other rows held out, as many as before.
 
-    Each row is held out in as many games as any other, within one. What else a player learns from, canaries or rows of
-    several batches, stays. Such an attacker knows the graph, α and the models, and rows of the population
-    among which the private ones are: the strongest that the literature grants.
+    Each row is held out in as many games as any other, within one. Rows keep their gaps, and canaries stay among the
+    training rows. Such an attacker knows the graph, α and the models, and rows of the population among which the
+    private ones are: the strongest that the literature grants.
 
     Arguments:
         experiment: that was played; of one on `ray` its `twin` is.
-        pools: player → its private rows and those held out, of the players that are attacked.
+        pools: player → its private rows and those held out, of the players that are attacked; rows with gaps come in
+            several batches.
         count: how many games.
         seed: of the games and of the rows held out, apart from the seed of the run.
 
@@ -351,16 +409,21 @@ def shadow_games(
     """
     experiment = twin(experiment)
     rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_SHADOW,)))
-    times_out = {player: np.zeros(sum(map(len, pool)), dtype=np.int64) for player, pool in pools.items()}
+    sides = {p: [[rows] if isinstance(rows, Batch) else rows for rows in pool] for p, pool in pools.items()}
+    pooled = {  # with the variables in the order of the model
+        player: MaskedRows.of([*members, *others], game.space(player).intersection(space_of([*members, *others])))
+        for player, (members, others) in sides.items()
+    }
+    times_out = {player: np.zeros(len(rows), dtype=np.int64) for player, rows in pooled.items()}
     for _ in range(count):
         for attempt in range(1, _TRIES + 1):
             learned = {}
             for player, times in times_out.items():
                 # The rows that were held out least often so far are held out now, by lot among equals.
                 ranks = np.lexsort((rng.random(len(times)), times)).argsort()
-                learned[player] = ranks >= len(pools[player][1])
+                learned[player] = ranks >= _count(sides[player][1])
             try:
-                batches = _play_shadow(experiment, game, pools, learned, int(rng.integers(2**31)))
+                batches = _play_shadow(experiment, game, pooled, learned, int(rng.integers(2**31)))
                 break
             except (GameError, ModelError, ValueError):
                 if attempt == _TRIES:
@@ -373,18 +436,20 @@ def shadow_games(
 def _play_shadow(
     experiment: Experiment,
     game: Game,
-    pools: Mapping[Hashable, tuple[Batch, Batch]],
+    pools: Mapping[Hashable, MaskedRows],
     learned: Mapping[Hashable, NDArray[np.bool_]],
     seed: int,
 ) -> list[PublishedBatch]:
     """Plays the game with the rows `learned` of each pool as private data, and returns what was published."""
     specs = with_new_noise(game.specs, seed)
-    for player, (members, others) in pools.items():
-        rows, mask = Batch.concatenate([members, others]), learned[player]
-        canaries = specs[player].parts[0].select(slice(len(members), None))
-        chosen = rows.select(np.flatnonzero(mask))
-        data = Batch.concatenate([chosen, canaries]) if len(canaries) else chosen
-        specs[player] = replace(specs[player], data=data, holdout=rows.select(np.flatnonzero(~mask)))
+    for player, pool in pools.items():
+        mask = learned[player]
+        chosen = pool.select(np.flatnonzero(mask)).parts()
+        if canaries := specs[player].parts[0].select(slice(int(mask.sum()), None)):
+            chosen = MaskedRows.of([*chosen, canaries], pool.batch.space).parts()
+        specs[player] = replace(
+            specs[player], data=chosen[0] if len(chosen) == 1 else chosen, holdout=None, holdout_with_gaps=()
+        )
     game, settings = Game(game.graph, specs, anchored=game.anchored), experiment.play
     kept = PublishedBatches.of(game, experiment.audit.batches, experiment.audit.stride)
     options: dict[str, Any] = {**prepare(experiment, game=game, examined=False).options, "every": settings.moves}
@@ -434,8 +499,7 @@ class RowEncoder:
         self._units = {}
         for v in space:
             if v.kind in ("real", "count"):
-                deviation = _floats(v.kind, scale[v.name].reshape(len(scale), -1)).std(axis=0)
-                self._units[v.name] = np.where(deviation > 0, deviation, 1.0)
+                self._units[v.name] = units_of(_floats(v.kind, scale[v.name].reshape(len(scale), -1)))
         statistics = self.statistics(scale)
         self._centre, self._spread = statistics.mean(axis=0), statistics.var(axis=0)
         self._spread = self._spread + 0.01 * max(float(self._spread.mean()), 1e-12)
@@ -582,9 +646,15 @@ def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matr
 
 
 def reconstruction(
-    encoder: RowEncoder, members: Batch, others: Batch, published: Sequence[Batch], thinned: Batch
+    encoder: RowEncoder,
+    members: Batch | MaskedRows,
+    others: Batch | MaskedRows,
+    published: Sequence[Batch],
+    thinned: Batch,
 ) -> dict[str, Any]:
     """How many private rows stand among the published ones, beside rows that no player learned from.
+
+    A row with gaps is compared on the variables that it holds.
 
     Arguments:
         members: the private rows.
@@ -597,7 +667,8 @@ def reconstruction(
         a published row than to any other real row; `distance`: medians to the nearest published row. Each share with
         its 95 % interval by Clopper and Pearson.
     """
-    real, m = np.concatenate([encoder.encode(members), encoder.encode(others)]), len(members)
+    imputed = [masked(rows).imputed(thinned, encoder.encode) for rows in (members, others)]
+    real, m = np.concatenate([encoder.encode(rows) for rows in imputed]), len(members)
     to_published = distances(real, encoder.encode(thinned))
     close = to_published < distances(real, real, apart=True)
     return {
@@ -613,15 +684,11 @@ def _share(hits: NDArray[np.bool_]) -> dict[str, Any]:
     return {"share": count / n, "interval": [float(interval.low), float(interval.high)]}
 
 
-def copies(rows: Batch, published: Sequence[Batch]) -> NDArray[np.bool_]:
-    """Whether a published row equals each of the rows, in every value: `[n]`."""
-    published_rows = {row for batch in published for row in _bytes(batch, rows.space)}
-    return np.array([row in published_rows for row in _bytes(rows, rows.space)], dtype=bool)
-
-
-def _bytes(batch: Batch, space: Space) -> list[bytes]:
-    flat = [np.ascontiguousarray(batch[v.name].reshape(len(batch), -1)).view(np.uint8) for v in space]
-    return [row.tobytes() for row in np.concatenate(flat, axis=1)]
+def copies(rows: Batch | MaskedRows, published: Sequence[Batch]) -> NDArray[np.bool_]:
+    """Whether a published row equals each of the rows, in every value that the row holds: `[n]`."""
+    rows = masked(rows)
+    space = rows.batch.space
+    return equal_to_any(rows.matrix(), np.concatenate([batch.matrix(space.names) for batch in published]))
 
 
 def distances(rows: Matrix, others: Matrix, *, apart: bool = False) -> Matrix:

@@ -23,6 +23,9 @@ ON_CANARIES = ("nearest", "trace")
 RATES = (0.01, 0.001)
 """False-positive rates at which the true-positive rate is reported."""
 
+FEWEST_ROWS = 8
+"""Members, and held-out rows, that a test needs."""
+
 Interval = tuple[float, float]
 
 
@@ -166,6 +169,7 @@ class Audit:
         settings: of the experiment that was played, every default written out; not among `figures`.
         reasons: distance → the tests that find a leak there, in words, the most certain first.
         budgets: of privacy that players have, and what these promise.
+        untested: player → the reason why it was not tested, or not on all of its rows.
     """
 
     name: str
@@ -178,15 +182,36 @@ class Audit:
     settings: Mapping[str, Any] = field(default_factory=dict, repr=False)
     reasons: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     budgets: tuple[Budget, ...] = ()
+    untested: Mapping[Hashable, str] = field(default_factory=dict)
+
+    @property
+    def leak(self) -> bool | None:
+        """Whether a leak was found at any distance; None if no attack ran."""
+        verdicts = {self._leak_at(finding) for finding in self.together} - {None}
+        return any(verdicts) if verdicts else None
+
+    @property
+    def verdict(self) -> str:
+        """`leak` or `no leak found`, after `partly tested: ` if there are `untested` players; or `not tested`."""
+        if self.leak is None:
+            return "not tested"
+        return ("partly tested: " if self.untested else "") + ("leak" if self.leak else "no leak found")
+
+    def _leak_at(self, together: Finding) -> bool | None:
+        """The verdict at the distance of a finding; None if no membership attack had enough rows."""
+        leak = self.leaks[together.distance]
+        return leak if leak or any(together.attacks.values()) else None
 
     def figures(self) -> dict[str, Any]:
         """For JSON."""
         return {
             "experiment": self.name,
-            "leak": any(self.leaks.values()),
+            "verdict": self.verdict,
+            "untested": {str(player): reason for player, reason in self.untested.items()},
+            "leak": self.leak,
             "distances": [
                 {
-                    "leak": self.leaks[f.distance],
+                    "leak": self._leak_at(f),
                     "p": self.p[f.distance],
                     "reasons": list(self.reasons.get(f.distance, ())),
                     **f.figures(),
@@ -209,7 +234,12 @@ _SMALLEST = float(np.finfo(np.float64).tiny)
 
 
 def concluded(
-    experiment: Experiment, findings: tuple[Finding, ...], played: int, notes: list[str], budgets: tuple[Budget, ...]
+    experiment: Experiment,
+    findings: tuple[Finding, ...],
+    played: int,
+    notes: list[str],
+    budgets: tuple[Budget, ...],
+    untested: Mapping[Hashable, str],
 ) -> Audit:
     """Pools the players by distance, and tests.
 
@@ -222,6 +252,7 @@ def concluded(
         played: shadow games.
         notes: what could not be done.
         budgets: of privacy that players have.
+        untested: see `Audit`.
     """
     distances = sorted({f.distance for f in findings})
     together = tuple(_together(d, [f for f in findings if f.distance == d]) for d in distances)
@@ -248,7 +279,9 @@ def concluded(
             reasons[distance] += (name,)
     leaks = {distance: bool(names) for distance, names in reasons.items()}
     settings = experiment.model_dump(mode="json")
-    return Audit(experiment.name, findings, together, leaks, p, played, tuple(notes), settings, reasons, budgets)
+    return Audit(
+        experiment.name, findings, together, leaks, p, played, tuple(notes), settings, reasons, budgets, untested
+    )
 
 
 def _together(distance: int, findings: Sequence[Finding]) -> Finding:
@@ -349,8 +382,8 @@ _Z = float(norm.isf(_DOUBT / 2))
 _EDGE = 1e-12
 """Distance from 0 and 1 within which an area counts as one of them."""
 
-_FEWEST, _FEWEST_EACH = 8, 2
-"""Rows of either kind that all players together, and each of them, need."""
+_FEWEST_EACH = 2
+"""Rows of either kind that a player needs to count in a test of all players together."""
 
 
 def strength(scores: RowScores) -> Strength | None:
@@ -375,7 +408,7 @@ def pooled(groups: Sequence[RowScores]) -> Strength | None:
         The strength; None with fewer than 8 members or 8 others in all.
     """
     groups = [g for g in groups if len(g.members) >= _FEWEST_EACH and len(g.others) >= _FEWEST_EACH]
-    if min(sum(len(g.members) for g in groups), sum(len(g.others) for g in groups)) < _FEWEST:
+    if min(sum(len(g.members) for g in groups), sum(len(g.others) for g in groups)) < FEWEST_ROWS:
         return None
     areas, variances = zip(*map(_area, groups), strict=True)
     auc = float(np.mean(areas))

@@ -52,7 +52,7 @@ def _page(audit: Audit) -> str:
         about={"versions": versions()},
         notes=[],
         name=f"Audit of {audit.name}",
-        outcome="leak" if any(audit.leaks.values()) else "no leak found",
+        outcome=audit.verdict,
         lines=audit_lines(audit),
         together=_attack_table(
             audit, audit.together, f"Membership attacks by distance; {audit.shadows} shadow games", "players"
@@ -156,13 +156,16 @@ def draw_audit(audit: Audit) -> Picture | None:
 
 
 def audit_lines(audit: Audit) -> list[str]:
-    """The verdict, in sentences: for each distance whether a leak was found, by what, and with which uncertainty."""
-    lines = []
+    """The verdict in sentences: first who was not tested, then for each distance whether a leak was found, and how."""
+    lines = _untested_lines(audit)
     for finding in audit.together:
         attacks = {name: s for name, s in finding.attacks.items() if s is not None}
         where = f"distance {finding.distance}"
+        if not attacks and audit.leaks[finding.distance]:  # canaries need no held-out rows
+            lines.append(f"{where}: LEAK, found by {'; '.join(audit.reasons[finding.distance][:_MOST_REASONS])}")
+            continue
         if not attacks:
-            lines.append(f"{where}: too few rows to say anything")
+            lines.append(f"{where}: not tested, too few rows")
             continue
         name, best = max(attacks.items(), key=lambda item: item[1].auc_interval[0])
         measured = f"{name} attack: {_strength_text(best, finding.bound)}"
@@ -193,6 +196,24 @@ def audit_lines(audit: Audit) -> list[str]:
     return [*lines, *audit.notes]
 
 
+def _untested_lines(audit: Audit) -> list[str]:
+    """A headline, and for each reason the players that it kept from being tested."""
+    players: dict[str, list[str]] = {}
+    for player, reason in audit.untested.items():
+        players.setdefault(reason, []).append(str(player))
+    lines = [f"{_players_text(names)}: {reason}" for reason, names in players.items()]
+    if audit.leak is None:
+        return ["NOT TESTED: no attack could be evaluated, so this audit does not show whether rows leak", *lines]
+    if not lines:
+        return []
+    total = len({*audit.untested, *(finding.player for finding in audit.players)})
+    return [f"PARTLY TESTED: {len(audit.untested)} of {total} players were not tested, or not on all rows", *lines]
+
+
+def _players_text(names: Sequence[str]) -> str:
+    return f"player{'s' * (len(names) > 1)} {first_names(names, _MOST_NAMES)}"
+
+
 def _strength_text(s: Strength, bound: float | None = None) -> str:
     """The AUC, its bound if there is one, and the true-positive rates that could be estimated."""
     text = f"AUC {with_interval(s.auc, s.auc_interval, '.3f')}"
@@ -206,8 +227,7 @@ def _strength_text(s: Strength, bound: float | None = None) -> str:
 
 def _budget_line(budget: Budget) -> str:
     """What a budget says of the attacks."""
-    names = first_names([str(player) for player in budget.players], _MOST_NAMES)
-    who = f"players {names}" if len(budget.players) > 1 else f"player {names}"
+    who = _players_text([str(player) for player in budget.players])
     if budget.auc is None:
         bound = "networks, for which no bound on the AUC is computed"
     else:

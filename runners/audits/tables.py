@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from scipy.stats import hypergeom, norm
 
 from ...games import Batch, Space
+from .gaps import MaskedRows, masked
 
 Matrix = NDArray[np.float64]
 Hits = NDArray[np.bool_]
@@ -94,7 +95,7 @@ def is_table(space: Space) -> bool:
 
 
 def attack_table(
-    members: Batch, others: Batch, published: Batch, rng: np.random.Generator
+    members: Batch | MaskedRows, others: Batch | MaskedRows, published: Batch, rng: np.random.Generator
 ) -> Mapping[str, TableRisk | None]:
     """The risks of a player's rows, all over the same variables; see `is_table`.
 
@@ -103,6 +104,9 @@ def attack_table(
     **Linkability**: half of a row's columns is linked with the other half, known from elsewhere, if the nearest
     published row is the same for both. **Inference**: a column of a row is guessed from the published row that is
     nearest in the others; right is the same category, or a number within a twentieth of a standard deviation.
+
+    A gap satisfies no predicate and adds nothing to a distance. A guess of a missing value, and a link with a half that
+    has only gaps, count as wrong.
 
     Arguments:
         members: private rows.
@@ -116,14 +120,23 @@ def attack_table(
     n = min(len(members), len(others), _MOST)
     if n < _LEAST:
         return dict.fromkeys(TABLE_ATTACKS)
-    scale = np.concatenate([members.matrix(), others.matrix()]).std(axis=0)
-    ordered = np.concatenate([np.full(v.size, v.kind in ("real", "count")) for v in members.space])
-    table = _Table(np.unique(published.matrix(), axis=0), ordered, np.where(scale > 0, scale, 1.0))
+    sides = [masked(rows).matrix() for rows in (members, others)]
+    ordered = np.concatenate([np.full(v.size, v.kind in ("real", "count")) for v in published.space])
+    table = _Table(np.unique(published.matrix(), axis=0), ordered, units_of(np.concatenate(sides)))
     # Targets, `[2, n, d]`, and the hits on them, `[2, guesses]`, are of private rows first, then of rows held out.
-    targets = np.stack([rows.select(rng.permutation(len(rows))[:n]).matrix() for rows in (members, others)])
+    targets = np.stack([rows[rng.permutation(len(rows))[:n]] for rows in sides])
     single = [_singled_out(predicates, targets, table, rng) for predicates in (_rare(table, rng), _corners(table, rng))]
     rest = [_linked(targets, table, rng), _inferred(targets, table, rng)]
     return dict(zip(TABLE_ATTACKS, [*single, *rest], strict=True))
+
+
+def units_of(rows: Matrix) -> Matrix:
+    """The standard deviation of each column of `[n, d]` without its NaNs, and 1 for a constant column: `[d]`.
+
+    The computed deviation of a constant column is a rounding error. As a unit it would hide all other columns.
+    """
+    deviation = np.nanstd(rows, axis=0)
+    return np.where((np.nanmax(rows, axis=0) > np.nanmin(rows, axis=0)) & (deviation > 0), deviation, 1.0)
 
 
 # --- singling out -------------------------------------------------------------------------------------------------
@@ -231,7 +244,8 @@ def _linked(targets: Matrix, table: _Table, rng: np.random.Generator) -> TableRi
     for part in range(_SPLITS):
         left, right = np.split(rng.permutation(d), [d // 2])
         for side, rows in enumerate(targets[:, part::_SPLITS]):
-            hits[side, part::_SPLITS] = _nearest(rows, table, left) == _nearest(rows, table, right)
+            known = ~np.isnan(rows[:, left]).all(axis=1) & ~np.isnan(rows[:, right]).all(axis=1)
+            hits[side, part::_SPLITS] = known & (_nearest(rows, table, left) == _nearest(rows, table, right))
     naive = rng.random(len(targets[0])) < 1 / len(table.rows)
     return _risk(hits, naive, _fisher_p(hits))
 
@@ -260,6 +274,7 @@ def _nearest(rows: Matrix, table: _Table, columns: NDArray[np.int64]) -> NDArray
         apart = np.zeros((len(rows), len(block)))
         for k, is_real in enumerate(real):
             between = np.subtract.outer(targets[:, k], block[:, k])
+            between[np.isnan(targets[:, k])] = 0.0
             apart += between * between if is_real else between != 0
         nearest = apart.argmin(axis=1)
         distance = apart[np.arange(len(rows)), nearest]

@@ -88,7 +88,7 @@ def private_rows(
     Rows hold the variables of the player's model that the data set has and, with `data.observed`, that it observes.
     With `data.missing` some rows to learn from lack some of them: of n rows, round(share · n) lack a variable, drawn at
     random for each player and variable. Rows that lack everything are left out. Those which hold the same variables
-    make a batch, whole ones first. Held-out rows lack nothing.
+    make a batch, whole ones first. The holdout has the complete held-out rows; `holdouts_with_gaps` gives all of them.
 
     `spaces` has the variables of each player's model; it and the result are in the order of `parts`.
     """
@@ -114,16 +114,44 @@ def private_rows(
             )
         over = Space(held)
         train, holdout = (over.batch({v.name: rows[v.name] for v in over}) for rows in (shard.train, shard.holdout))
-        gaps = None if shard.gaps is None else shard.gaps[:, [available.index(v.name) for v in over]]
+        gaps, held_gaps = (_gaps_over(over, part, mask) for mask in (shard.gaps, shard.holdout_gaps))
+        if held_gaps is not None:
+            holdout = holdout.select(np.flatnonzero(~held_gaps.any(axis=1)))
         key, missing = all_missing[k]
         if missing or gaps is not None:
             _require_modelled(key, missing or (), players[k], over)
-            shares = {name: share for name, share in (missing or {}).items() if name in over}
-            rng = spawned_rng(experiment, Purpose.MISSING, k)
-            result.append((_with_missing(train, shares, key, rng, gaps), holdout))
+            groups = _with_missing(train, missing or {}, key, spawned_rng(experiment, Purpose.MISSING, k), gaps)
+            if not groups:
+                raise ExperimentError(f"{key} leaves nothing of the rows; make a share smaller")
+            result.append((groups[0] if len(groups) == 1 else groups, holdout))
         else:
             result.append((train, holdout))
     return result
+
+
+def holdouts_with_gaps(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], holdouts: Sequence[Batch]
+) -> dict[int, tuple[Batch, ...]]:
+    """Position of a player → its `PlayerSpec.holdout_with_gaps`.
+
+    Held-out rows keep the gaps of the data set, and `data.missing` removes the same shares as from the training rows.
+    A player has none if no row has gaps, or if only complete rows were held out. `holdouts` are those of
+    `private_rows`.
+    """
+    all_missing = entries_of("data.missing", experiment.data.missing, players)
+    result: dict[int, tuple[Batch, ...]] = dict.fromkeys(parts, ())
+    for (k, part), complete in zip(parts.items(), holdouts, strict=True):
+        shard, over, (key, missing) = part.shard, complete.space, all_missing[k]
+        if shard.holdout and (shard.holdout_gaps is not None or (missing and shard.gaps is None)):
+            rows = over.batch({name: shard.holdout[name] for name in over.names})
+            rng = spawned_rng(experiment, Purpose.MISSING, k, 1)
+            result[k] = _with_missing(rows, missing or {}, key, rng, _gaps_over(over, part, shard.holdout_gaps))
+    return result
+
+
+def _gaps_over(space: Space, part: Part, gaps: NDArray[np.bool_] | None) -> NDArray[np.bool_] | None:
+    """The columns of a mask over the variables of the data set that belong to `space`."""
+    return None if gaps is None else gaps[:, [part.dataset.batch.space.names.index(name) for name in space.names]]
 
 
 def _require_modelled(key: str, names: Iterable[str], player: Hashable, space: Space) -> None:
@@ -138,18 +166,17 @@ def _require_modelled(key: str, names: Iterable[str], player: Hashable, space: S
 
 def _with_missing(
     rows: Batch, shares: Mapping[str, float], key: str, rng: np.random.Generator, gaps: NDArray[np.bool_] | None
-) -> PrivateRows:
+) -> tuple[Batch, ...]:
     """Removes a share of each variable's values at random, and groups the rows as `by_variables` does."""
     present: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
     for name, share in shares.items():
+        if name not in rows.space:
+            continue
         if not 0 <= share <= 1:
             raise ExperimentError(f"{key}.{name} is {share}, expected a share of the rows between 0 and 1")
         chosen = rng.permutation(len(rows))[: round(share * len(rows))]
         present[chosen, rows.space.names.index(name)] = False
-    parts = by_variables(rows, present)
-    if not parts:
-        raise ExperimentError(f"{key} leaves nothing of the rows; make a share smaller")
-    return parts[0] if len(parts) == 1 else parts
+    return by_variables(rows, present)
 
 
 def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:

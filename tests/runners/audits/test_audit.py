@@ -313,15 +313,23 @@ def test_players_that_cannot_be_attacked_are_named():
     specs[2] = PlayerSpec(model=memoriser, data=specs[2].data, samples=50)
     found = audited(Game(game.graph, specs), 8, shadows=0)
     assert {f.player for f in found.players} == {0, 1}
-    assert found.notes[0] == "Player 2 has no rows, or fewer than 2 held out, and is not attacked."
-    assert found.notes[1].startswith("The likelihood-ratio attack was left out")
+    assert audit_lines(found)[:2] == [
+        "PARTLY TESTED: 1 of 3 players were not tested, or not on all rows",
+        "player 2: no held-out rows; set data.holdout above 0 and, for rows with gaps, data.holdout_gaps=true",
+    ]
+    assert (found.verdict, found.leak) == ("partly tested: leak", True)
+    assert found.notes[0].startswith("The likelihood-ratio attack was left out")
     assert found.together[0].attacks["likelihood-ratio"] is None
 
 
 def test_where_nobody_listens_nothing_is_said():
     found = audited(path_game(memoriser, 10, weight=1.0), 10)
     assert (found.players, found.together, found.leaks, found.shadows) == ((), (), {}, 0)
-    assert audit_lines(found) == ["No player that was attacked has published anything."]
+    assert audit_lines(found) == [
+        "NOT TESTED: no attack could be evaluated, so this audit does not show whether rows leak",
+        "players 0, 1, 2: no message was published and kept",
+    ]
+    assert found.leak is None
 
 
 # --- the command -----------------------------------------------------------------------------------------------------

@@ -112,7 +112,7 @@ def copied(mine: int, others: int) -> dict[str, Any]:
 def test_copies_are_told_of_where_the_intervals_are_apart_alone() -> None:
     def lines(*shares: tuple[int, int]) -> list[str]:
         players = tuple(Finding(k, 1, (k,), 9, {}, copied(*both)) for k, both in enumerate(shares))
-        return audit_lines(Audit("x", players, (), {}, {}, 0, ()))
+        return audit_lines(Audit("x", players, (), {}, {}, 0, ()))[1:]  # after the line that no attack ran
 
     assert lines((7, 3), (12, 4)) == []
     [line] = lines((7, 3), (30, 29), (20, 2))

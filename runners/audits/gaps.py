@@ -1,0 +1,100 @@
+"""Rows with gaps in the form that the attacks need."""
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games import Batch, Space
+from ..experiments.private_rows import by_variables
+
+_BLOCK = 1 << 21
+"""Distances that are computed at once."""
+
+
+@dataclass(frozen=True, eq=False)
+class MaskedRows:
+    """Rows over one space, of which each may lack some variables.
+
+    Arguments:
+        batch: the values, with placeholders in the gaps.
+        present: `[n, variables]`, which values are real.
+    """
+
+    batch: Batch
+    present: NDArray[np.bool_]
+
+    @staticmethod
+    def of(parts: Sequence[Batch], space: Space | None = None) -> "MaskedRows":
+        """Joins batches in their order, over `space` or over all their variables.
+
+        Placeholders are evenly spaced values of the same variable, so that `batch` has the scale of the real values.
+        Each variable of `space` must occur in some batch.
+        """
+        space = space_of(parts) if space is None else space
+        held = np.array([[name in part.space for name in space.names] for part in parts])
+        present = np.repeat(held, [len(part) for part in parts], axis=0)
+        if present.all():
+            return MaskedRows(Batch.concatenate([part.restrict(space) for part in parts]), present)
+        arrays = {}
+        for name, known in zip(space.names, present.T, strict=True):
+            values = np.concatenate([part[name] for part in parts if name in part.space])
+            source = np.cumsum(known) - 1
+            source[~known] = np.linspace(0, len(values) - 1, int((~known).sum()))
+            arrays[name] = values[source]
+        return MaskedRows(space.batch(arrays), present)
+
+    def __len__(self) -> int:
+        return len(self.batch)
+
+    def select(self, rows: NDArray[np.int64] | slice) -> "MaskedRows":
+        """Some of the rows."""
+        return MaskedRows(self.batch.select(rows), self.present[rows])
+
+    def parts(self) -> tuple[Batch, ...]:
+        """The rows without placeholders, grouped by the variables that they hold; empty rows are left out."""
+        return by_variables(self.batch, self.present)
+
+    def matrix(self) -> NDArray[np.float64]:
+        """The flattened values, NaN in the gaps: `[n, d]`."""
+        sizes = [v.size for v in self.batch.space]
+        return np.where(np.repeat(self.present, sizes, axis=1), self.batch.matrix(), np.nan)
+
+    def imputed(self, donors: Batch, encode: Callable[[Batch], NDArray[np.float64]]) -> Batch:
+        """Fills the gaps of each row from the donor that is nearest in the variables that the row holds.
+
+        This is nearest-neighbour hot-deck imputation. The distance of the result to its nearest donor is the distance
+        in the observed variables, so a copied row has distance 0 however the model filled its gaps.
+
+        Arguments:
+            donors: complete rows over the same space.
+            encode: the coordinates of rows, variable after variable, with one for each category of a value.
+        """
+        if self.present.all():
+            return self.batch
+        space = self.batch.space
+        widths = [v.size * ((v.categories or 1) if v.kind == "categorical" else 1) for v in space]
+        mask, candidates = np.repeat(self.present, widths, axis=1), encode(donors)
+        rows, squares, step = encode(self.batch) * mask, candidates**2, max(1, _BLOCK // len(donors))
+        nearest = np.concatenate(
+            [
+                (mask[start : start + step] @ squares.T - 2 * rows[start : start + step] @ candidates.T).argmin(axis=1)
+                for start in range(0, len(rows), step)
+            ]
+        )
+        arrays = {}
+        for name, known in zip(space.names, self.present.T, strict=True):
+            arrays[name] = self.batch[name].copy()
+            arrays[name][~known] = donors[name][nearest[~known]]
+        return space.batch(arrays)
+
+
+def space_of(parts: Sequence[Batch]) -> Space:
+    """The variables that occur in some batch, in the order of their first occurrence."""
+    return Space(tuple({v.name: v for part in parts for v in part.space}.values()))
+
+
+def masked(rows: Batch | MaskedRows) -> MaskedRows:
+    """The rows with a mask; a batch has no gaps."""
+    return rows if isinstance(rows, MaskedRows) else MaskedRows.of([rows])

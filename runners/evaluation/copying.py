@@ -1,0 +1,239 @@
+"""Detects generated rows of a table that are copies of private rows."""
+
+import zlib
+from collections import Counter
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games import Batch, FleetGame, Game, PlayerSpec
+from ...games.data.columns import Column
+from ...games.game import title_of
+from ...games.player_spec import exchangeable_rows, row_spaces
+from .examiner import table_columns
+
+_LEVEL = 0.01
+"""Upper bound on the share of runs with a warning, if the generated rows do not depend on which rows were held out."""
+
+_FEWEST, _ENOUGH = 5, 10
+"""Held-out rows that a test needs, and the number below which training rows are also compared with each other."""
+
+_MOST_RELAYED = 20_000
+"""Rows of all other players together in which the rows of a player are searched for."""
+
+_Cells = NDArray[np.float64]
+
+
+@dataclass(frozen=True)
+class Copied:
+    """The evidence that the private rows of one player are copied.
+
+    Arguments:
+        player: the owner of the rows.
+        share: of its training rows that equal a generated row.
+        baseline: the share of its held-out rows that equal a generated row. Without enough held-out rows, the share of
+            its training rows that equal another training row.
+        p: one-sided p-value, corrected for all tests of the run.
+        warning: a sentence for the user.
+    """
+
+    player: Hashable
+    share: float
+    baseline: float
+    p: float
+    warning: str
+
+
+@dataclass(frozen=True)
+class Copying:
+    """The result of `copying_of`.
+
+    Arguments:
+        flagged: the players whose rows are copied, each with the test of the smallest p-value.
+        unchecked: the players with private rows that could not be checked, because these rows are not in this process
+            or are too few, or because the player generated nothing.
+    """
+
+    flagged: tuple[Copied, ...]
+    unchecked: tuple[Hashable, ...]
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """A sentence for each flagged player."""
+        return tuple(one.warning for one in self.flagged)
+
+    def as_json(self) -> dict[str, Any]:
+        """Plain values, for a JSON file."""
+        flagged = [{**vars(one), "player": str(one.player)} for one in self.flagged]
+        return {"flagged": flagged, "unchecked": [str(player) for player in self.unchecked]}
+
+
+def copying_of(
+    game: Game | FleetGame,
+    generated: Mapping[Hashable, Batch | None],
+    first: Mapping[Hashable, Batch | None] | None = None,
+) -> Copying | None:
+    """Tests whether generated rows equal training rows more often than they equal held-out rows.
+
+    Rows are compared as they are written, rounded to the decimals of each column. A row with gaps is compared on the
+    columns that it holds. Each player's rows are searched for in its own first and last rows, and in the last rows of
+    all other players, who may relay them. Each search gives Fisher's exact test, with Bonferroni's correction.
+
+    Arguments:
+        game: that was played.
+        generated: player → rows that it generated at the end of the run.
+        first: player → rows that it generated before its first move, from the model of its first message.
+
+    Returns:
+        The players whose rows are copied, and those that were not checked; None if the data is no table.
+    """
+    if isinstance(game, FleetGame) or not (columns := _columns(game)):
+        return None
+    last, early = ({p: _cells(columns, [rows]) for p, rows in by.items() if rows} for by in (generated, first or {}))
+    owners = {player: spec for player, spec in game.specs.items() if spec.rows and not spec.commons}
+    results: dict[Hashable, list[tuple[float, float, float, str]]] = {}
+    for player, spec in owners.items():
+        if spec.parts and (player in last or player in early):
+            results[player] = list(_tests(columns, spec, _searches(player, last, early)))
+    count, flagged = sum(map(len, results.values())), []
+    for player, tests in results.items():
+        p, share, baseline, evidence = min(tests, default=(1.0, 0.0, 0.0, ""))
+        if tests and p * count < _LEVEL:
+            warning = (
+                f"private rows of player {title_of(game.graph, player)} are copied: {evidence}; do not share the "
+                "generated rows as synthetic data, and use a model that smooths more or a privacy budget"
+            )
+            flagged.append(Copied(player, share, baseline, p * count, warning))
+    return Copying(tuple(flagged), tuple(player for player in owners if not results.get(player)))
+
+
+def equal_to_any(rows: _Cells, candidates: _Cells) -> NDArray[np.bool_]:
+    """Whether some candidate equals each row in all columns that the row holds: `[n]`.
+
+    Arguments:
+        rows: `[n, d]`, NaN in the gaps. A row without any value equals nothing.
+        candidates: `[m, d]`; NaN equals no value.
+
+    >>> equal_to_any(np.array([[1.0, np.nan], [1.0, 3.0]]), np.array([[1.0, 2.0]])).tolist()
+    [True, False]
+    """
+    found = np.zeros(len(rows), dtype=bool)
+    for held, group in _patterns(rows):
+        targets, remaining = rows[np.ix_(group, held)], np.arange(len(candidates))
+        for k in range(min(len(held), 8)):  # discards most candidates cheaply, which matters if there are many patterns
+            remaining = remaining[np.isin(candidates[remaining, held[k]], targets[:, k])]
+        keys = set(_keys(candidates[np.ix_(remaining, held)]))
+        found[group] = [key in keys for key in _keys(targets)]
+    return found
+
+
+def _columns(game: Game) -> list[Column]:
+    """A column for each variable of the private rows; empty unless these are a table, with one value a variable."""
+    described = {column.variable: column for column in table_columns(game)}
+    variables = {v.name: v for spec in game.specs.values() for space in row_spaces(spec) for v in space}
+    if any(v.shape for v in variables.values()) or (not described and len(variables) < 2):
+        return []
+    return [described.get(name) or Column(name, name, v.kind) for name, v in variables.items()]
+
+
+def _searches(player: Hashable, last: Mapping[Hashable, _Cells], early: Mapping[Hashable, _Cells]) -> dict[str, _Cells]:
+    """Description → generated rows in which the rows of a player are searched for."""
+    searches = {}
+    if player in early:
+        searches["that it generated before the first move"] = early[player]
+    if player in last:
+        searches["that it generated at the end"] = last[player]
+    if others := [rows for other, rows in last.items() if other != player]:
+        each = max(1, _MOST_RELAYED // len(others))
+        searches["that other players generated at the end"] = np.concatenate([rows[:each] for rows in others])
+    return searches
+
+
+def _tests(
+    columns: Sequence[Column], spec: PlayerSpec, searches: Mapping[str, _Cells]
+) -> Iterator[tuple[float, float, float, str]]:
+    """The p-value, the share, the baseline and their description, for each search that has enough rows."""
+    members, others = (_cells(columns, parts) for parts in exchangeable_rows(spec))
+    m, n, both = len(members), len(others), np.concatenate([members, others])
+    if min(m, n) < _ENOUGH:
+        yield from _tests_without_holdout(_cells(columns, spec.parts), searches)
+    if min(m, n) < _FEWEST:
+        return
+    for where, rows in searches.items():
+        found = equal_to_any(both, rows)
+        hits, chance = int(found[:m].sum()), int(found[m:].sum())
+        evidence = (
+            f"{hits / m:.1%} of its {m:,} training rows are among {len(rows):,} rows {where}, against "
+            f"{chance / n:.1%} of its {n:,} held-out rows"
+        )
+        yield _fisher_p(hits, m, chance, n), hits / m, chance / n, evidence
+
+
+def _tests_without_holdout(
+    training: _Cells, searches: Mapping[str, _Cells]
+) -> Iterator[tuple[float, float, float, str]]:
+    """As `_tests`, with each training row in turn in the role of a held-out row (leave-one-out).
+
+    The share of rows that have a duplicate estimates how often a new real row equals a training row. This needs rows
+    with the same columns, so only the most frequent pattern of gaps is used. The test is conservative: it takes at most
+    as many generated rows as training rows, counts repeated copies once, and halves all counts, because duplicates
+    come in pairs.
+    """
+    held, group = max(_patterns(training), key=lambda pattern: len(pattern[1]), default=(None, np.arange(0)))
+    if held is None or len(group) < _ENOUGH:
+        return
+    counts, m = Counter(_keys(training[np.ix_(group, held)])), len(group)
+    duplicates = sum(count for count in counts.values() if count > 1)
+    for where, rows in searches.items():
+        drawn = rows[np.linspace(0, len(rows) - 1, min(m, len(rows))).astype(np.int64)]
+        hits = len(counts.keys() & _keys(drawn[:, held]))
+        evidence = (
+            f"{hits:,} of {m:,} training rows are among {len(drawn):,} rows {where}, while {duplicates:,} equal "
+            "another training row (too few rows are held out for a comparison)"
+        )
+        yield (
+            _fisher_p(hits // 2, len(drawn) // 2, (duplicates + 1) // 2, (m + 1) // 2),
+            hits / m,
+            duplicates / m,
+            evidence,
+        )
+
+
+def _fisher_p(hits: int, m: int, chance: int, n: int) -> float:
+    """Fisher's exact p-value for `hits` of m being a larger share than `chance` of n."""
+    from scipy.stats import hypergeom  # not at import: only runs on tables need it
+
+    return float(hypergeom.sf(hits - 1, m + n, hits + chance, m)) if hits else 1.0
+
+
+def _cells(columns: Sequence[Column], batches: Sequence[Batch]) -> _Cells:
+    """The rows as they would be written, as numbers: `[n, columns]`, NaN in the gaps."""
+    cells = np.full((sum(map(len, batches)), len(columns)), np.nan)
+    ends = np.cumsum([len(batch) for batch in batches], dtype=np.int64)
+    for k, column in enumerate(columns):
+        for batch, end in zip(batches, ends, strict=True):
+            if column.variable is not None and column.variable in batch.space:
+                cells[end - len(batch) : end, k] = batch[column.variable]
+        if column.date is not None:  # the format decides which times are equal
+            known = ~np.isnan(cells[:, k])
+            cells[known, k] = [zlib.crc32(text.encode()) for text in column.cells(cells[known, k])]
+        elif column.kind != "categorical":
+            cells[:, k] = column.numbers(cells[:, k])
+    return cells
+
+
+def _patterns(rows: _Cells) -> Iterator[tuple[NDArray[np.intp], NDArray[np.intp]]]:
+    """For each pattern of gaps, the columns that it holds and the rows that have it; empty rows are skipped."""
+    groups: dict[bytes, list[int]] = {}
+    for number, present in enumerate(~np.isnan(rows)):
+        groups.setdefault(present.tobytes(), []).append(number)
+    for pattern, group in groups.items():
+        if len(held := np.flatnonzero(np.frombuffer(pattern, dtype=bool))):
+            yield held, np.array(group)
+
+
+def _keys(rows: _Cells) -> list[bytes]:
+    return [row.tobytes() for row in rows + 0.0]  # adding 0 turns -0.0 into 0.0

@@ -184,7 +184,7 @@ def test_a_run_stored_without_the_key_keeps_its_training_rows(plan, tmp_path):
 def test_a_constant_column_does_not_hide_copies():
     """Some sites code a missing measurement as a constant."""
     rng = np.random.default_rng(0)
-    members, others = (SPACE.batch({**complete_rows(30, rng).arrays, "d": np.full(30, -1.7)}) for _ in range(2))
+    members, others = (SPACE.batch({**complete_rows(30, rng).arrays, "d": np.full(30, 0.1)}) for _ in range(2))
     both = Batch.concatenate([members, others])
     assert both["d"].std() > 0  # by rounding
     scores = nearest(RowEncoder(SPACE, both), members, others, members)

@@ -28,6 +28,7 @@ from .graph import attach_alpha as attach_alpha
 from .graph import edge_arrays as edge_arrays
 from .graph import normalize as normalize
 from .graph import validate as validate
+from .ignored import IgnoredSettingWarning as IgnoredSettingWarning
 from .matrices import blend as blend
 from .matrices import effective_sources as effective_sources
 from .matrices import homogenisation as homogenisation
@@ -57,6 +58,7 @@ __all__ = [
     "GraphError",
     "GraphFileError",
     "GraphSequence",
+    "IgnoredSettingWarning",
     "IsolatedPlayerError",
     "Piece",
     "RowSumError",

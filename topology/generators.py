@@ -87,6 +87,12 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
     return G
 
 
+def is_deterministic(name: str) -> bool:
+    """Whether a name is that of a built-in generator that takes no seed."""
+    make = _generators().get(name)
+    return make is not None and "seed" not in inspect.signature(make).parameters
+
+
 def generator_names() -> list[str]:
     """The names that `generate_graph` knows, sorted.
 

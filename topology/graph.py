@@ -16,6 +16,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from .ignored import warn_unknown
 from .names import named
 
 Array: TypeAlias = NDArray[np.float64]
@@ -406,6 +407,7 @@ def attach_alpha(
     >>> [round(G.edges[j, 1]["alpha"], 2) for j in range(3)]
     [0.3, 0.4, 0.3]
     """
+    warn_unknown("isolated", isolated, ("refuse", "alone"), treated_as="alone")
     require_simple(G)
     H: DiGraph = nx.DiGraph(G)
     _require_directed(H)  # refuses an empty graph

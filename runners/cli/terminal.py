@@ -8,10 +8,13 @@ import json
 import os
 import sys
 import unicodedata
+import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NoReturn, final
 
 import typer
+
+from ...topology.ignored import IgnoredSettingWarning
 
 
 @contextlib.contextmanager
@@ -21,8 +24,28 @@ def terminal(*, as_json: bool = False) -> Iterator["Terminal"]:
     With `as_json` standard output gets a JSON object, and nothing else.
     """
     term = Terminal(sys.stdout, as_json=as_json)
-    with contextlib.redirect_stdout(sys.stderr):
+    with contextlib.redirect_stdout(sys.stderr), _showing_ignored(term):
         yield term
+
+
+@contextlib.contextmanager
+def _showing_ignored(term: "Terminal") -> Iterator[None]:
+    """Prints each distinct `IgnoredSettingWarning` of the block once, without the source line that Python adds."""
+    shown: set[str] = set()
+    show_other = warnings.showwarning
+
+    def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
+        from ..storage.paths import without_credentials
+
+        if not issubclass(category, IgnoredSettingWarning):
+            show_other(message, category, *where, **more)
+        elif str(message) not in shown:
+            shown.add(str(message))
+            term.say(f"warning: {without_credentials(str(message))}", "yellow")
+
+    with warnings.catch_warnings(action="always", category=IgnoredSettingWarning):
+        warnings.showwarning = show
+        yield
 
 
 @final

@@ -1,4 +1,4 @@
-"""The table of settings that exclude each other, or have no effect together.
+"""The table of settings that are refused in combination. Those that only get a warning are in `ignored`.
 
 A clash that depends on the data, the graph or a single player is found where that is known, with `require_unused`.
 """
@@ -11,8 +11,10 @@ from typing import Any
 from ...games.data.registry import DATA_SETS
 from ...games.fleet.game import ARRAY_GRAPHS
 from ...topology import require_name
+from ...topology.ignored import warn_ignored
 from ..engines.published import PUBLISHING_ENGINES
 from .experiment import USED_BY, Experiment, ExperimentError, given
+from .ignored import review_settings, warnings_of
 
 OWN_FILES = ("images", "npz", "table", "text")
 """Sources of data that are files of the user's."""
@@ -21,11 +23,17 @@ NO_DATA_SET = "data.source is 'synthetic', which makes rows for a family; name a
 """The error message for whatever needs a data set: black boxes, judges and tests."""
 
 
-def require_game(experiment: Experiment) -> None:
-    """Raises ExperimentError for settings that mean nothing for the game of an experiment, or exclude each other."""
+def require_game(experiment: Experiment, *, warn: bool = True) -> None:
+    """Raises ExperimentError for settings that the game of an experiment cannot have.
+
+    If `warn`, each accepted setting without effect gets an `IgnoredSettingWarning`.
+    """
     if ":" not in experiment.data.source:  # first: a misspelt source would show up as a clash
         require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
     _refuse(experiment, _GAME)
+    if warn:
+        for message in warnings_of(review_settings(experiment)).values():
+            warn_ignored(message)
 
 
 def require_budgets(experiment: Experiment) -> None:
@@ -161,9 +169,8 @@ _GAME = (
         "data.stream gives players the rows of all, but with data.where=players nobody has them; leave `shared` out, "
         "or set data.where=driver",
     ),
-    _Clash("alpha.edges data.stream", _arrays, _ignored("a graph of arrays")),
     _Clash("topology.arguments topology.seed", lambda e: e.topology.file, _ignored("topology.file")),
-    _Clash("topology.directed", lambda e: e.topology.generator, _ignored("topology.generator")),
+    _Clash("topology.directed", lambda e: e.topology.generator and not _arrays(e), _ignored("topology.generator")),
     _Clash("privacy", _arrays, _ignored("a graph of arrays")),
     _Clash("commons conduct defence verifier", _arrays, _ignored("generator {e.topology.generator}")),
     _Clash(
@@ -272,7 +279,7 @@ _PLAY = (
         "graph",
     ),
     _Clash(
-        "commons conduct data.stream defence gossip verifier",
+        "commons conduct defence gossip verifier",
         lambda e: e.play.exchange != "data",
         _ignored("play.exchange={e.play.exchange}"),
     ),

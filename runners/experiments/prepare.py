@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, field, fields, replace
 from typing import Any, Literal, cast
 
 import numpy as np
@@ -12,6 +12,7 @@ from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
 from ...games.fleet.prediction import FleetSchedule
 from ...games.space import is_text
 from ...topology import GraphSequence, failing_edges, membership, named, read_graph, require_name, rewired, sequence
+from ...topology.ignored import warn_ignored
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import call_where_players_live, ray_session
 from ..engines.fleet import require_listeners
@@ -24,6 +25,7 @@ from .data import Purpose, lexicon_of, load_data, load_tests, spawned_rng, unbou
 from .experiment import Experiment, ExperimentError, given
 from .game import SpecReader, build_game, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .graph import bare_graph, by_player, players_named
+from .ignored import review_for_game, review_settings, warnings_of
 from .models import judge_of
 from .needs import require_fleet, require_game, require_play
 from .private_rows import by_variables
@@ -43,6 +45,7 @@ class Prepared:
         options: what its engine is called with, besides what every engine takes.
         measurements: how often players are measured, and what is measured.
         examiner: compares generated rows with real ones; None for a game of arrays, or if it was not wanted.
+        ignored: key → warning, for each setting without effect.
     """
 
     plan: Experiment
@@ -50,6 +53,7 @@ class Prepared:
     options: dict[str, Any]
     measurements: Measurements
     examiner: Examiner | None
+    ignored: dict[str, str] = field(default_factory=dict)
 
     def playthrough(self, **more: Any) -> Playthrough:
         """The steps of the run; iterate over them to play it.
@@ -71,6 +75,8 @@ def prepare(
 ) -> Prepared:
     """Builds everything that is needed to play an experiment, and finds its errors before anything is written.
 
+    Each setting without effect gets an `IgnoredSettingWarning`.
+
     Arguments:
         plan: the experiment.
         read: reads the data in other processes, for `data.where: players`; see `reading`.
@@ -81,6 +87,8 @@ def prepare(
         ExperimentError: a key that does not fit the others; the error says what to change.
         ValueError: one of the errors of `topology`, `games` and the engines.
     """
+    static = warnings_of(review_settings(plan))
+    warned = static if game is None else {}  # building the game warns of these
     if game is None and plan.data.where == "players":
         if read is None:
             raise ExperimentError(
@@ -90,9 +98,13 @@ def prepare(
         game = build_lean_game(plan, read)
     game = game or build_game(plan)
     options = _engine_options(plan, game)
+    ignored = warnings_of(review_for_game(plan, game)) | static
+    for key, message in ignored.items():
+        if key not in warned:
+            warn_ignored(message)
     if isinstance(game, FleetGame) or not examined:
-        return Prepared(plan, game, options, Measurements(plan.play.measure), None)
-    return Prepared(plan, game, options, build_measurements(plan, game.players), build_examiner(plan, game))
+        return Prepared(plan, game, options, Measurements(plan.play.measure), None, ignored)
+    return Prepared(plan, game, options, build_measurements(plan, game.players), build_examiner(plan, game), ignored)
 
 
 @contextmanager
@@ -108,7 +120,7 @@ def reading(plan: Experiment) -> Iterator[SpecReader | None]:
     if plan.data.where == "driver":
         yield None
         return
-    require_game(plan)
+    require_game(plan, warn=False)  # `prepare` warns
     deployment = deployment_of(plan)
 
     def read(experiment_yaml: str, players: list[Hashable] | None) -> list[PlayerSpec]:
@@ -176,7 +188,7 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
 def build_network(experiment: Experiment, players: Sequence[Hashable]) -> Network:
     """The network of an experiment, its players found by name."""
     section = experiment.network
-    link_keys = [field.name for field in fields(Link)]
+    link_keys = [one.name for one in fields(Link)]
     link = Link(**{name: getattr(section, name) for name in link_keys})
     links = {}
     for edge in section.edges:

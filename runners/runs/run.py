@@ -45,6 +45,7 @@ from ..storage.paths import (
     write_whole,
 )
 from ..storage.tables import read_table
+from .private_copy import PrivateCopy
 from .records import (
     DISTANCE_SCHEMA,
     EXPECTED_SCHEMA,
@@ -66,6 +67,12 @@ _WORDS, _FIRST_WORDS, _WRITTEN = "words.txt", "first-words.json", "written.jsonl
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files of every run that has ended."""
 
+_IGNORED = "ignored_settings"
+"""Optional key of `about.json`: the warnings about settings without effect."""
+
+_LARGEST_LOADED = 32_000_000
+"""Bytes on disk up to which `read_run` loads the records of players at once."""
+
 
 class RunDirectoryError(ValueError):
     """The directory of a run cannot be used: it is there already, is none, cannot be made, or holds a damaged file.
@@ -77,8 +84,10 @@ class RunDirectoryError(ValueError):
 class Run:
     """A run in its directory: new, in progress, killed or ended.
 
-    Each part is read when it is first asked for; `refresh` clears that cache. Every file is written whole or not
-    at all. The files of a run at a URL are copied to a local folder first, and back by `save`.
+    `read_run` and `run_experiment` return a run that holds its data, and stays usable when its directory is removed.
+    Otherwise each part is read on first use, and a missing directory raises `RunDirectoryError` then; `refresh` clears
+    the cache. Every file is written whole or not at all. The files of a run at a URL are copied to a local folder
+    first, and back by `save`.
 
     Arguments:
         path: a directory that is empty or does not exist yet: a path, or a URL on any storage that fsspec reaches.
@@ -89,10 +98,10 @@ class Run:
         StorageError: nothing here can reach the storage of the URL.
     """
 
-    path: RunPath
-    """The directory, or its URL."""
-
     _most: int | None = None
+    _begun = _writing = False
+    _ended_when_loaded: bool | None = None  # None unless `_load` has filled the cache
+    _records_copy: PrivateCopy | None = None  # of records that `_load` found too large for memory
     _mirror: Mirror | None = None  # of a run at a URL, made when its files are first needed
 
     foretell = old_member("write_expected_errors")
@@ -116,9 +125,9 @@ class Run:
 
     @staticmethod
     def existing(path: RunPath | str, most: int | None = None) -> "Run":
-        """The run in a directory that says what is played; arguments and errors are those of `read_run`."""
+        """Opens a run as `read_run` does, but reads each part only on first use: the directory has to stay."""
         run = Run.__new__(Run)
-        run.path, run._most = run_path(path), most
+        run.path, run._most, run._begun = run_path(path), most, True
         with reaching(run.path, "read"):
             begun = (run.path / "experiment.yaml").is_file()
         if not begun and isinstance(run.path, Path) and not run.path.exists():
@@ -146,6 +155,19 @@ class Run:
     # --- its files ---------------------------------------------------------------------------------------------------
 
     @property
+    def path(self) -> RunPath:
+        """The directory, or its URL. A relative path becomes absolute once the working directory has changed."""
+        with suppress(FileNotFoundError):  # the working directory was removed
+            if self._absolute is self._path or self._path.absolute() == self._absolute:
+                return self._path
+        return self._absolute
+
+    @path.setter
+    def path(self, path: RunPath) -> None:
+        self._path = path
+        self._absolute = path.absolute() if isinstance(path, Path) else path
+
+    @property
     def folder(self) -> Path:
         """The directory, or the local copy of one at a URL."""
         if isinstance(self.path, Path):
@@ -169,12 +191,23 @@ class Run:
         """
         with only_writer(self.path):
             self.refresh()  # another process may have written until now
-            yield
+            self._writing = True
+            try:
+                yield
+            finally:
+                self._writing = False
 
     def refresh(self) -> None:
-        """Clears the cache, so that each part is read again on its next use."""
+        """Clears the cache, so that each part is read again on its next use.
+
+        Raises:
+            RunDirectoryError: the directory is gone. The cache is kept then.
+        """
         if self._mirror is not None:
             self._mirror.fetch()
+            self._require_directory()
+        elif isinstance(self.path, Path):
+            self._require_directory()
         self._clear_cache()
 
     def save(self) -> None:
@@ -209,25 +242,56 @@ class Run:
 
     def _read(self, name: str) -> Any:
         """Reads a JSON file of the run; None if it is missing."""
-        file = self.folder / name
+        file = self._require_directory() / name
         try:
             return json.loads(file.read_text("utf-8")) if file.is_file() else None
         except ValueError as error:
             raise RunDirectoryError(f"{file} is damaged ({error}); take it away, or play the run again") from None
 
+    def _require_directory(self) -> Path:
+        """Returns `folder` for reading; raises RunDirectoryError if the run was removed from it.
+
+        The process that writes the run is exempt: it fails at its next write, and must be able to clean up.
+        """
+        folder = self.folder
+        if not self._writing and not (folder / "experiment.yaml" if self._begun else folder).exists():
+            raise RunDirectoryError(
+                f"the run in {self.path} was moved or removed; put it back, or open it where it is now with read_run"
+            )
+        return folder
+
+    def _load(self) -> "Run":
+        """Fills the cache, so that the run no longer depends on its directory. Large records are copied on disk."""
+        self._clear_cache()
+        ended = self.ended  # first: the parts are then at least as new as this answer
+        size = sum(file.stat().st_size for file in listing(self.records) if file.name.startswith("players"))
+        large = self._most is None and size > _LARGEST_LOADED
+        if large and self._mirror is None:  # a mirror is a private copy already
+            with suppress(OSError):  # no room, or a run in progress replaced a file: the directory is read instead
+                self._records_copy = PrivateCopy(self.records)
+        for name in _CACHED:
+            if not (large and name in ("_rows", "times")):
+                with suppress(ValueError, OSError):  # a damaged part raises when it is used; the others stay readable
+                    getattr(self, name)
+        self._ended_when_loaded = ended
+        return self
+
     def _clear_cache(self) -> None:
-        for name in [name for name in vars(self) if isinstance(getattr(Run, name, None), cached_property)]:
-            del vars(self)[name]
+        self._ended_when_loaded = self._records_copy = None
+        for name in _CACHED:
+            vars(self).pop(name, None)
 
     # --- what is written ---------------------------------------------------------------------------------------------
 
-    def describe(self, experiment: str, game: Game | FleetGame, seed: int) -> None:
+    def describe(self, experiment: str, game: Game | FleetGame, seed: int, *, ignored: Sequence[str] = ()) -> None:
         """Writes what is about to be played: the experiment as YAML text, versions, seed and graph.
 
         Of a game of arrays with more than 10,000 players the graph is left out: the experiment makes it anew.
+        `ignored` holds the warnings about settings without effect, which become `notes`.
         """
         self._write("experiment.yaml", experiment)
-        self._write("about.json", about(seed))
+        self._begun = True
+        self._write("about.json", about(seed) | ({_IGNORED: list(ignored)} if ignored else {}))
         write_consent(self.folder)
         buffer = io.BytesIO()
         if isinstance(game, Game):
@@ -261,6 +325,7 @@ class Run:
         if texts := written(samples, examiner):
             line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
             append_line(self.folder / _WRITTEN, f"{line}\n".encode())
+            self._clear_cache()
 
     def conclude(self, outcome: Outcome) -> list[str]:
         """Writes the result files that are missing, the summary first.
@@ -301,17 +366,27 @@ class Run:
     @property
     def ended(self) -> bool:
         """Whether the run has ended and its results are written."""
-        return all((self.folder / name).is_file() for name in _OF_EVERY_END)
+        if self._ended_when_loaded is None:
+            self._require_directory()
+        elif self._ended_when_loaded:
+            return True
+        ended = all((self.folder / name).is_file() for name in _OF_EVERY_END)
+        if ended and self._ended_when_loaded is False:
+            self._load()  # the cache is from before the end
+        return ended
 
     @property
     def has_records(self) -> bool:
         """Whether a record has been written."""
+        if self._ended_when_loaded is not None and not self.folder.exists():
+            return len(self.run) > 0
+        self._require_directory()
         return read_table(self.records, "run", RUN_SCHEMA)[0] is not None
 
     @cached_property
     def experiment(self) -> Experiment:
         """What is played, with every default."""
-        return load_experiment(self.folder / "experiment.yaml", to_play=False)
+        return load_experiment(self._require_directory() / "experiment.yaml", to_play=False)
 
     @cached_property
     def about(self) -> dict[str, Any]:
@@ -321,7 +396,7 @@ class Run:
     @cached_property
     def graph(self) -> "nx.DiGraph[Any] | None":
         """The graph, with α; None where the directory holds no graph of single players."""
-        file = self.folder / "graph.graphml"
+        file = self._require_directory() / "graph.graphml"
         return read_graph(str(file), labels=False) if file.is_file() else None  # type: ignore[return-value]
 
     @property
@@ -348,13 +423,14 @@ class Run:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """A sentence for each part of the records that could not be used."""
-        return self._rows.notes
+        """A sentence for each setting without effect, and for each part of the records that could not be used."""
+        return (*self.about.get(_IGNORED, ()), *self._rows.notes)
 
     @cached_property
     def measurements(self) -> tuple[Measurement, ...]:
         """The measurements, each with its distances to the class shares expected at that moment, where known."""
-        measured, table = read_measurements(self.records), read_table(self.folder, "surprises", DISTANCE_SCHEMA)[0]
+        table = read_table(self._require_directory(), "surprises", DISTANCE_SCHEMA)[0]
+        measured = read_measurements(self.records)
         if table is None:
             return tuple(measured)
         by_key = {(row["time"], row["player"]): row["total_variation"] for row in table.to_pylist()}
@@ -382,7 +458,7 @@ class Run:
 
         It is that of the moves that were made, and until the run ends that of a simulated schedule. None if unknown.
         """
-        tables = (read_table(self.folder, name, EXPECTED_SCHEMA)[0] for name in ("expected", "foretold"))
+        tables = (read_table(self._require_directory(), name, EXPECTED_SCHEMA)[0] for name in ("expected", "foretold"))
         return next((table for table in tables if table is not None), None)
 
     @cached_property
@@ -415,16 +491,16 @@ class Run:
         stored = self._read(_RESEMBLANCE)
         return None if stored is None else Resemblance.from_json(stored)
 
-    @property
+    @cached_property
     def written(self) -> dict[float, dict[str, list[str]]]:
         """What players wrote: moves per player → player → its texts. Empty where they write nothing."""
-        lines = sorted(read_journal(self.folder / _WRITTEN), key=lambda line: float(line["time"]))
+        lines = sorted(read_journal(self._require_directory() / _WRITTEN), key=lambda line: float(line["time"]))
         return {line["time"]: line["players"] for line in lines}
 
     @cached_property
     def events(self) -> tuple[dict[str, Any], ...]:
         """Lines of the journals in `logs/`, oldest first."""
-        logs = [log for log in listing(self.folder / "logs") if log.suffix == ".jsonl"]
+        logs = [log for log in listing(self._require_directory() / "logs") if log.suffix == ".jsonl"]
         return tuple(sorted((e for log in logs for e in read_journal(log)), key=lambda event: str(event.get("time"))))
 
     @property
@@ -490,8 +566,9 @@ class Run:
     @cached_property
     def _rows(self) -> WholeRows:
         """The records up to the last whole one; a run that has ended should have no other, and is warned of."""
-        rows = read_whole_rows(self.records, self._most)
-        if self.ended:
+        ended, copy = self.ended, self._records_copy
+        rows = read_whole_rows(self._require_directory() / "records" if copy is None else copy.folder, self._most)
+        if ended:
             for note in rows.notes:
                 logging.getLogger(__name__).warning("%s is damaged: %s", self.path, note)
         return rows
@@ -502,7 +579,7 @@ class Run:
             return "The run has not ended; nobody has moved yet."
         done = min(1.0, float(self.times[-1]) / self.experiment.play.moves)
         played = float(self.column("seconds")[-1])
-        if not played > 0 and self._mirror is None:
+        if not played > 0 and self._mirror is None and self.records.is_dir():
             # records of virtual time hold no seconds: from the start to the newest record
             newest = max((file.stat().st_mtime for file in self.records.iterdir()), default=0.0)
             played = newest - (self.folder / "experiment.yaml").stat().st_mtime
@@ -511,8 +588,15 @@ class Run:
         return f"The run has not ended: {done:.0%} is played{left}."
 
 
+_CACHED = tuple(name for name, member in vars(Run).items() if isinstance(member, cached_property))
+
+
 def read_run(path: RunPath | str, most: int | None = None) -> Run:
-    """Opens a run directory; of a run that goes on, up to the last whole record.
+    """Reads a run directory; of a run that goes on, up to the last whole record.
+
+    The result stays usable when the directory is removed or the working directory changes. Records of players that
+    take more than 32 MB on disk are kept in a temporary folder, and loaded into memory on first use. `Run.existing`
+    reads nothing in advance.
 
     Arguments:
         path: the directory of a run, or its URL.
@@ -524,7 +608,7 @@ def read_run(path: RunPath | str, most: int | None = None) -> Run:
         NewerVersionError: a newer version played it.
         StorageError: the storage of the URL cannot be read.
     """
-    return Run.existing(path, most)
+    return Run.existing(path, most)._load()
 
 
 def about(seed: int) -> dict[str, Any]:

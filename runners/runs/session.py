@@ -44,7 +44,7 @@ def run_experiment(
     out: str | None = None,
     progress: bool = True,
 ) -> Run:
-    """Plays an experiment into a run directory, as `nashgossip run` does.
+    """Plays an experiment into a run directory, as `nashgossip run` does, and reads it back as `read_run` does.
 
     Arguments:
         source: a built-in experiment by name, the path of a YAML file, the same as a dictionary, or an `Experiment`.
@@ -66,7 +66,7 @@ def run_experiment(
         ready = prepare(plan, read)
         with new_run(ready, out) as run, optional_display(wanted=progress) as display:
             Session(ready, run, display).play()
-    return run
+    return run._load()
 
 
 @contextlib.contextmanager
@@ -77,7 +77,8 @@ def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
     """
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
     with run.writing():
-        run.describe(without_credentials(dump_experiment(ready.plan)), ready.game, ready.plan.seed)
+        text = without_credentials(dump_experiment(ready.plan))
+        run.describe(text, ready.game, ready.plan.seed, ignored=list(ready.ignored.values()))
         try:
             yield run
         except BaseException:

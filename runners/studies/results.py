@@ -21,10 +21,16 @@ from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
 from ..storage.directory import format_of, is_vacant, only_writer, write_format
 from ..storage.paths import RunPath, listing, new_folder, readable, run_path, write_whole
+from .overwrites import applying_order
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study
 
 FAILED = "failed"
 """The outcome of a trial that raised, or whose process died."""
+
+REORDERED = "reordered"
+"""Optional key of the result of a trial: its varied keys were applied in `applying_order`, not in that of the file."""
+
+_WARNINGS = "warnings.json"
 
 MAIN_COLUMNS = (
     "accuracy_mean",
@@ -84,7 +90,7 @@ class Study:
         curves: `trial`, `time` (moves per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`, and means
             over players of what measurements show, such as `accuracy`; of at most 100 records a trial and all its
             measurements, null where a row has no value. None where none were kept.
-        notes: which files of trials cannot be read, in sentences.
+        notes: settings without effect, and trials that cannot be read or trusted, in sentences.
     """
 
     path: RunPath
@@ -375,7 +381,37 @@ def read_study(path: RunPath | str) -> Study:
         raise StudyError(f"{where} is no directory of a study: it holds no study.yaml")
     file = load_study(where / "study.yaml")
     results, notes = read_trials(where, file)
-    return Study(where, file, file.planned, *tabulate(results), notes)
+    if wrong := sum(is_mislabelled(result, file) for result in results):
+        notes += (
+            f"{wrong} trials were played by an earlier version, in which a varied mapping replaced a varied key inside "
+            f"it, so the table shows values that were not played; play them again with: nashgossip study {where}",
+        )
+        logging.getLogger(__name__).warning(notes[-1])
+    return Study(where, file, file.planned, *tabulate(results), (*_read_warnings(where), *notes))
+
+
+def is_mislabelled(result: Result, study: StudyFile) -> bool:
+    """Whether an earlier version played a trial, and replaced one of its varied keys with a varied mapping."""
+    if result.get(REORDERED) or not isinstance(study.experiment, dict):
+        return False
+    try:
+        return applying_order(study, {**study.experiment.get("variants", {}), **study.variants}) != list(study.vary)
+    except ValueError:  # a study that cannot be played again can still be read
+        return False
+
+
+def write_warnings(where: RunPath, messages: Sequence[str]) -> None:
+    """Stores the warnings about settings without effect, which become `Study.notes`."""
+    if messages:
+        _write(where / _WARNINGS, _json(messages))
+
+
+def _read_warnings(where: RunPath) -> tuple[str, ...]:
+    file = where / _WARNINGS
+    try:
+        return tuple(map(str, json.loads(file.read_text("utf-8")))) if file.is_file() else ()
+    except (ValueError, TypeError) as error:
+        return (f"{file} is damaged ({error}), so warnings about settings are missing",)
 
 
 def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[str, ...]]:
@@ -438,7 +474,7 @@ def write_trial(where: RunPath, result: Result) -> None:
 
 def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> Study:
     """Writes the tables of a study anew, and returns what they hold."""
-    study = Study(where, file, file.planned, *tabulate(results))
+    study = Study(where, file, file.planned, *tabulate(results), _read_warnings(where))
     for name, table in (("table", study.table), ("curves", study.curves), ("points", study.points)):
         if (content := parquet_bytes(table)) is not None:
             _write(where / f"{name}.parquet", content)

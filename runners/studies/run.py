@@ -5,6 +5,7 @@ import itertools
 import math
 import os
 import time
+import warnings
 from collections import deque
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,8 +23,10 @@ from ...games import Game
 from ...games.families.registry import FAMILIES
 from ...games.fleet.game import ARRAY_GRAPHS
 from ...topology import SCHEMES, generator_names, named, trusting
+from ...topology.ignored import IgnoredSettingWarning, warn_ignored
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import USED_BY, Experiment, ExperimentError, dump_experiment, experiment_of
+from ..experiments.ignored import Review, review_for_game, review_settings, warnings_of
 from ..experiments.needs import require_play
 from ..experiments.prepare import prepare
 from ..runs.records import evenly_spaced
@@ -39,11 +42,26 @@ from .measures import (
     require_measures,
     summary_columns,
 )
-from .results import FAILED, Result, Study, open_study, read_trials, write_tables, write_trial
+from .overwrites import applying_order, overwrite_warnings
+from .results import (
+    FAILED,
+    REORDERED,
+    Result,
+    Study,
+    is_mislabelled,
+    open_study,
+    read_trials,
+    write_tables,
+    write_trial,
+    write_warnings,
+)
 from .study import FigureSection, StudyError, StudyFile, load_study, parse_study
 
 _SECONDS = 5.0
 """Between two writings of the tables while trials are played."""
+
+_REVIEW = "review"
+"""Optional key of the result of a trial: the `Review` of settings whose effect is known only once it is played."""
 
 
 def study(
@@ -58,7 +76,8 @@ def study(
 ) -> Study:
     """Plays the trials of a study that are not finished yet, side by side, and returns what was found.
 
-    Trials that failed are played again when a study goes on.
+    Trials that failed are played again when a study goes on. A setting that has no effect in any trial, or that another
+    one replaces, gets one `IgnoredSettingWarning`, which is kept in `Study.notes`.
 
     Arguments:
         source: a built-in study's name, a YAML file, a mapping as YAML gives it, or the directory of a study to go on
@@ -90,13 +109,21 @@ def study(
         file = file.model_copy(update={"seed": seed})
     file = file.whole()
     base = file.base()
-    trials = plan_trials(file, base)
+    reviews: list[Review] = []
+    trials = plan_trials(file, base, lambda plan: reviews.append(review_settings(plan)))
     require_figures(file)
+    order = applying_order(file, base["variants"])
+    points = [{key: trial.values[key] for key in order} for trial in trials if trial.replicate == 0]
+    ignored = warnings_of(*reviews)
+    messages = [*overwrite_warnings(file, base, points), *ignored.values()]
+    for message in messages:
+        warn_ignored(message)
     if out is None and not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
         out = source  # the study goes on
     with open_study(out, file) as where:
+        write_warnings(where, messages)
         stored, _ = read_trials(where, file)
-        finished = [result for result in stored if result["row"]["outcome"] != FAILED]
+        finished = [one for one in stored if one["row"]["outcome"] != FAILED and not is_mislabelled(one, file)]
         numbers = {result["row"]["trial"] for result in finished}
         pending = [trial for trial in trials if trial.number not in numbers]
         if on_start is not None:
@@ -105,6 +132,8 @@ def study(
         try:
             with contextlib.closing(_play_all(file, base, pending, jobs or joblib.cpu_count())) as results:
                 for result in results:
+                    if order != list(file.vary):
+                        result[REORDERED] = True
                     finished.append(result)
                     write_trial(where, result)
                     if on_trial is not None:
@@ -115,6 +144,11 @@ def study(
         except KeyboardInterrupt:
             write_tables(where, file, finished)
             raise KeyboardInterrupt(f"go on with: nashgossip study {where}") from None
+        late = warnings_of(*(result.get(_REVIEW, {}) for result in finished))
+        for key in sorted(late.keys() - ignored.keys()):
+            messages.append(late[key])
+            warn_ignored(late[key])
+        write_warnings(where, messages)
         return write_tables(where, file, finished)
 
 
@@ -155,7 +189,9 @@ class Trial:
         return {**names, **self.values, "seed": self.seed, "outcome": FAILED, "error": error}
 
 
-def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
+def plan_trials(
+    study: StudyFile, base: Mapping[str, Any], on_point: Callable[[Experiment], None] = lambda plan: None
+) -> list[Trial]:
     """All trials of a study, point by point, each with a seed of its own.
 
     The seed of replicate r at point p is the first word of SeedSequence(study.seed, spawn_key=(…, p, r)); of a `paired`
@@ -164,9 +200,11 @@ def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
 
     Arguments:
         base: its experiment, as `StudyFile.base` gives it.
+        on_point: called with the experiment of each point.
 
     Raises:
-        StudyError: values that do not fit the mode, unknown laws, or an engine that studies do not play on.
+        StudyError: values that do not fit the mode, unknown laws, a setting that is varied under two names, or an
+            engine that studies do not play on.
         ExperimentError: a key or value that the experiment refuses; the nearest key is suggested.
         UnknownNameError: a measure, generator, scheme or family that does not exist.
     """
@@ -179,10 +217,12 @@ def plan_trials(study: StudyFile, base: Mapping[str, Any]) -> list[Trial]:
     points = _grid(study) if study.mode == "grid" else _sample(study)
     variants = base.get("variants") or {}
     fixed = [_setting(key, value, variants) for key, value in study.settings.items()]
+    order = applying_order(study, variants)
     trials: list[Trial] = []
     for p, values in enumerate(points):
-        settings = [*fixed, *(_setting(key, value, variants) for key, value in values.items())]
+        settings = [*fixed, *(_setting(key, values[key], variants) for key in order)]
         plan = _checked_experiment(study, base, settings)
+        on_point(plan)
         if plan.play.runner in USED_BY["play.workers"] and plan.play.workers is None:
             settings.append("play.workers=1")  # trials share the machine among each other
         for r in range(study.replicates):
@@ -369,17 +409,25 @@ def play_trial(
         folder: where relative paths begin, if this machine has it: another process may have started elsewhere.
     """
     begun, row, curve = time.perf_counter(), trial.row(), None
+    review: Review = {}
     try:
         here = contextlib.chdir(folder) if os.path.isdir(folder) else contextlib.nullcontext()
-        with here, threadpool_limits(1):  # the same numbers, to the last bit, whatever plays beside it
+        quiet = warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning)  # the study warns, once
+        with here, quiet, threadpool_limits(1):  # the same numbers, to the last bit, whatever plays beside it
             played = _play(base, trial)
-            row |= measured(played, measures)
+            metrics = measured(played, measures)
+        row |= metrics | dict(trial.values)
+        review = review_for_game(played.plan, played.game) | {
+            f"vary.{key}": f"vary.{key} hides the metric {key!r} in the table; use the full key, or rename the variant"
+            for key, value in trial.values.items()
+            if metrics.get(key, value) != value
+        }
         curve = _curve(played.outcome) if curves else None
     except Exception as error:
         row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
     row["seconds"] = round(time.perf_counter() - begun, 4)
     result: Result = without_credentials(finite({"row": row, "curve": curve}))
-    return result
+    return result | ({_REVIEW: review} if review else {})
 
 
 def _play(base: Mapping[str, Any], trial: Trial) -> Played:

@@ -1,0 +1,339 @@
+"""The table of settings that are accepted, but have no effect in combination with others.
+
+They get a warning. Combinations that are refused are in `needs`.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import reduce
+from typing import Any, TypeAlias
+
+from ...games import FleetGame, Game
+from ...games.fleet.game import ARRAY_GRAPHS
+from ...topology.generators import is_deterministic
+from ..engines.fleet import _MEASURED as MOST_MEASURED
+from ..engines.network import Duration
+from .experiment import (
+    ChangesSection,
+    Experiment,
+    MlflowSection,
+    OneDefenceSection,
+    OnePrivacySection,
+    Section,
+    TensorBoardSection,
+    WandbSection,
+    given,
+)
+
+Review: TypeAlias = dict[str, str | None]
+"""Dotted key that differs from its default → the warning that it has no effect, or None if no rule applies."""
+
+
+def review_settings(experiment: Experiment) -> Review:
+    """Reviews the keys for which the experiment alone decides whether they have an effect.
+
+    >>> from nashgossip.runners import load_experiment
+    >>> review_settings(load_experiment("ring", ["audit.stride=2"]))
+    {'audit.stride': 'audit.stride has no effect: no batches are kept; set audit.batches=20, or leave it out'}
+    """
+    return _review(experiment, _RULES)
+
+
+def review_for_game(experiment: Experiment, game: Game | FleetGame) -> Review:
+    """Reviews the keys whose effect depends on the data or on the players."""
+    return _review(experiment, _GAME_RULES, game) if isinstance(game, Game) else {}
+
+
+def warnings_of(*reviews: Review) -> dict[str, str]:
+    """Key → warning, for the keys that have no effect in any of the reviews that contain them."""
+    effective = {key for review in reviews for key, warning in review.items() if warning is None}
+    return {key: warning for review in reviews for key, warning in review.items() if warning and key not in effective}
+
+
+@dataclass(frozen=True)
+class _Rule:
+    """Settings that have no effect under a condition.
+
+    Arguments:
+        keys: dotted keys within the section, separated by spaces.
+        when: the condition. It takes the section, and in `_GAME_RULES` also the game.
+        reason: why there is no effect. `{s}` is the section, and `{at}` its dotted key with a trailing dot.
+        remedy: what makes the setting take effect, with the same fields.
+        section: the type of the section. The rule applies wherever one occurs, in those of single players too.
+    """
+
+    keys: str
+    when: Callable[..., Any]
+    reason: str
+    remedy: str = ""
+    section: type = Experiment
+
+
+def _review(experiment: Experiment, rules: Sequence[_Rule], *game: Game) -> Review:
+    review: Review = {}
+    for prefix, section in _sections(experiment, ""):
+        for rule in rules:
+            keys = [key for key in rule.keys.split() if isinstance(section, rule.section) and _is_set(section, key)]
+            if not keys:
+                continue
+            remedy = f"{rule.remedy}, or leave it out" if rule.remedy else "leave it out"
+            text = f"{rule.reason}; {remedy}".format(s=section, at=prefix) if rule.when(section, *game) else None
+            for key in (prefix + key for key in keys):
+                review[key] = review.get(key) or (text and f"{key} has no effect: {text}")
+    return review
+
+
+def _sections(value: Any, prefix: str) -> Iterator[tuple[str, Any]]:
+    """All sections and durations in a value, each after its dotted key with a trailing dot."""
+    if isinstance(value, Section | Duration):
+        yield prefix, value
+    if isinstance(value, Section | Mapping | list):
+        parts = value.items() if isinstance(value, Mapping) else enumerate(value) if isinstance(value, list) else value
+        for name, part in parts:
+            if isinstance(part, Section | Duration) or name in ("players", "edges"):
+                yield from _sections(part, f"{prefix}{name}.")
+
+
+def _is_set(section: Any, key: str) -> bool:
+    *path, name = key.split(".")
+    return name in given(reduce(getattr, path, section))
+
+
+# --- the table -------------------------------------------------------------------------------------------------------
+
+
+def _arrays(e: Experiment) -> bool:
+    return e.topology.generator in ARRAY_GRAPHS
+
+
+def _fleet(e: Experiment) -> bool:
+    return e.play.runner == "fleet"
+
+
+def _has_defence(section: OneDefenceSection) -> bool:
+    return any(part is not None for part in (section.kind, section.screen, section.trust, section.clip))
+
+
+def _keeps_order(e: Experiment) -> bool:
+    return e.network.latency.kind == "constant" and e.network.bandwidth is None and not e.network.edges
+
+
+def _only_with_kind(section: type, keys: str, *kinds: str) -> _Rule:
+    remedy = f"set {{at}}kind={' or '.join(kinds)}"
+    return _Rule(keys, lambda s: s.kind not in kinds, "{at}kind is {s.kind!r}", remedy, section)
+
+
+def _only_if_enabled(section: type[Section]) -> _Rule:
+    keys = " ".join(key for key in section.model_fields if key != "enabled")
+    return _Rule(keys, lambda s: not s.enabled, "the tracker is not enabled", "set {at}enabled=true", section)
+
+
+def _replaced_by_option(key: str) -> _Rule:
+    def when(e: Experiment) -> bool:
+        return key in e.data.options and str(e.data.options[key]) != str(getattr(e.data, key))
+
+    return _Rule(f"data.{key}", when, f"data.options.{key} replaces it", f"remove data.options.{key}")
+
+
+def _replaced_for_all(name: str, keys: str) -> _Rule:
+    return _Rule(
+        " ".join(f"{name}.{key}" for key in keys.split()),
+        lambda e, game: len(getattr(e, name).players) == len(game.players),
+        f"{name}.players replaces it for every player",
+        "set it there",
+    )
+
+
+_OTHER_RUNNER = "set play.runner=rounds or virtual"
+
+_RULES = (
+    # graph and data
+    _Rule(
+        "topology.directed topology.isolated alpha.edges alpha.anchored data.options data.file data.label data.player "
+        "data.columns data.drop data.split.kind data.split.options data.noise data.stream model.players play.measure",
+        _arrays,
+        "generator {s.topology.generator!r} makes a graph of arrays, without individual players or rows",
+        "use a generator of networkx",
+    ),
+    _Rule(
+        "topology.seed",
+        lambda e: is_deterministic(e.topology.generator or ""),
+        "generator {s.topology.generator!r} always makes the same graph",
+        "use a random generator such as small_world",
+    ),
+    _Rule(
+        "data.player data.columns data.drop",
+        lambda e: e.data.source == "synthetic",
+        "data.source is 'synthetic'",
+        "set data.source=table",
+    ),
+    *map(_replaced_by_option, ("file", "label", "player", "columns", "drop")),
+    _Rule(
+        "data.test_groups",
+        lambda e: e.data.test is None and not e.data.test_share,
+        "there are no test rows",
+        "set data.test or data.test_share",
+    ),
+    _Rule(
+        "data.judge",
+        lambda e: not e.play.measure,
+        "play.measure is 0, so no rows are generated for the classifier",
+        "set play.measure=1000",
+    ),
+    _Rule(
+        "data.stream",
+        lambda e: e.play.exchange != "data" and not e.data.stream.shared,
+        "with play.exchange={s.play.exchange} players learn from all of their rows",
+        "set play.exchange=data",
+    ),
+    _Rule(
+        "data.stream",
+        lambda e: e.play.exchange != "data" and e.data.stream.shared,
+        "with play.exchange={s.play.exchange} no rows are drawn, and each player learns from the rows of all",
+        "set play.exchange=data",
+    ),
+    # models
+    _Rule(
+        "model.dimension model.classes",
+        lambda e: e.data.source != "synthetic",
+        "data.source {s.data.source!r} determines the variables",
+        "set data.source=synthetic",
+    ),
+    _Rule(
+        "model.classes",
+        lambda e: not str(e.model.family).startswith("class-conditional-") and ":" not in str(e.model.family),
+        "family {s.model.family!r} has no class label",
+        "use a class-conditional family",
+    ),
+    # gossip and network
+    _Rule("gossip.order", lambda e: e.gossip.fan_out is None, "all neighbours are chosen", "set gossip.fan_out"),
+    _Rule(
+        "gossip.fresh",
+        lambda e: e.gossip.style == "pull",
+        "pulled batches are always fresh",
+        "set gossip.style=push or push-pull",
+    ),
+    _Rule(
+        "gossip.weights",
+        lambda e: all(map(_has_defence, (e.defence, *e.defence.players.values()))),
+        "players with a defence weight their sources by alpha",
+        "remove the defence",
+    ),
+    _only_with_kind(Duration, "sigma", "lognormal"),
+    _only_with_kind(Duration, "shape", "pareto"),
+    _only_with_kind(Duration, "file", "trace"),
+    _Rule(
+        "trace",
+        lambda d: d.kind != "trace" and d.file is None,
+        "{at}kind is {s.kind!r}",
+        "set {at}kind=trace",
+        Duration,
+    ),
+    # A mean of 0 is the default of a latency.
+    _Rule("mean", lambda d: d.kind == "trace" and d.mean, "a trace has its own mean", "scale the trace", Duration),
+    _Rule("kind", lambda d: d.kind != "trace" and not d.mean, "{at}mean is 0", "set {at}mean", Duration),
+    _Rule(
+        "network.ordered",
+        _keeps_order,
+        "with a constant latency messages always arrive in order",
+        "set network.latency.kind=exponential",
+    ),
+    _only_with_kind(ChangesSection, "every fraction", "rewiring"),
+    _only_with_kind(ChangesSection, "failure_rate repair_rate", "failing-edges"),
+    _only_with_kind(ChangesSection, "seed", "rewiring", "failing-edges"),
+    _only_with_kind(ChangesSection, "files", "files"),
+    _only_with_kind(ChangesSection, "events rule", "membership"),
+    # attacks, defences, privacy and audits
+    _Rule(
+        "conduct.seed",
+        lambda e: not e.conduct.share,
+        "no attackers are drawn at random",
+        "set conduct.share and conduct.behaviour",
+    ),
+    _Rule("options", lambda s: s.kind is None, "{at}kind is not set", "set {at}kind", OneDefenceSection),
+    _Rule(
+        "screen trust clip rows",
+        lambda s: s.kind is not None,
+        "{at}kind replaces the built-in defence",
+        "remove {at}kind",
+        OneDefenceSection,
+    ),
+    _Rule(
+        "rows",
+        lambda s: s.screen is None and s.trust is None,
+        "no rows are compared",
+        "set {at}screen or {at}trust",
+        OneDefenceSection,
+    ),
+    _Rule(
+        "delta clip noise",
+        lambda s: s.epsilon == float("inf"),
+        "{at}epsilon is not finite, so there is no privacy",
+        "set {at}epsilon",
+        OnePrivacySection,
+    ),
+    _Rule("audit.stride", lambda e: not e.audit.batches, "no batches are kept", "set audit.batches=20"),
+    # engines
+    _Rule("play.measurements", _fleet, "runner 'fleet' measures only at the start and the end", _OTHER_RUNNER),
+    _Rule("play.regret_steps", _fleet, "runner 'fleet' does not estimate regrets with clones", _OTHER_RUNNER),
+    _Rule("data.test data.test_groups", _fleet, "runner 'fleet' does not test players", _OTHER_RUNNER),
+    _Rule("data.test_share", _fleet, "the rows are set aside, but runner 'fleet' does not test players", _OTHER_RUNNER),
+    _Rule(
+        "network.compute.kind",
+        lambda e: _fleet(e) and e.play.mode == "synchronous",
+        "runner 'fleet' plays in rounds",
+        "set play.mode=asynchronous",
+    ),
+    _Rule(
+        "network.compute.mean",
+        lambda e: _fleet(e) and not e.network.latency.mean,
+        "runner 'fleet' uses it only as the unit of the latency",
+        "set network.latency.mean",
+    ),
+    _Rule(
+        "play.rate",
+        lambda e: e.play.runner == "ray" and e.play.mode == "synchronous",
+        "synchronous rounds have no clocks",
+        "set play.mode=asynchronous",
+    ),
+    _Rule(
+        "play.workers",
+        lambda e: e.play.runner == "ray" and e.cluster.address not in (None, "local"),
+        "the cluster at cluster.address has its own CPUs",
+        "set cluster.address=local",
+    ),
+    _Rule(
+        "cluster.restarts",
+        lambda e: e.cluster.on_failure != "restart",
+        "cluster.on_failure is {s.cluster.on_failure!r}",
+        "set cluster.on_failure=restart",
+    ),
+    _Rule("cluster.lease", lambda e: True, "actors end with the process that started them"),
+    *map(_only_if_enabled, (TensorBoardSection, MlflowSection, WandbSection)),
+)
+"""For each key the first rule that applies gives the warning."""
+
+_GAME_RULES = (
+    _Rule(
+        "data.noise",
+        lambda e, game: not any(v.kind == "real" for player in game.players for v in game.space(player)),
+        "the models have no real-valued variable",
+        "use real-valued data, without binarize",
+    ),
+    _Rule(
+        "conduct.share",
+        lambda e, game: round(e.conduct.share * len(game.players)) == 0,
+        "a share of {s.conduct.share:g} of the players rounds to none",
+        "raise it",
+    ),
+    _Rule(
+        "play.measure data.judge",
+        lambda e, game: _fleet(e) and len(game.players) > MOST_MEASURED,
+        f"runner 'fleet' generates no rows for more than {MOST_MEASURED:,} players",
+        _OTHER_RUNNER,
+    ),
+    _replaced_for_all("defence", "kind options screen trust clip rows"),
+    _replaced_for_all("verifier", "kind options keep least"),
+    _replaced_for_all("privacy", "epsilon delta clip noise"),
+)
+"""Rules that need the game."""

@@ -1,0 +1,28 @@
+"""A temporary copy of a folder that lives as long as its owner."""
+
+import os
+import shutil
+import tempfile
+import weakref
+from pathlib import Path
+from typing import final
+
+
+@final
+class PrivateCopy:
+    """The files of a folder in a temporary `folder`, which is removed with this object, at the latest at exit.
+
+    Files are hard links where the file system allows it, so that they take no time and no space.
+
+    Raises:
+        OSError: a file cannot be read, or there is no room for it.
+    """
+
+    def __init__(self, source: Path) -> None:
+        self.folder = Path(tempfile.mkdtemp(prefix="nashgossip-"))
+        weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
+        for file in source.iterdir():
+            try:
+                os.link(file, self.folder / file.name)
+            except OSError:  # another file system, or one without hard links
+                shutil.copyfile(file, self.folder / file.name)

@@ -1,0 +1,160 @@
+"""The order in which a study applies its settings, and the settings that replace each other."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from ..experiments.experiment import override
+from .study import StudyError, StudyFile
+
+_NOT_OF_TRIALS = ("name", "description", "audit.batches", "audit.stride", "play.checkpoint_seconds", "chosen")
+"""Keys of an experiment on which the result of a trial does not depend."""
+
+
+def applying_order(study: StudyFile, variants: Mapping[str, Any]) -> list[str]:
+    """The varied keys in the order of the file, except that a key comes after the varied mappings that contain it.
+
+    Raises:
+        StudyError: two varied keys are names of the same setting, and have different values.
+        ExperimentError: an unknown key.
+    """
+    full = {key: _full_key(key) for key in study.vary if key not in variants}
+    order: list[str] = []
+    for key in study.vary:
+        for other in order:
+            if key in full and full[key] == full.get(other) and not _is_one_value(study.vary[key], study.vary[other]):
+                raise StudyError(f"vary.{other} and vary.{key} both set {full[key]}; leave one of them out")
+        inside = [k for k, other in enumerate(order) if key in full and full.get(other, "").startswith(f"{full[key]}.")]
+        order.insert(min(inside, default=len(order)), key)
+    return order
+
+
+def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: Sequence[Mapping[str, Any]]) -> list[str]:
+    """A warning for each setting of a study that another one replaces, and for each varied key that changes nothing.
+
+    A varied key is reported if a part of its value is replaced at any point, since the table still shows the value. A
+    key of `set` is reported if nothing of it remains at any point.
+
+    Arguments:
+        base: the experiment of the study.
+        points: varied key → value, for each point, in `applying_order`.
+    """
+    variants = base.get("variants") or {}
+    warnings: dict[str, str] = {}
+    unused = {f"set.{key}": "" for key in study.settings if key not in variants or key in study.vary}
+    losses = dict[tuple[str, str], str]()
+    results = list[dict[str, Any]]()
+    for point in points:
+        kept, replaced = _apply(_writes(study, base, point))
+        results.append({key: value for key, (_, value) in kept.items()})
+        for source, _ in kept.values():
+            unused.pop(source, None)
+        for source, key, winner in replaced:
+            if source in unused and winner.startswith("vary."):
+                unused[source] = winner
+            elif source.startswith("vary."):
+                losses.setdefault((source, key), winner)
+    for (source, key), winner in losses.items():
+        name = source.removeprefix("vary.")
+        if name not in variants or _tells_apart(variants[name], study.vary[name], key):
+            warnings.setdefault(
+                source, f"{source} does not determine {key}: {winner} replaces it; leave one of them out"
+            )
+    for source, winner in unused.items():
+        name = source.removeprefix("set.")
+        if winner := winner or (f"vary.{name}" if name in study.vary else ""):
+            warnings[source] = f"{source} has no effect: {winner} replaces it in every trial; leave one of them out"
+    for name in study.vary:
+        if _changes_nothing(name, points, results):
+            text = f"vary.{name} has no effect: trials are the same for all of its values; vary another key"
+            warnings.setdefault(f"vary.{name}", text)
+    return list(warnings.values())
+
+
+class _Write(NamedTuple):
+    """One assignment to the experiment: where it comes from, such as `vary.scale`, the full key, and the value."""
+
+    source: str
+    key: str
+    value: Any
+
+
+def _writes(study: StudyFile, base: Mapping[str, Any], point: Mapping[str, Any]) -> Iterator[_Write]:
+    """The assignments at a point in the order of `experiment_of`: variants, then `set`, then the varied keys."""
+    variants, settings = base.get("variants") or {}, {**study.settings, **point}
+    chosen = {name: str(settings[name]) for name in variants if name in settings}
+    conditions = {f"{name}={choice}" for name, choice in {**(base.get("chosen") or {}), **chosen}.items()}
+    for name, choice in chosen.items():
+        source = f"vary.{name}" if name in point else f"set.{name}"
+        for key, value in variants[name][choice].items():
+            inner = value if key in conditions else {} if "=" in key else {key: value}
+            yield from (_Write(source, _full_key(k), v) for k, v in inner.items())
+    for section, values in (("set", study.settings), ("vary", point)):
+        yield from (_Write(f"{section}.{k}", _full_key(k), v) for k, v in values.items() if k not in variants)
+
+
+def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[tuple[str, str, str]]]:
+    """Applies assignments.
+
+    Returns:
+        Dotted key → source and value in the end; and for each replaced value its source, its key and the new source.
+    """
+    kept, replaced = dict[str, tuple[str, Any]](), list[tuple[str, str, str]]()
+    for write in writes:
+        new = dict(_leaves(write.key, write.value))
+        for key in [key for key in kept if _overlap(key, write.key)]:
+            source, value = kept.pop(key)
+            if source != write.source and (key not in new or new[key] != value) and value != {}:
+                replaced.append((source, key, write.source))
+        kept |= {key: (write.source, value) for key, value in new.items()}
+    return kept, replaced
+
+
+def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str) -> bool:
+    """Whether the varied choices of a variant differ in a key. Defaults that all of them share may be overridden."""
+    names = [str(name) for name in varied] if isinstance(varied, list) else list(choices)
+    values = set()
+    for name in names:
+        leaves: dict[str, Any] = {}
+        for setting, value in choices.get(name, {}).items():
+            for k, v in (value if "=" in setting else {setting: value}).items():
+                leaves |= _leaves(_full_key(k), v)
+        values.add(repr(leaves.get(key)))
+    return len(values) > 1
+
+
+def _changes_nothing(name: str, points: Sequence[Mapping[str, Any]], results: Sequence[Mapping[str, Any]]) -> bool:
+    """Whether some points differ only in this varied key, and all such points have the same settings."""
+    groups = defaultdict[str, dict[str, str]](dict)
+    for point, result in zip(points, results, strict=True):
+        relevant = sorted((k, repr(v)) for k, v in result.items() if not any(_overlap(k, n) for n in _NOT_OF_TRIALS))
+        groups[repr([value for key, value in point.items() if key != name])][repr(point[name])] = repr(relevant)
+    compared = [group for group in groups.values() if len(group) > 1]
+    return bool(compared) and all(len(set(group.values())) == 1 for group in compared)
+
+
+@lru_cache(maxsize=1024)
+def _full_key(key: str) -> str:
+    """The dotted key that a short one stands for."""
+    tree: dict[str, Any] = {}
+    override(tree, f"{key}=0")
+    ((name, value),) = tree.items()
+    return next(_leaves(name, value))[0]
+
+
+def _leaves(key: str, value: Any) -> Iterator[tuple[str, Any]]:
+    if isinstance(value, Mapping) and value:
+        for name, inner in value.items():
+            yield from _leaves(f"{key}.{name}", inner)
+    else:
+        yield key, value
+
+
+def _overlap(one: str, other: str) -> bool:
+    """Whether two dotted keys are equal, or one contains the other."""
+    return f"{one}.".startswith(f"{other}.") or f"{other}.".startswith(f"{one}.")
+
+
+def _is_one_value(one: Any, other: Any) -> bool:
+    return isinstance(one, list) and len(one) == 1 and one == other

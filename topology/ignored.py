@@ -1,0 +1,28 @@
+"""The warning for a setting or an argument that is accepted, but has no effect."""
+
+import sys
+import warnings
+from collections.abc import Sequence
+
+_INTERNAL = (f"{__name__.partition('.')[0]}.", "contextlib", "dataclasses")
+
+
+class IgnoredSettingWarning(UserWarning):
+    """A setting has no effect, or another one replaces it. The message names the key and the remedy.
+
+    Not `ValueError`: the run is valid, but may differ from the one that was intended.
+    """
+
+
+def warn_ignored(message: str) -> None:
+    """Issues an `IgnoredSettingWarning`, attributed to the nearest caller outside this package."""
+    level, frame = 1, sys._getframe()
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith(_INTERNAL):
+        level, frame = level + 1, frame.f_back
+    warnings.warn(message, IgnoredSettingWarning, stacklevel=level)
+
+
+def warn_unknown(name: str, value: object, choices: Sequence[str], *, treated_as: str) -> None:
+    """Warns if an argument is none of its choices, where released versions treated any other value as one of them."""
+    if value not in choices:
+        warn_ignored(f"{name} is {value!r}, expected one of: {', '.join(choices)}; it is treated as {treated_as!r}")

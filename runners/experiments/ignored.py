@@ -3,12 +3,11 @@
 They get a warning. Combinations that are refused are in `needs`.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import reduce
 from typing import Any, TypeAlias
 
-from ...games import FleetGame, Game
+from ...games import FleetGame, Game, Gossip
 from ...games.fleet.game import ARRAY_GRAPHS
 from ...topology.generators import is_deterministic
 from ..engines.fleet import _MEASURED as MOST_MEASURED
@@ -68,35 +67,36 @@ class _Rule:
     remedy: str = ""
     section: type = Experiment
 
+    def warning(self, key: str, section: Any, prefix: str) -> str:
+        """The message for one of the keys, in a section that has this prefix."""
+        remedy = f"{self.remedy}, or leave it out" if self.remedy else "leave it out"
+        return f"{key} has no effect: " + f"{self.reason}; {remedy}".format(s=section, at=prefix)
+
 
 def _review(experiment: Experiment, rules: Sequence[_Rule], *game: Game) -> Review:
     review: Review = {}
-    for prefix, section in _sections(experiment, ""):
-        for rule in rules:
-            keys = [key for key in rule.keys.split() if isinstance(section, rule.section) and _is_set(section, key)]
-            if not keys:
+    sections = list(_sections(experiment, ""))
+    changed = {prefix + key for prefix, section in sections for key in given(section)}
+    for rule in rules:
+        for prefix, section in sections:
+            if rule.section not in type(section).__mro__:  # `isinstance` is slow for models of pydantic
                 continue
-            remedy = f"{rule.remedy}, or leave it out" if rule.remedy else "leave it out"
-            text = f"{rule.reason}; {remedy}".format(s=section, at=prefix) if rule.when(section, *game) else None
-            for key in (prefix + key for key in keys):
-                review[key] = review.get(key) or (text and f"{key} has no effect: {text}")
+            for key in (prefix + key for key in rule.keys.split()):
+                if key in changed and not review.get(key):
+                    review[key] = rule.warning(key, section, prefix) if rule.when(section, *game) else None
     return review
 
 
-def _sections(value: Any, prefix: str) -> Iterator[tuple[str, Any]]:
-    """All sections and durations in a value, each after its dotted key with a trailing dot."""
-    if isinstance(value, Section | Duration):
-        yield prefix, value
-    if isinstance(value, Section | Mapping | list):
-        parts = value.items() if isinstance(value, Mapping) else enumerate(value) if isinstance(value, list) else value
-        for name, part in parts:
-            if isinstance(part, Section | Duration) or name in ("players", "edges"):
-                yield from _sections(part, f"{prefix}{name}.")
-
-
-def _is_set(section: Any, key: str) -> bool:
-    *path, name = key.split(".")
-    return name in given(reduce(getattr, path, section))
+def _sections(section: Any, prefix: str) -> Iterator[tuple[str, Any]]:
+    """A section and those in it that differ from their defaults, each after its dotted key with a trailing dot."""
+    yield prefix, section
+    for name, value in given(section).items():
+        parts = {name: value}
+        if name in ("players", "edges") and value:
+            parts = {f"{name}.{k}": v for k, v in (value.items() if isinstance(value, dict) else enumerate(value))}
+        for key, part in parts.items():
+            if isinstance(part, Section | Duration | Gossip):
+                yield from _sections(part, f"{prefix}{key}.")
 
 
 # --- the table -------------------------------------------------------------------------------------------------------
@@ -108,10 +108,6 @@ def _arrays(e: Experiment) -> bool:
 
 def _fleet(e: Experiment) -> bool:
     return e.play.runner == "fleet"
-
-
-def _has_defence(section: OneDefenceSection) -> bool:
-    return any(part is not None for part in (section.kind, section.screen, section.trust, section.clip))
 
 
 def _keeps_order(e: Experiment) -> bool:
@@ -213,12 +209,6 @@ _RULES = (
         "pulled batches are always fresh",
         "set gossip.style=push or push-pull",
     ),
-    _Rule(
-        "gossip.weights",
-        lambda e: all(map(_has_defence, (e.defence, *e.defence.players.values()))),
-        "players with a defence weight their sources by alpha",
-        "remove the defence",
-    ),
     _only_with_kind(Duration, "sigma", "lognormal"),
     _only_with_kind(Duration, "shape", "pareto"),
     _only_with_kind(Duration, "file", "trace"),
@@ -229,7 +219,7 @@ _RULES = (
         "set {at}kind=trace",
         Duration,
     ),
-    # A mean of 0 is the default of a latency.
+    # 0 is the default mean of a latency
     _Rule("mean", lambda d: d.kind == "trace" and d.mean, "a trace has its own mean", "scale the trace", Duration),
     _Rule("kind", lambda d: d.kind != "trace" and not d.mean, "{at}mean is 0", "set {at}mean", Duration),
     _Rule(

@@ -1,6 +1,6 @@
 """The order in which a study applies its settings, and the settings that replace each other."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
@@ -43,7 +43,7 @@ def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: Sequen
     variants = base.get("variants") or {}
     warnings: dict[str, str] = {}
     unused = {f"set.{key}": "" for key in study.settings if key not in variants or key in study.vary}
-    losses = dict[tuple[str, str], str]()
+    losses = Counter[tuple[str, str, str]]()
     results = list[dict[str, Any]]()
     for point in points:
         kept, replaced = _apply(_writes(study, base, point))
@@ -54,9 +54,11 @@ def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: Sequen
             if source in unused and winner.startswith("vary."):
                 unused[source] = winner
             elif source.startswith("vary."):
-                losses.setdefault((source, key), winner)
-    for (source, key), winner in losses.items():
+                losses[source, key, winner] += 1
+    for (source, key, winner), count in losses.items():
         name = source.removeprefix("vary.")
+        if count < len(points) and winner.removeprefix("vary.") in variants:
+            continue  # some choices of a variant, such as a baseline, override another variant on purpose
         if name not in variants or _tells_apart(variants[name], study.vary[name], key):
             warnings.setdefault(
                 source, f"{source} does not determine {key}: {winner} replaces it; leave one of them out"

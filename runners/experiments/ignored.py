@@ -299,7 +299,9 @@ _RULES = (
         "set cluster.on_failure=restart",
     ),
     _Rule("cluster.lease", lambda e: True, "actors end with the process that started them"),
-    *map(_only_if_enabled, (TensorBoardSection, MlflowSection, WandbSection)),
+    _only_if_enabled(TensorBoardSection),
+    _only_if_enabled(MlflowSection),
+    _only_if_enabled(WandbSection),
 )
 """For each key the first rule that applies gives the warning."""
 

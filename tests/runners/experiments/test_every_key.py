@@ -270,7 +270,7 @@ from dataclasses import replace
 from nashgossip.agents import NaiveBayesModel
 
 def model(space, **options):
-    return NaiveBayesModel(space)
+    return NaiveBayesModel(space, label="c")
 
 class Defence:
     shares = {}

@@ -16,7 +16,7 @@ from ..games import Batch, BoundaryError, Space
 from ..games.player_spec import Tabulated
 from ..games.privacy import PrivacySpent
 from ..games.space import is_text
-from ..topology.old_names import old_member
+from ..topology.old_names import old_member, takes_old
 from .blueprint import model_of
 from .models.exponential_family import PartialFamily
 from .models.protocol import (
@@ -95,6 +95,7 @@ def figures(player: Player) -> dict[str, float | None]:
 # --- counts, at every observation -------------------------------------------------------------------------------------
 
 
+@takes_old(letters="received")
 @dataclass(frozen=True, eq=False)
 class PlayerView:
     """The counts and mean parameters of one player at an observation.

@@ -570,7 +570,7 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
         statistics=None if spec.family is None else spec.mean_statistics(),
         class_shares=class_shares_among(spec.parts, str(label)) if labelled and not secret else None,
         label=label,
-        variables=row_spaces(spec),
+        variables=(spec.variables,) if secret else row_spaces(spec),  # the pattern of gaps is private too
     )
     return replace(lean, summary=summary)
 

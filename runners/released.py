@@ -22,6 +22,8 @@ from .evaluation.monitor import Record, examine_present
 from .evaluation.outcome import Outcome
 from .playing import Playthrough, Step
 from .runs import samples
+from .runs.records import WholeRows
+from .runs.run import Run
 from .storage.paths import RunPath, readable
 
 # --- play ------------------------------------------------------------------------------------------------------------
@@ -313,3 +315,14 @@ def measured_figures(held_out: Sequence[Any], figures: Sequence[Any] | None) -> 
 def renamed_field(value: Any, _: Any) -> Any:
     """The value of a field that has only changed its name."""
     return value
+
+
+def copy_of_run(copy: Run, original: Run, *, path: RunPath, **parts: Any) -> None:
+    """Fills the result of `dataclasses.replace` on a run, which was a frozen dataclass of all that was read."""
+    ignored = parts["about"].get("ignored_settings", ())  # `Run.notes` adds these by itself
+    parts["notes"] = tuple(note for note in parts["notes"] if note not in ignored)
+    rows = WholeRows(*(parts.pop(name) for name in WholeRows._fields))
+    vars(copy).update(vars(original), **parts, _rows=rows, _detached=True)
+    vars(copy).pop("times", None)  # it is computed from the records
+    if path != original.path:
+        copy.path = path

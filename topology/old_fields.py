@@ -1,4 +1,4 @@
-"""Keeps a field that a dataclass had in a released version, for its constructor, `asdict` and `replace`."""
+"""Keeps the fields that dataclasses had in released versions, for their constructors, `asdict` and `replace`."""
 
 from collections.abc import Callable
 from dataclasses import InitVar, field, fields, make_dataclass
@@ -32,9 +32,11 @@ def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
         vars(cls)["__dataclass_fields__"].update(vars(added)["__dataclass_fields__"])
         setattr(cls, _ORIGINAL, property(lambda self: self))
 
+        innermost = not hasattr(initialise, "copies_fields")
+
         @wraps(initialise)
         def taking(self: Any, *arguments: Any, **options: Any) -> None:
-            original = options.pop(_ORIGINAL, None)
+            original = options.pop(_ORIGINAL, None) if innermost else options.get(_ORIGINAL)
             if len(arguments) > position:
                 value = released(convert)(arguments[position], None)
                 arguments = (*arguments[:position], value, *arguments[position + 1 :])
@@ -46,6 +48,35 @@ def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
             initialise(self, *arguments, **options)
 
         taking.old_arguments = {*getattr(initialise, "old_arguments", ()), name}  # type: ignore[attr-defined]
+        taking.copies_fields = True  # type: ignore[attr-defined]
+        cls.__init__ = taking  # type: ignore[misc]
+        return cls
+
+    return decorate
+
+
+def old_dataclass(copy: str, *names: str) -> Callable[[T], T]:
+    """Lets `fields`, `asdict` and `replace` work on a class that was a dataclass in a released version.
+
+    Arguments:
+        copy: a function of `released.py` that fills a new object, given that object, the original, and the value of
+            each field by keyword.
+        names: the fields, which are attributes of the class today.
+    """
+
+    def decorate(cls: T) -> T:
+        initialise = cls.__init__  # type: ignore[misc]
+        shape = make_dataclass("Shape", [*names, (_ORIGINAL, InitVar[Any], None)])
+        cls.__dataclass_fields__ = vars(shape)["__dataclass_fields__"]  # type: ignore[attr-defined]
+        setattr(cls, _ORIGINAL, property(lambda self: self))
+
+        @wraps(initialise)
+        def taking(self: Any, *arguments: Any, **options: Any) -> None:
+            if _ORIGINAL in options:
+                released(copy)(self, options.pop(_ORIGINAL), **options)
+            else:
+                initialise(self, *arguments, **options)
+
         cls.__init__ = taking  # type: ignore[misc]
         return cls
 

@@ -319,6 +319,7 @@ def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T
             return convert(call.__get__(arguments[0]), *arguments[1:], **options)
 
         taking.old_arguments = {*names, *renamed}  # type: ignore[attr-defined]  # for `tests/releases`
+        taking.converts = bool(through)  # type: ignore[attr-defined]  # whether it can take other positions too
         return taking  # type: ignore[return-value]
 
     return decorate
@@ -370,6 +371,7 @@ class _OldMember:
         if owner is None:
             return self
         elsewhere = self._now.partition(".")[0] in _ROOMS
-        warn_old(f"{kind.__name__}.{self._name}", f"it is now {self._now}")
+        if not {sys._getframe(1).f_globals.get("__name__")} & {"dataclasses", f"{_ROOT}.topology.old_fields"}:
+            warn_old(f"{kind.__name__}.{self._name}", f"it is now {self._now}")  # not where every field is copied
         found = partial(released(self._now), owner) if elsewhere else attrgetter(self._now)(owner)
         return found() if self._called else found

@@ -32,7 +32,7 @@ def variance_bound(listening: Any, noise: Array, added: Array | float = 0.0) -> 
     from scipy.sparse import csr_array, diags_array
 
     w = csr_array(listening, dtype=np.float64)
-    step = csr_array(diags_array(w.sum(axis=1)) @ w)
+    step: Any = csr_array(diags_array(w.sum(axis=1)) @ w)
     drive = step @ noise + added
     if isinstance(listening, np.ndarray):
         return np.maximum(np.linalg.solve(np.eye(len(noise)) - step.toarray(), drive), 0.0)

@@ -16,6 +16,7 @@ from threadpoolctl import threadpool_limits
 
 from ...agents import ModelError
 from ...games import Batch, ExponentialFamily, Game, GameError, PlayerSpec, Space
+from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
 from ..engines.loop import rounds, virtual
 from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
@@ -105,7 +106,7 @@ def audit_batches(
         kept: what was kept of its exchange.
         shadows, seed, on_step: as for `audit_run`.
     """
-    notes: list[str] = []
+    notes = list(privacy_caveats(game))
     if experiment.play.exchange != "data":
         notes.append(
             "Players gave away their parameters. The attacks look at rows that whoever has these can generate, so that "

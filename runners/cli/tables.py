@@ -14,7 +14,7 @@ from ...agents.measures import MEASURES
 from ...games.phases import Change
 from ...games.theory import NoClosedFormError, expected_regrets
 from ...topology import UnanchoredError, effective_sources, influence, self_weights
-from ...topology.graph import first_names
+from ...topology.graph import first_names, names_of
 from ..engines.observation import LazySequence
 from ..evaluation.costs import privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS, Outcome, PlayerOutcome
@@ -53,6 +53,8 @@ def run_summary(outcome: Outcome) -> Group:
     lines.add_row("played", f"{setting}: {traffic} in {summary['seconds']:.1f} s{replaced}")
     if privacy := privacy_sentence(summary["privacy"], summary["players"]):
         lines.add_row("privacy", privacy)
+    for caveat in outcome.privacy_caveats:
+        lines.add_row("", Text(harmless(caveat)), style="yellow")
     if warnings := list(_warnings(outcome)):
         more = f" ({len(warnings) - 1} more: see `nashgossip report`)" if len(warnings) > 1 else ""
         lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
@@ -97,6 +99,11 @@ def _warnings(outcome: Outcome) -> Iterator[str]:
         yield unpaid
     if rejected := sum(sum(p.rejected.values()) for p in listed):
         yield f"{rejected} messages were rejected; players.json names the reasons"
+    if outcome.copying is not None and outcome.copying.unchecked:
+        yield (
+            f"generated rows were not checked for copies of the private rows of {names_of(outcome.copying.unchecked)}; "
+            "that takes play.measure above 0, data.where=driver and at least ten rows"
+        )
 
 
 # --- the players of a run --------------------------------------------------------------------------------------------

@@ -13,7 +13,12 @@ from ...games import Batch, FleetGame, Game, PlayerSpec
 from ...games.data.columns import Column
 from ...games.game import title_of
 from ...games.player_spec import exchangeable_rows, row_spaces
+from ...topology.graph import names_of
 from .examiner import table_columns
+from .signatures import Signature
+
+COPIED = "copied rows"
+"""The name of the signature."""
 
 _LEVEL = 0.01
 """Upper bound on the share of runs with a warning, if the generated rows do not depend on which rows were held out."""
@@ -64,6 +69,16 @@ class Copying:
     def warnings(self) -> tuple[str, ...]:
         """A sentence for each flagged player."""
         return tuple(one.warning for one in self.flagged)
+
+    @property
+    def signatures(self) -> tuple[Signature, ...]:
+        """One signature for all flagged players, with the evidence of the clearest case; nothing if none is flagged."""
+        if not self.flagged:
+            return ()
+        sentence, _, remedy = min(self.flagged, key=lambda one: one.p).warning.rpartition("; ")
+        players = tuple(one.player for one in self.flagged)
+        more = f" (copies were found of {names_of(players)})" if len(players) > 1 else ""
+        return (Signature(COPIED, sentence + more, remedy, players),)
 
     def as_json(self) -> dict[str, Any]:
         """Plain values, for a JSON file."""

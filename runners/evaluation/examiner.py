@@ -20,7 +20,8 @@ from ...games.player_spec import class_histogram, class_shares_among, label_of
 from ...games.space import is_text
 from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ...topology import UnanchoredError
-from ...topology.old_names import old_member, takes_old
+from ...topology.old_fields import old_field
+from ...topology.old_names import old_member
 from ..engines.observation import Observation
 from .class_presence import ClassPresence
 
@@ -48,7 +49,8 @@ class Variety:
     unknown: float | None = None
 
 
-@takes_old(surprises="distance_to_expected")
+@old_field("held_out", "figures", "runners.released.measured_figures")
+@old_field("surprises", "distance_to_expected", "runners.released.renamed_field")
 @dataclass(frozen=True, eq=False)
 class Measurement:
     """All players at one measurement, in the order of the graph; None where a figure does not apply.
@@ -322,8 +324,8 @@ class Examiner:
             shares,
             tuple(distances),
             tuple(observed.regret_estimates.get(p) for p in players),
-            tuple(observed.figures.get(p, {}) for p in players),
-            tuple(observed.scores.get(p) for p in players),
+            figures=tuple(observed.figures.get(p, {}) for p in players),
+            scores=tuple(observed.scores.get(p) for p in players),
             varieties=tuple(map(self._variety, samples, shares)),
         )
 
@@ -576,7 +578,7 @@ def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Re
     for player, spec in game.specs.items():
         rows = generated.get(player)
         if rows and spec.parts:
-            real += [*spec.parts, *([spec.holdout] if isinstance(spec.holdout, Batch) and spec.holdout else [])]
+            real += [*spec.parts, *spec.holdout_parts]
             synthetic.append(rows.select(slice(0, max(1, len(rows) * spec.rows // most))))
     shown = [column for column in columns if any(column.variable in rows.space for rows in synthetic)][:_MOST_COLUMNS]
     return resemblance(shown, _cells(shown, real), _cells(shown, synthetic)) if shown else None

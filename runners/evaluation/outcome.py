@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 from ...agents import State
 from ...agents.measures import MEASURES, RegretEstimate, Scores
 from ...games import Batch, FleetGame, Game, Prediction
+from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
@@ -21,6 +22,7 @@ from ...topology.old_names import old_member, takes_old
 from ..engines.observation import LazySequence, Observation, total_moves
 from ..storage.paths import finite
 from .comparison import Array, is_certain
+from .copying import Copying, copying_of
 from .costs import attack_name, honest_error, honesty_sentence, privacy_figures
 from .diagnosis import Diagnosis
 from .examiner import Examiner, Measurement, Quality, References, Variety
@@ -65,6 +67,7 @@ class PlayerOutcome:
         verified: share of the rows heard that its verifier let pass; None for a player without.
         owner: what the table calls the owner of its rows; None where that is its own name, or not known.
         class_names: what the table calls the classes, in the order of their numbers; nothing where they have no names.
+        classes_present: see `Examiner.classes_present`; None where no evaluation classifier assigns the classes.
     """
 
     player: Hashable
@@ -88,6 +91,7 @@ class PlayerOutcome:
     verified: float | None = None
     owner: str | None = None
     class_names: tuple[str, ...] = ()
+    classes_present: list[int] | None = None
 
     def __repr__(self) -> str:
         figures = {"error": self.error, "regret": self.regret, "accuracy": self.accuracy}
@@ -139,8 +143,9 @@ class PlayerOutcome:
 
     @property
     def generates(self) -> list[int]:
-        """Classes that make up at least 0.5 % of what it generates."""
-        return [] if self.mixture is None else [int(c) for c in np.flatnonzero(self.mixture >= CAN_GENERATE)]
+        """Classes that make up at least 0.5 % of what it generates, except those that classifier errors explain."""
+        frequent = [] if self.mixture is None else [int(c) for c in np.flatnonzero(self.mixture >= CAN_GENERATE)]
+        return [c for c in frequent if self.classes_present is None or c in self.classes_present]
 
 
 @takes_old(looks="measurements")
@@ -170,6 +175,8 @@ class Outcome:
         honest_error: of the honest players alone, see `costs.honest_error`; None where all are.
         privacy: what was spent, and the cost of it, see `costs.privacy_figures`.
         graph: the one in force at the end, with α; None for a game of arrays.
+        privacy_caveats: a sentence for each thing that the ε of the players does not cover.
+        copying: which players' private rows were found among generated rows; None unless the data is a table.
     """
 
     runner: str
@@ -193,6 +200,8 @@ class Outcome:
     honest_error: Mapping[str, float | int | None] | None = None
     privacy: Mapping[str, float | int | None] = field(default_factory=dict)
     graph: "nx.DiGraph[Any] | None" = None
+    privacy_caveats: tuple[str, ...] = ()
+    copying: Copying | None = None
     looks = old_member("measurements")
 
     def __repr__(self) -> str:
@@ -236,19 +245,16 @@ class Outcome:
         if goals or all(goal <= {*p.own_classes} for p in players):
             return None
         count = sum(goal <= {*p.generates} for p in players)
+        if count < len(players) and any(p.classes_present is not None for p in players):
+            return None  # the test can miss a class, so it does not show that a player failed to learn one
         who = f"all {len(players)}" if count == len(players) else f"{count} of {len(players)}"
         return f"{who} players learned all {len(goal)} classes"
 
     def figures(self) -> dict[str, Any]:
-        """The figures of `RUN_COLUMNS` by name, without those of `honest_error` if all players are honest.
-
-        `class_names` are there only where classes have names.
-        """
+        """The metrics of `RUN_COLUMNS` by name. Those of `OPTIONAL_COLUMNS` are there only where they apply."""
         columns = [c for c in RUN_COLUMNS if self.honest_error is not None or not c.name.startswith("honest_error.")]
         figures = {column.name: column.read(self) for column in columns}
-        if figures["class_names"] is None:
-            del figures["class_names"]
-        return figures
+        return {name: value for name, value in figures.items() if value is not None or name not in OPTIONAL_COLUMNS}
 
     def frame(self) -> Any:
         """A pandas frame with a row a player, the columns of `players.json`; those without any value come last."""
@@ -276,7 +282,9 @@ class Outcome:
         """What happened in a sentence, and the main figures, a line each."""
         texts = _main_figures(self.figures())
         width = max(map(len, texts), default=0)
-        return "\n".join([self.headline, *(f"{meaning:{width}}  {text}" for meaning, text in texts.items())])
+        lines = [f"{meaning:{width}}  {text}" for meaning, text in texts.items()]
+        copies = () if self.copying is None else self.copying.warnings
+        return "\n".join([self.headline, *lines, *self.privacy_caveats, *(f"Warning: {copy}." for copy in copies)])
 
     def _repr_html_(self) -> str:
         """What happened, the main figures, and the curves where there is a closed form."""
@@ -551,6 +559,18 @@ RUN_COLUMNS: tuple[Column[Outcome], ...] = (
     *_section("privacy", Count, exhausted_networks="networks whose budget is spent"),
     *_section("privacy", Number, predicted_cost_rms="predicted shift of the equilibrium by privacy (RMS)"),
     *_section("privacy", Number, measured_cost_rms="shift of the equilibrium by privacy (RMS)"),
+    Column(
+        "privacy.not_covered",
+        list[str] | None,
+        "what ε does not cover",
+        lambda o: list(o.privacy_caveats) if o.privacy.get("budgets") else None,
+    ),
+    Column(
+        "copied_rows",
+        dict[str, Any] | None,
+        "players whose private rows were copied, and those that were not checked",
+        lambda o: o.copying and o.copying.as_json(),
+    ),
     Column("class_names", list[str] | None, "names of the classes, by number", lambda o: [*o.class_names] or None),
     Column("changes", list[Any], "who came and went", lambda o: [change.figures() for change in o.changes]),
     Column(
@@ -567,6 +587,9 @@ RUN_COLUMNS: tuple[Column[Outcome], ...] = (
     ),
 )
 """The figures of a run, in the order of `summary.json`."""
+
+OPTIONAL_COLUMNS = ("class_names", "copied_rows", "privacy.not_covered", "honest_error")
+"""Keys and sections that a summary has only where they apply."""
 
 
 def conclude(
@@ -585,6 +608,9 @@ def conclude(
     errors, regrets, prediction = monitor.errors(), monitor.regrets(), monitor.replayed()
     measured_rows = max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
     diagnosis = diagnose_run(game, monitor, prediction, examiner, measured_rows)
+    copying = copying_of(game, last.samples, first.samples if first.time == 0 else {})
+    if copying is not None:
+        diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
     # Summary and diagnosis tell the same two slopes, fitted to the same records. In prompt rounds the formula is exact.
     speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
     if speed is not None and not is_certain(prediction.schedule):
@@ -618,6 +644,8 @@ def conclude(
         honest_error=None if isinstance(game, FleetGame) else honest_error(game, monitor, prediction),
         changes=() if phases is None else tuple(_changes(monitor.trace.together, monitor.last.time, phases)),
         graph=None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph,
+        privacy_caveats=privacy_caveats(game) if isinstance(game, Game) else (),
+        copying=copying,
     )
 
 
@@ -675,6 +703,7 @@ def _with_measurements(
             variety=measurement.varieties[i] if measurement.varieties else None,
             owner=None if spec.owner == str(name) else spec.owner,
             class_names=class_names,
+            classes_present=examiner.classes_present(last.samples.get(name)),
         )
 
 

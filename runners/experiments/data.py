@@ -117,13 +117,16 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
         rng = spawned_rng(experiment, Purpose.SPLIT, number) if number else spawned_rng(experiment, Purpose.SPLIT)
         if private.owners is not None or section.split.kind in BLIND_SPLITS:
             private = _unstratified(experiment, private)
+        # With a schema the number of training rows must not depend on which rows have gaps.
+        with_gaps = section.holdout_gaps or _has_schema(experiment)
+        held: dict[str, Any] = {"holdout_fraction": section.holdout, "holdout_gaps": with_gaps}
         if private.owners is not None:
             require_unused("data.player", section, ("split",))
-            shards = split_by_owner(private, [str(players[k]) for k in members], rng, holdout_fraction=section.holdout)
+            shards = split_by_owner(private, [str(players[k]) for k in members], rng, **held)
         else:
             kind, more = section.split.kind, section.split.options
             with naming_options("data.split.options"):
-                shards = split_dataset(private, len(members), rng, kind=kind, holdout_fraction=section.holdout, **more)
+                shards = split_dataset(private, len(members), rng, kind=kind, **held, **more)
         parts |= {k: Part(dataset, shard) for k, shard in zip(members, shards, strict=True)}
     return {k: parts[k] for k in wanted}
 

@@ -153,7 +153,7 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
     lines = [notes[k] if notes[k] not in plain else shorten(notes[k], _WIDE) for k in sorted(first)]
     if len(first) < len(notes):
         lines.append(f"and {len(notes) - len(first)} lines more: {more}")
-    owned = {p: spec.rows + (0 if spec.holdout is None else len(spec.holdout)) for p, spec in game.specs.items()}
+    owned = {p: spec.rows + sum(map(len, spec.holdout_parts)) for p, spec in game.specs.items()}
     return [*lines, rows_line({title_of(game.graph, p): owned[p] for p in game.players}), *privacy_caveats(game)]
 
 

@@ -150,6 +150,7 @@ class DataSection(_WithSchema):
     drop: list[str] = []
     split: SplitSection = SplitSection()
     holdout: float = Field(0.2, ge=0, lt=1)
+    holdout_gaps: bool = True
     rows: int = Field(200, ge=1, le=1_000_000_000_000)
     spread: float = Field(1.0, gt=0)
     noise: float = Field(0.0, ge=0, allow_inf_nan=False)
@@ -518,7 +519,7 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
     stored = (where.parent / "about.json").is_file()
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
     if stored:
-        content = _with_columns(content, where.parent / "columns.json")
+        content = with_stored_split(_with_columns(content, where.parent / "columns.json"))
     experiment = experiment_of(content, source, settings)
     if to_play:
         observed = has_consent(where) and experiment.observe == experiment_of(content, source).observe
@@ -560,6 +561,14 @@ def dump_experiment(experiment: Experiment) -> str:
 def file_name(where: RunPath) -> str:
     """The default name of an experiment, made from the name of its file."""
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
+
+
+def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
+    """Pins a stored experiment to the rows that it held out: without `data.holdout_gaps` those with gaps were not."""
+    data = content.get("data")
+    if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
+        return content
+    return {**content, "data": {"holdout_gaps": False, **data}}
 
 
 def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:

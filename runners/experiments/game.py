@@ -41,7 +41,7 @@ from .graph import bare_graph, by_player, graph_with_alpha, players_named
 from .models import black_box, judge_of
 from .needs import require_budgets, require_game, require_unused
 from .privacy_scope import exclusions
-from .private_rows import PrivateRows, family_of_synthetic, family_shards, pooled_rows, private_rows
+from .private_rows import PrivateRows, family_of_synthetic, family_shards, holdouts_with_gaps, pooled_rows, private_rows
 
 T = TypeVar("T")
 
@@ -130,7 +130,9 @@ def player_specs(
             privacy=budget and replace(budget, exclusions=exclusions(experiment, spec)),
         )
         if player in commons:
-            specs[player] = replace(specs[player], commons=True, smoothing=0.0, holdout=None, verifier=None)
+            specs[player] = replace(
+                specs[player], commons=True, smoothing=0.0, holdout=None, holdout_with_gaps=(), verifier=None
+            )
     if experiment.data.stream is not None and experiment.data.stream.shared:
         parts = [part for spec in specs.values() for part in spec.parts]
         all_rows = Batch.concatenate(parts) if len({part.space for part in parts}) == 1 else tuple(parts)
@@ -167,6 +169,7 @@ def _black_box_specs(
         raise ExperimentError(f"an option of the model has a value that it cannot have: {error}") from None
     rows = private_rows(experiment, players, parts, spaces)
     data = [train for train, _ in rows]
+    with_gaps = holdouts_with_gaps(experiment, players, parts, [holdout for _, holdout in rows])
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
     if private := private_learning(experiment, players, dict(zip(wanted, sizes, strict=True))):
         # Made a second time: a privacy plan needs the number of rows, which depends on the model's variables.
@@ -181,6 +184,7 @@ def _black_box_specs(
             model=model,
             data=own,
             holdout=holdout,
+            holdout_with_gaps=with_gaps[k],
             class_shares=share,
             label=part.dataset.label,
             columns=part.shard.columns,

@@ -22,8 +22,10 @@ from rich.filesize import decimal
 
 from ...games.game import titles_of
 from ...topology.characters import escaped
+from ...topology.graph import names_of
 from ..evaluation.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import PLAYER_COLUMNS
+from ..experiments.needs import OWN_FILES
 from ..runs.records import evenly_spaced
 from ..runs.run import Run, RunDirectoryError, read_run
 from ..runs.samples import Sheet, read_sheets, read_story
@@ -168,7 +170,9 @@ def happened(view: Run) -> list[str]:
     if (honesty := honesty_sentence(conducts, s.get("honest_error"))) is not None:
         lines.append(f"{honesty[0].upper()}{honesty[1:]}.")
     if (privacy := privacy_sentence(s.get("privacy", {}), s.get("players", 0))) is not None:
-        lines.append(f"{privacy}.")
+        lines += [f"{privacy}.", *_privacy_caveats(view, s["privacy"])]
+    if unchecked := (s.get("copied_rows") or {}).get("unchecked"):
+        lines.append(f"Generated rows were not checked for copies of the private rows of {names_of(unchecked)}.")
     spent = [(p["player"], p.get("epsilon"), p.get("exhausted")) for p in view.players or ()]
     if (unpaid := unpaid_sentence(spent)) is not None:
         lines.append(f"{unpaid[0].upper()}{unpaid[1:]}.")
@@ -178,6 +182,13 @@ def happened(view: Run) -> list[str]:
     if view.diagnosis is None:
         lines.append("There is no diagnosis in the directory, so the page cannot say why.")
     return lines
+
+
+def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
+    """What the ε of a run does not cover. Released versions did not record it, and had no schemas."""
+    if "not_covered" in privacy or view.experiment.data.source not in OWN_FILES:
+        return list(privacy.get("not_covered", ()))
+    return ["ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."]
 
 
 # --- tables and pictures ----------------------------------------------------------------------------------------------

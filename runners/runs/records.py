@@ -442,8 +442,8 @@ def read_measurements(directory: RunPath) -> Iterator[Measurement]:
                 None if row["regret_estimate"] is None else RegretEstimate(row["regret_estimate"], row["regret_error"])
                 for row in rows
             ),
-            tuple({name: row[name] for name in FIGURES} for row in rows),
-            tuple(None if all(value is None for value in one.values()) else Scores(**one) for one in scores),
+            figures=tuple({name: row[name] for name in FIGURES} for row in rows),
+            scores=tuple(None if all(value is None for value in one.values()) else Scores(**one) for one in scores),
             varieties=tuple(None if row["diversity"] is None else _stored_variety(row) for row in rows),
         )
 

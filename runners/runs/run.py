@@ -23,9 +23,10 @@ from numpy.typing import NDArray
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
+from ...topology.old_fields import old_dataclass
 from ...topology.old_names import old_member
 from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblance_of
-from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Outcome, outcome_rows, short_html
+from ..evaluation.outcome import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, Outcome, outcome_rows, short_html
 from ..experiments.experiment import Experiment, load_experiment
 from ..storage.directory import FORMAT, Mirror, format_of, is_vacant, only_writer, require_readable, write_consent
 from ..storage.journal import append_line, read_journal
@@ -81,6 +82,11 @@ class RunDirectoryError(ValueError):
     """
 
 
+@old_dataclass(
+    "runners.released.copy_of_run",
+    *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),
+    *("prediction", "players", "summary", "expected", "diagnosis", "events", "notes"),
+)
 class Run:
     """A run in its directory: new, in progress, killed or ended.
 
@@ -100,6 +106,7 @@ class Run:
 
     _most: int | None = None
     _begun = _writing = False
+    _detached = False  # of a copy by `dataclasses.replace`, which no longer follows its directory
     _ended_when_loaded: bool | None = None  # None unless `_load` has filled the cache
     _records_copy: PrivateCopy | None = None  # of records that `_load` found too large for memory
     _mirror: Mirror | None = None  # of a run at a URL, made when its files are first needed
@@ -277,7 +284,7 @@ class Run:
         return self
 
     def _clear_cache(self) -> None:
-        self._ended_when_loaded = self._records_copy = None
+        self._ended_when_loaded, self._records_copy, self._detached = None, None, False
         for name in _CACHED:
             vars(self).pop(name, None)
 
@@ -366,6 +373,8 @@ class Run:
     @property
     def ended(self) -> bool:
         """Whether the run has ended and its results are written."""
+        if self._detached:
+            return self.summary is not None
         if self._ended_when_loaded is None:
             self._require_directory()
         elif self._ended_when_loaded:
@@ -468,7 +477,7 @@ class Run:
         if summary is None:
             return None
         for column in RUN_COLUMNS:  # figures that an earlier version did not write are None
-            if not column.name.startswith(("honest_error", "class_names")):  # these stand only where they apply
+            if not column.name.startswith(OPTIONAL_COLUMNS):
                 section, _, key = column.name.rpartition(".")
                 (summary.setdefault(section, {}) if section else summary).setdefault(key, None)
         return summary

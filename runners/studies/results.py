@@ -497,6 +497,23 @@ def _writing(folder: RunPath) -> Iterator[None]:
         raise StudyError(f"{folder} cannot be written to: {why}; mend that, or choose another --out") from None
 
 
+def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
+    """The study with the held-out rows of the one in a directory, which a released version may have begun.
+
+    Arguments:
+        study: with its experiment written out.
+    """
+    file = run_path(path) / "study.yaml"
+    if not file.is_file():
+        return study
+    base = study.base()
+    data = {
+        **base["data"],
+        "holdout_gaps": base["data"]["holdout_gaps"] and load_study(file).base()["data"]["holdout_gaps"],
+    }
+    return study.model_copy(update={"experiment": {**base, "data": data}})
+
+
 def _require_same(file: RunPath, study: StudyFile) -> None:
     stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
     differing = [

@@ -48,6 +48,7 @@ from .results import (
     REORDERED,
     Result,
     Study,
+    as_begun,
     is_mislabelled,
     open_study,
     read_trials,
@@ -107,7 +108,7 @@ def study(
         if seed < 0:
             raise StudyError(f"seed is {seed}, expected a whole number of at least 0")
         file = file.model_copy(update={"seed": seed})
-    file = file.whole()
+    file = file.whole() if out is None else as_begun(file.whole(), out)
     base = file.base()
     reviews: list[Review] = []
     trials = plan_trials(file, base, lambda plan: reviews.append(review_settings(plan)))

@@ -20,6 +20,7 @@ from ..experiments.experiment import (
     file_name,
     load_experiment,
     used_by,
+    with_stored_split,
 )
 from ..experiments.files import (
     YamlError,
@@ -300,8 +301,9 @@ def dump_study(study: StudyFile) -> str:
 
 def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
     """The study in a file, or a study of the experiment in it; the text itself for `parse_study` to refuse."""
+    stored = (where.parent / "about.json").is_file()
     try:
-        content = read_yaml(text, stored=(where.parent / "about.json").is_file())
+        content = read_yaml(text, stored=stored)
     except YamlError:
         return text
     if not isinstance(content, dict):
@@ -309,6 +311,8 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
     name = content.get("name", file_name(where))
     if "experiment" not in content and "topology" in content:
         return {"name": name, "experiment": str(where)}
+    if stored and isinstance(content.get("experiment"), dict):
+        content["experiment"] = with_stored_split(content["experiment"])
     return {"name": name, **content}
 
 

@@ -64,7 +64,7 @@ def refused(old, today, call):
     for name, (place, required) in today.items():
         if required and not name.startswith("*") and name not in old and not also:
             yield f"({name}): required now"
-        if name in old and old[name][0] is not None and place != old[name][0] and not also:
+        if name in old and old[name][0] is not None and place != old[name][0] and not getattr(call, "converts", False):
             yield f"({name}): was argument {old[name][0]}, is {place}"
 
 

@@ -383,3 +383,14 @@ def test_held_out_is_a_field_of_players_observations_and_measurements():
     values = (-1.0, -2.0, None, -4.0)
     assert dataclasses.asdict(dataclasses.replace(measurement, held_out=values))["held_out"] == values
     assert dataclasses.asdict(dataclasses.replace(measurement, surprises=values))["surprises"] == values
+
+
+def test_views_of_runs_and_players_can_be_replaced(tmp_path):
+    view = runners.run_experiment("ring", ["play.moves=4"], out=str(tmp_path / "run"), progress=False)
+    shorter = dataclasses.replace(view, run=view.run.slice(0, 2), summary=None, notes=("cut",))
+    assert (shorter.times.tolist(), shorter.ended, shorter.notes) == ([0.0, 1.0], False, ("cut",))
+    assert (len(view.times), view.ended, view.notes) == (5, True, ())
+    assert shorter.experiment is view.experiment
+    assert dataclasses.asdict(view)["summary"] == view.summary
+    with pytest.warns(DeprecationWarning, match="received"):
+        assert dataclasses.replace(play().last.players[0], letters={"accepted": 1}).received == {"accepted": 1}

@@ -7,6 +7,7 @@ from scipy.ndimage import gaussian_filter
 from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.data import load_digits
+from nashgossip.runners import play
 from nashgossip.runners.evaluation.class_presence import ClassPresence
 from nashgossip.runners.evaluation.examiner import Examiner, References
 from nashgossip.topology import attach_alpha, generate_graph
@@ -81,3 +82,13 @@ def test_there_is_no_result_without_two_real_classes_or_without_a_classifier() -
     assert ClassPresence(features, np.array([0] * 17 + [1] * 3)).present(features) is None
     images = np.zeros((4, 8, 8))
     assert Examiner(game_of(images)).classes_present(SPACE.batch({"x": images})) is None
+
+
+def test_a_run_reports_only_classes_that_are_present(digits) -> None:
+    references, images, labels = digits
+    own = images[labels < 5]
+    game = game_of(np.concatenate([own, np.random.default_rng(0).random(own.shape)]))
+    outcome = play(game, moves=1, measure=1000, examiner=Examiner(game, references))
+    for player in outcome.players:
+        assert (player.mixture >= 0.005).sum() > 5
+        assert player.generates == [0, 1, 2, 3, 4]

@@ -13,7 +13,9 @@ from ...topology.generators import is_deterministic
 from ..engines.fleet import _MEASURED as MOST_MEASURED
 from ..engines.network import Duration
 from .experiment import (
+    USED_BY,
     ChangesSection,
+    ClusterSection,
     Experiment,
     MlflowSection,
     OneDefenceSection,
@@ -26,6 +28,9 @@ from .experiment import (
 
 Review: TypeAlias = dict[str, str | None]
 """Dotted key that differs from its default → the warning that it has no effect, or None if no rule applies."""
+
+EXECUTION_KEYS = ("cluster", "play.rate", "play.patience", "play.workers", "play.checkpoint_seconds", "play.precision")
+"""The keys of `USED_BY` that say how a run is executed. The others describe the game, and are refused if unused."""
 
 
 def review_settings(experiment: Experiment) -> Review:
@@ -117,6 +122,13 @@ def _keeps_order(e: Experiment) -> bool:
 def _only_with_kind(section: type, keys: str, *kinds: str) -> _Rule:
     remedy = f"set {{at}}kind={' or '.join(kinds)}"
     return _Rule(keys, lambda s: s.kind not in kinds, "{at}kind is {s.kind!r}", remedy, section)
+
+
+def _only_on_its_runners(place: str) -> _Rule:
+    keys = " ".join(f"cluster.{key}" for key in ClusterSection.model_fields) if place == "cluster" else place
+    runners = USED_BY[place]
+    remedy = f"set play.runner={' or '.join(runners)}"
+    return _Rule(keys, lambda e: e.play.runner not in runners, "the runner {s.play.runner!r} does not use it", remedy)
 
 
 def _only_if_enabled(section: type[Section]) -> _Rule:
@@ -264,6 +276,7 @@ _RULES = (
     ),
     _Rule("audit.stride", lambda e: not e.audit.batches, "no batches are kept", "set audit.batches=20"),
     # engines
+    *map(_only_on_its_runners, EXECUTION_KEYS),
     _Rule("play.measurements", _fleet, "runner 'fleet' measures only at the start and the end", _OTHER_RUNNER),
     _Rule("play.regret_steps", _fleet, "runner 'fleet' does not estimate regrets with clones", _OTHER_RUNNER),
     _Rule("data.test data.test_groups", _fleet, "runner 'fleet' does not test players", _OTHER_RUNNER),

@@ -14,7 +14,7 @@ from ...topology import require_name
 from ...topology.ignored import warn_ignored
 from ..engines.published import PUBLISHING_ENGINES
 from .experiment import USED_BY, Experiment, ExperimentError, given
-from .ignored import review_settings, warnings_of
+from .ignored import EXECUTION_KEYS, review_settings, warnings_of
 
 OWN_FILES = ("images", "npz", "table", "text")
 """Sources of data that are files of the user's."""
@@ -46,7 +46,7 @@ def require_play(experiment: Experiment) -> None:
     _refuse(experiment, _PLAY)
     runner = experiment.play.runner
     for place, runners in USED_BY.items():
-        if runner in runners:
+        if runner in runners or place in EXECUTION_KEYS:
             continue
         name, _, only = place.partition(".")
         section = getattr(experiment, name)

@@ -79,6 +79,10 @@ def test_commands_print_the_warning_once(tmp_path):
         ("ring", ["play.exchange=fedavg", "data.stream={rows: 5}"], "data.stream"),
         ("ring", ["observe.wandb={enabled: false, project: other}"], "observe.wandb.project"),
         ("ring", ["topology.arguments.n=2", "defence={clip: 0.5, players: {0: {}, 1: {}}}"], "defence.clip"),
+        ("ring", ["play.rate=5"], "play.rate"),
+        ("ring", ["play.runner=virtual", "play.workers=2"], "play.workers"),
+        ("ring", ["play.runner=virtual", "cluster.cpus=1"], "cluster.cpus"),
+        ("ring", ["play.runner=fleet", "play.patience=5"], "play.patience"),
         ("poisoned", ["conduct.share=0.01"], "conduct.share"),
         (
             "ring",

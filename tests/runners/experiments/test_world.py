@@ -295,11 +295,7 @@ def test_graph_files_are_needed_and_read(tmp_path: Path) -> None:
     ("settings", "message"),
     [
         (["network.loss=0.5"], "network.loss is 0.5, .* 'rounds' does not use; .* play.runner=fleet or virtual"),
-        (["play.rate=5"], "play.rate is 5.0, which the runner 'rounds' does not use; set play.rate=20.0, or play.run"),
         (["play.precision=float64"], "play.precision is 'float64', which the runner 'rounds'"),
-        (["play.runner=virtual", "play.workers=2"], "play.workers is 2, which the runner 'virtual' does not use"),
-        (["play.runner=virtual", "cluster.cpus=1"], "cluster.cpus is 1.0, which the runner 'virtual' does not use"),
-        (["play.runner=fleet", "play.patience=5"], "play.patience is 5.0, which the runner 'fleet' does not use"),
     ],
 )
 def test_settings_that_the_runner_does_not_use_are_refused(settings: list[str], message: str) -> None:

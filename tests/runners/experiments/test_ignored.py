@@ -83,6 +83,7 @@ def test_commands_print_the_warning_once(tmp_path):
         ("ring", ["play.runner=virtual", "play.workers=2"], "play.workers"),
         ("ring", ["play.runner=virtual", "cluster.cpus=1"], "cluster.cpus"),
         ("ring", ["play.runner=fleet", "play.patience=5"], "play.patience"),
+        ("ring", ["play.precision=float64"], "play.precision"),
         ("poisoned", ["conduct.share=0.01"], "conduct.share"),
         (
             "ring",

@@ -295,7 +295,6 @@ def test_graph_files_are_needed_and_read(tmp_path: Path) -> None:
     ("settings", "message"),
     [
         (["network.loss=0.5"], "network.loss is 0.5, .* 'rounds' does not use; .* play.runner=fleet or virtual"),
-        (["play.precision=float64"], "play.precision is 'float64', which the runner 'rounds'"),
     ],
 )
 def test_settings_that_the_runner_does_not_use_are_refused(settings: list[str], message: str) -> None:
@@ -314,5 +313,5 @@ def test_on_another_runner_the_pace_of_its_own_is_left_behind_but_not_the_networ
     assert here.play.moves == load_experiment("digits").play.moves
     with pytest.raises(ExperimentError, match="network.compute is .* which the runner 'rounds' does not use"):
         require_play(load_experiment("delay", ["play.runner=rounds"]))
-    with pytest.raises(ExperimentError, match="play.rate is 5.0"):
+    with pytest.warns(UserWarning, match="play.rate has no effect: the runner"):
         require_play(load_experiment("digits", ["play.runner=rounds", "play.rate=5"]))

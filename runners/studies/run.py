@@ -30,7 +30,7 @@ from ..experiments.ignored import Review, review_for_game, review_settings, warn
 from ..experiments.needs import require_play
 from ..experiments.prepare import prepare
 from ..runs.records import evenly_spaced
-from ..runs.run import Run, read_run
+from ..runs.run import Run
 from ..storage.paths import RunPath, finite, run_path, without_credentials
 from .measures import (
     CURVE_POINTS,
@@ -476,7 +476,7 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
         StudyError: fewer than two runs, one that has not ended, or a directory that holds something else.
         RunDirectoryError: one is no run directory.
     """
-    read = [run if isinstance(run, Run) else read_run(run) for run in runs]
+    read = [run if isinstance(run, Run) else Run.existing(run) for run in runs]
     if len(read) < 2:
         raise StudyError(f"{len(read)} runs were given, expected two or more to compare")
     for run in read:

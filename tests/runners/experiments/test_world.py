@@ -314,4 +314,4 @@ def test_on_another_runner_the_pace_of_its_own_is_left_behind_but_not_the_networ
     with pytest.raises(ExperimentError, match="network.compute is .* which the runner 'rounds' does not use"):
         require_play(load_experiment("delay", ["play.runner=rounds"]))
     with pytest.warns(UserWarning, match="play.rate has no effect: the runner"):
-        require_play(load_experiment("digits", ["play.runner=rounds", "play.rate=5"]))
+        build_game(load_experiment("digits", ["play.runner=rounds", "play.rate=5"]))

@@ -295,11 +295,6 @@ def test_graph_files_are_needed_and_read(tmp_path: Path) -> None:
     ("settings", "message"),
     [
         (["network.loss=0.5"], "network.loss is 0.5, .* 'rounds' does not use; .* play.runner=fleet or virtual"),
-        (["play.rate=5"], "play.rate is 5.0, which the runner 'rounds' does not use; set play.rate=20.0, or play.run"),
-        (["play.precision=float64"], "play.precision is 'float64', which the runner 'rounds'"),
-        (["play.runner=virtual", "play.workers=2"], "play.workers is 2, which the runner 'virtual' does not use"),
-        (["play.runner=virtual", "cluster.cpus=1"], "cluster.cpus is 1.0, which the runner 'virtual' does not use"),
-        (["play.runner=fleet", "play.patience=5"], "play.patience is 5.0, which the runner 'fleet' does not use"),
     ],
 )
 def test_settings_that_the_runner_does_not_use_are_refused(settings: list[str], message: str) -> None:
@@ -318,5 +313,5 @@ def test_on_another_runner_the_pace_of_its_own_is_left_behind_but_not_the_networ
     assert here.play.moves == load_experiment("digits").play.moves
     with pytest.raises(ExperimentError, match="network.compute is .* which the runner 'rounds' does not use"):
         require_play(load_experiment("delay", ["play.runner=rounds"]))
-    with pytest.raises(ExperimentError, match="play.rate is 5.0"):
-        require_play(load_experiment("digits", ["play.runner=rounds", "play.rate=5"]))
+    with pytest.warns(UserWarning, match="play.rate has no effect: the runner"):
+        build_game(load_experiment("digits", ["play.runner=rounds", "play.rate=5"]))

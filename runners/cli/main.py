@@ -194,14 +194,14 @@ def resume(
     unless --moves asks for more.
     """
     from ..experiments.experiment import ExperimentError
-    from ..runs.run import read_run
+    from ..runs.run import Run
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
             for setting in settings or []:
                 if not setting.startswith(("observe.", "observe=")):
                     raise ExperimentError(f"--set {setting}: a run goes on as it began; expected a key of observe")
-            stored = read_run(directory)
+            stored = Run.existing(directory)
             stack.enter_context(stored.writing())
             played = stored.experiment.play.moves
             if stored.ended and (moves or played) <= played:
@@ -223,12 +223,12 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
     They are missing if the disk was full, or the process was killed, after the last move.
     """
     from ..runs.progress import ProgressDisplay
-    from ..runs.run import read_run
+    from ..runs.run import Run
     from ..runs.session import Session
 
     with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
         with term.request():
-            stored = read_run(directory)
+            stored = Run.existing(directory)
             stack.enter_context(stored.writing())
             changes = _changes(["observe={}"], {"cluster.address": address})  # no trackers
             ready = _prepared(stack, stored.folder / "experiment.yaml", changes)

@@ -25,7 +25,7 @@ Ints: TypeAlias = NDArray[np.int64]
 _NOISE, _CLOCK_NOISE, _EVENTS, _MEASURE = 0, 1, 2, 4
 """Random streams: of what players publish in rounds and on clocks, of clocks and losses, of rows for measurement."""
 
-_MEASURED = 1000
+MOST_MEASURED = 1000
 """Most players who are asked for rows and held-out density."""
 
 _ROUNDING = 1e-6
@@ -126,7 +126,7 @@ def _measured(
 
     Of `agents.measures` arrays can tell the held-out density alone.
     """
-    if isinstance(game, FleetGame) or len(game.players) > _MEASURED:
+    if isinstance(game, FleetGame) or len(game.players) > MOST_MEASURED:
         return {}
     samples, figures = dict[Hashable, Batch](), dict[Hashable, dict[str, float | None]]()
     for player, mu in zip(game.players, np.asarray(mean, np.float64), strict=True):

@@ -13,7 +13,7 @@ import time as wall
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, get_args
 
 import numpy as np
 
@@ -25,6 +25,7 @@ from ...agents.placement import Placement
 from ...games import Game
 from ...games.phases import present_game
 from ...topology import GraphSequence
+from ...topology.ignored import warn_unknown
 from ...topology.old_names import takes_old
 from ..storage.checkpoints import CheckpointError
 from .averaging import Exchange, average_parameters, parameters_of
@@ -374,6 +375,7 @@ def rounds(
         ValueError: `moves`, `every` or `workers` is not a whole number of at least 1.
     """
     require_whole(moves=moves, every=every, workers=workers)
+    warn_unknown("exchange", exchange, get_args(Exchange), treated_as="parameters")
     pool = ThreadPoolExecutor(workers)  # starts no thread before it is used
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:

@@ -18,6 +18,7 @@ from ...games import Gossip
 from ...games.data.schema import Schema
 from ...games.player_spec import MAX_ROWS, StepSize, Stream
 from ...topology import RULES, UnknownNameError
+from ...topology.ignored import warn_ignored
 from ..engines.averaging import Exchange
 from ..engines.cluster.deployment import Resources
 from ..engines.network import Churn, Duration
@@ -547,6 +548,9 @@ def experiment_of(
         # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
         runner = _runner(applied)
         if runner != _runner(content) or format_1:
+            play = content.get("play")
+            if not format_1 and isinstance(play, dict) and play.get("exchange", "data") != "data":
+                warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
             applied = _with_settings(used_by(content, runner, network=format_1), settings or [])
         return Experiment.model_validate(applied)
     except ValidationError as error:

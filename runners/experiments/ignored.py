@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 from ...games import FleetGame, Game, Gossip
 from ...games.fleet.game import ARRAY_GRAPHS
 from ...topology.generators import is_deterministic
-from ..engines.fleet import _MEASURED as MOST_MEASURED
+from ..engines.fleet import MOST_MEASURED
 from ..engines.network import Duration
 from .experiment import (
     USED_BY,

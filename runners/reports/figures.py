@@ -25,7 +25,7 @@ from ..evaluation.examiner import Measurement
 from ..evaluation.outcome import Outcome
 from ..evaluation.pictures import COLOURS, Curves, Picture, draw_curves, new_picture, plain_texts, show_image
 from ..runs.records import evenly_spaced
-from ..runs.run import Run, read_run
+from ..runs.run import Run
 from ..runs.samples import plan_sheet, read_sheets, read_story
 from ..storage.paths import RunPath, run_path, write_whole
 
@@ -559,7 +559,7 @@ def animate(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPa
         NoStoryError: the run has no story: its players generate neither images nor classes, or are more than 60.
         ValueError: another kind of file.
     """
-    view = read_run(run, 2) if isinstance(run, str | RunPath) else run
+    view = Run.existing(run, 2) if isinstance(run, str | RunPath) else run
     out = view.path / "story.gif" if out is None else run_path(out)
     kind = out.suffix.lower().removeprefix(".")
     if kind not in ("gif", "webp"):

@@ -19,7 +19,7 @@ from ..engines.cluster.deployment import Deployment, Persistence
 from ..engines.loop import Simulation
 from ..experiments.experiment import Experiment, dump_experiment, load_experiment
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
-from ..storage.directory import format_of, write_format
+from ..storage.directory import FORMAT, format_of, write_format
 from ..storage.paths import remove_folder, whole_file, without_credentials, write_whole
 from .records import read_trace, unrecorded_moves
 from .run import Run
@@ -209,7 +209,9 @@ def upgrade_run(run: Path) -> list[str]:
     Returns:
         What was not recorded at that time, in sentences.
     """
-    if format_of(run) is not None:
+    if (stored := format_of(run)) is not None:
+        if stored < FORMAT:
+            write_format(run)
         return []
     # Formats 1 and 2 say no number. In 1 the experiment named every default, and measurements were called looks.
     first = re.search(r"^  looks: ", (run / "experiment.yaml").read_text("utf-8"), re.MULTILINE)

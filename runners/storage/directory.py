@@ -20,11 +20,12 @@ from .paths import DRAFT, RunPath, StorageError, listing, reaching, write_whole
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 3
+FORMAT = 4
 """What this version writes. `runs.checkpointing.upgrade_run` brings runs of earlier formats up to it.
 
 1: records in numbered parts (`run-00000.parquet`, …), measurements as `looks`. 2: a file for each table, and `moves`.
-3: the number itself, in `about.json`, `audit.json` and checkpoints.
+3: the number itself, in `about.json`, `audit.json` and checkpoints. 4: experiments have `data.schema` and
+`data.holdout_gaps`; mailboxes and logged moves include former neighbours. Format 3 needs no conversion.
 """
 
 

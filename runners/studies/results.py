@@ -19,7 +19,7 @@ import pyarrow as pa
 from ..experiments.files import renewed_column
 from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
-from ..storage.directory import format_of, is_vacant, only_writer, write_format
+from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
 from ..storage.paths import RunPath, listing, new_folder, readable, run_path, write_whole
 from .overwrites import applying_order
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study
@@ -462,7 +462,7 @@ def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath
             _write(file, text.encode())
         if not (where / "about.json").is_file():
             _write(where / "about.json", _json(about(study.seed)))
-        elif format_of(where) is None:  # an earlier version began it
+        elif (format_of(where) or 0) < FORMAT:  # an earlier version began it
             write_format(where)
         yield where
 

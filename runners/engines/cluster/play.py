@@ -20,6 +20,7 @@ from ....agents.measures import PlayerView
 from ....games import Batch, Game
 from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
+from ....topology.ignored import warn_unknown
 from ....topology.old_names import takes_old
 from ...storage.journal import Journal
 from ..observation import Measurements, Observation, measured, require_whole
@@ -91,6 +92,7 @@ def cluster(
         TooLargeError: there is no room for so many processes.
         ValueError: `moves`, or `every` in rounds, is not a whole number of at least 1.
     """
+    warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
     synchronous = mode == "synchronous"
     require_whole(moves=moves, every=(every or 1) if synchronous else 1)
     deployment = deployment or Deployment()

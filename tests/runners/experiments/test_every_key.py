@@ -106,6 +106,8 @@ PROBES = {
     "data.split.kind": ("whole", *FAMILY),
     "data.split.options": ("{concentration: 50}", *FAMILY, "data.split={kind: quantity, options: {concentration: 5}}"),
     "data.holdout": ("0.5",),
+    "data.holdout_gaps": ("false", "data={source: table, file: gaps.csv, label: c}", "model={kind: naive-bayes}"),
+    "data.schema": ("{columns: {x: {kind: real, bounds: [-1, 1], decimals: 2}}}", *BOX),
     "data.rows": ("50",),
     "data.spread": ("4",),
     "data.noise": ("0.5", *FAMILY),
@@ -244,6 +246,7 @@ LISTED = {
     "chosen": ("records the variants that were chosen",),
     "topology.isolated": ("applies only to a graph with isolated players",),
     "alpha.anchored": ("permits a graph without anchors, and changes no other",),
+    "data.holdout_gaps": ("applies only to rows with gaps, and is set by itself for runs of released versions",),
     "network.compute.kind": ("a fleet has exponential compute times anyway", "fleet", "fleet on arrays"),
     "network.compute.mean": ("is the unit of virtual time, which matters only beside other times", "virtual"),
     "network.edges.ordered": ("applies only to an edge whose messages can overtake each other", "virtual"),
@@ -309,6 +312,7 @@ def write_files(folder):
     for name in ("rows", "more", "groups"):
         rows = pd.DataFrame({"x": rng.normal(size=48), "y": rng.normal(size=48), "c": rng.choice(["a", "b"], 48)})
         (rows.assign(g=np.arange(48) % 4) if name == "groups" else rows).to_csv(folder / f"{name}.csv", index=False)
+    rows.assign(x=rows["x"].mask(rows.index % 2 == 0)).to_csv(folder / "gaps.csv", index=False)
     texts = {
         "edges.csv": "source,target\n0,1\n1,2\n2,0\n2,3\n",
         "other.csv": "source,target\n0,1\n1,2\n2,3\n",

@@ -14,12 +14,14 @@ from nashgossip.runners import (
     load_study,
     read_run,
     read_study,
+    rounds,
     run_experiment,
     study,
     study_names,
     write_report,
 )
 from nashgossip.runners.cli.main import app
+from nashgossip.runners.experiments.experiment import experiment_of
 from nashgossip.runners.experiments.ignored import review_settings, warnings_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.studies.overwrites import overwrite_warnings
@@ -201,3 +203,20 @@ def test_a_study_warns_once_of_a_setting_that_is_replaced_or_without_effect(tmp_
     assert not found.failed
     assert read_study(tmp_path).notes == tuple(messages)
     assert [message[: len(expected or "")] for message in messages] == [expected] * (expected is not None)
+
+
+def test_another_runner_does_not_drop_the_exchange_of_a_file_in_silence():
+    content = {
+        "name": "x",
+        "topology": {"generator": "ring"},
+        "model": {"family": "gaussian"},
+        "play.exchange": "fedavg",
+    }
+    with pytest.warns(IgnoredSettingWarning, match="play.exchange has no effect: the runner 'virtual' exchanges data"):
+        experiment_of(content, settings=["play.runner=virtual"])
+
+
+def test_a_misspelt_exchange_warns():
+    game = build_game(load_experiment("ring"))
+    with pytest.warns(IgnoredSettingWarning, match="exchange is 'fedavgg', expected one of: data, parameters, fedavg"):
+        next(rounds(game, seed=0, moves=1, exchange="fedavgg"))

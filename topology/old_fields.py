@@ -28,6 +28,7 @@ def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
 
     def decorate(cls: T) -> T:
         initialise, position = cls.__init__, [one.name for one in fields(cls)].index(now)  # type: ignore[misc]
+        last = len(fields(cls))
         added = make_dataclass("Added", [(name, Any, field(default=None)), (_ORIGINAL, InitVar[Any], None)])
         vars(cls)["__dataclass_fields__"].update(vars(added)["__dataclass_fields__"])
         setattr(cls, _ORIGINAL, property(lambda self: self))
@@ -37,6 +38,8 @@ def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
         @wraps(initialise)
         def taking(self: Any, *arguments: Any, **options: Any) -> None:
             original = options.pop(_ORIGINAL, None) if innermost else options.get(_ORIGINAL)
+            if len(arguments) == last + 1:  # all fields, as `astuple` gives them: the last repeats another one
+                arguments = arguments[:-1]
             if len(arguments) > position:
                 value = released(convert)(arguments[position], None)
                 arguments = (*arguments[:position], value, *arguments[position + 1 :])

@@ -375,7 +375,7 @@ def dataset_of(
     variables, changes = [], []
     for c in cells:
         if c in declared:
-            described[c], data, change = _as_declared(declared[c], cells[c], decimal or ".")
+            described[c], data, change = _as_declared(declared[c], cells[c], decimal)
             changes += [change] if change else []
         else:
             described[c], data = _convert(table, readers[c], conventions, kinds.get(c), asked=c in asked)
@@ -434,7 +434,7 @@ def _declared_columns(
     return declared
 
 
-def _as_declared(declared: DeclaredColumn, cells: Any, decimal: str) -> tuple[Column, Values | None, str]:
+def _as_declared(declared: DeclaredColumn, cells: Any, decimal: str | None) -> tuple[Column, Values | None, str]:
     """The variable that a declared column becomes, None if it is left out, and a note on the cells that changed."""
     column = declared.column
     if column.variable is None:

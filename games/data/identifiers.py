@@ -26,12 +26,12 @@ _NAMELESS = re.compile(
 _OF_IDENTIFIERS = re.compile(r".*(?:[a-z](?:ID|Id)|(?:^|[\W_])(?i:id|uuid|guid|ssn|mrn|iban|e-?mail|phone))")
 
 _PERSON = (
-    "patient|pat|pt|subject|subj|participant|proband|person|individual|respondent|volunteer|donor|customer|client|"
+    "patient|subject|subj|participant|proband|person|individual|respondent|volunteer|donor|customer|client|"
     "user|member|employee|student|pupil|child|resident|applicant|paciente|patienten|teilnehmer|kunde|kunden"
 )
 _NUMBER = "id|identifier|no|nr|num|number|nummer|key|ref"
 _ABOUT_PEOPLE = re.compile(
-    rf"(?:.* )?(?:(?:{_PERSON})(?: s)? ?(?:{_NUMBER}|name)|(?:name|id) (?:of )?(?:the )?(?:{_PERSON})"
+    rf"(?:.* )?(?:(?:{_PERSON}|pat|pt)(?: s)? ?(?:{_NUMBER}|name)|(?:name|id) (?:of )?(?:the )?(?:{_PERSON})"
     r"|(?:first|last|given|family|middle|maiden|sur|fore|vor|nach) ?name|u?subjid)"
 )
 """Names that leave no doubt, such as `patient_name`."""
@@ -43,13 +43,17 @@ _PERHAPS_PEOPLE = re.compile(
 """Names that also suit a few categories, such as `patient` (yes or no)."""
 
 _ABOUT_THINGS = re.compile(
-    r"\b(?:countr|nation|state|region|province|count[yi]|district|city|cities|town|place|location|site|clinic|hospital|"
+    r"\b(?:countr|nation|state|region|province|count[yi]|district|city|cities|town|place|location|site|hospital|"
     r"ward|school|universit|department|team|club|compan|brand|product|item|model|occupation|job|profession|role|"
     r"position|title|industr|sector|education|degree|major|course|language|ethnic|race|religion|species|breed|"
     r"diagnos|disease|condition|symptom|drug|medic|treatment|procedure|categor|type|class|group|genre|station|"
-    r"airport|neighbo|land|stadt|beruf|pays|ville)"
+    r"airport|neighbo|stadt|beruf|pays|ville|cause|reason|outcome|complaint|allerg|therapy|specialt|status|service|"
+    r"icd|atc\b|snomed|loinc|(?:clinics?|land)\b)"
 )
 """Names of columns whose values may look like names of people, or like their codes, and are categories."""
+
+_ENDS_IN_PERSON = re.compile(rf"(?:.* )?(?:{_PERSON}|record|chart)(?: (?:{_NUMBER}|name|code))?")
+"""Names such as `hospital_patient`, in which a thing only qualifies a person."""
 
 # --- values -----------------------------------------------------------------------------------------------------------
 
@@ -87,7 +91,8 @@ def why_texts_identify(name: str, words: Words) -> str:
         return f"it holds {different:,} e-mail addresses or phone numbers; {_KEEP}"
     title = _in_words(name)
     named_so = _PERHAPS_PEOPLE.fullmatch(title) is not None and different > 2
-    if named_so or (different > _FEW and filled <= _ROWS_OF_ONE * different and not _ABOUT_THINGS.search(title)):
+    things = _ABOUT_THINGS.search(title) and not _ENDS_IN_PERSON.fullmatch(title)
+    if named_so or (different > _FEW and filled <= _ROWS_OF_ONE * different and not things):
         if _nearly_all([_is_name(word) for word in words.words]):
             return f"its {different:,} texts look like names of people; {_KEEP}"
         if _are_serial(words.words) or _nearly_all([_HASH.fullmatch(word) for word in words.words]):
@@ -131,7 +136,7 @@ def _are_serial(texts: Sequence[str]) -> bool:
     if not _nearly_all(matches):
         return False
     prefixes = {match[1] for match in matches if match}
-    if len(prefixes) == 1 and re.fullmatch(rf"[ps]|id|{_PERSON}", _in_words(min(prefixes))):
+    if len(prefixes) == 1 and re.fullmatch(rf"[ps]|id|pat|pt|{_PERSON}", _in_words(min(prefixes))):
         return True
     # A single letter before the digits, and several such letters, are usual in classifications such as the ICD.
     few = len(prefixes) == 1 or (len(prefixes) <= len(texts) / 4 and min(map(len, prefixes)) > 1)

@@ -25,6 +25,8 @@ _KEYS = {
 }
 """Kind of column → its keys besides `kind`, `gaps` and `fill`."""
 
+_TRUTHS = {"true": 1.0, "yes": 1.0, "y": 1.0, "false": 0.0, "no": 0.0, "n": 0.0}
+
 _MOST_DECIMALS = 16
 _LARGEST = {"count": 2.0**53, "log": 1e300, "real": 1e300}
 
@@ -41,8 +43,8 @@ class DeclaredColumn:
     column: Column
     fill: float | None = None
 
-    def encode(self, cells: Any, decimal: str) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
-        """Encodes a pandas series, in which `decimal` stands before decimals.
+    def encode(self, cells: Any, decimal: str | None) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
+        """Encodes a pandas series, in which `decimal` stands before decimals; None if that is not declared.
 
         Returns:
             The values of the variable, `[n]`, with 0 in the gaps; the gaps, `[n]`; and a note for the owner of the
@@ -175,7 +177,8 @@ def _with_bounds(column: Column, entry: Mapping[str, Any], where: str) -> tuple[
     expected = f"a whole number from 0 to {_MOST_DECIMALS}"
     require_option(f"decimals of {where}", entry.get("decimals"), decimals in range(_MOST_DECIMALS + 1), expected)
     column = replace(column, least=low, most=high, decimals=int(decimals))
-    form = entry.get("format", "%Y-%m-%d" if kind == "date" else "{}")
+    time_of_day = "%H:%M:%S" if str(bounds[1]).count(":") > 1 else "%H:%M"
+    form = entry.get("format", "{}" if kind != "date" else time_of_day if str(bounds[0])[2:3] == ":" else "%Y-%m-%d")
     if kind == "date":
         require_option(f"format of {where}", form, _is_date_format(form), "a format of strftime, such as '%d.%m.%Y'")
         column = replace(column, date=form)
@@ -215,7 +218,7 @@ def _typed_text(cell: Any) -> str:
     return clean(cell) if isinstance(cell, str) else f"\0{word_of(cell)}"
 
 
-def _reader(column: Column, decimal: str) -> Callable[[str], float]:
+def _reader(column: Column, decimal: str | None) -> Callable[[str], float]:
     """The function from a `_typed_text` to its number, or the position of its category; NaN if it has none."""
 
     def number(text: str) -> float:
@@ -224,7 +227,13 @@ def _reader(column: Column, decimal: str) -> Callable[[str], float]:
         spelled = number_in(text)
         if spelled is None or (not column.words and spelled.unit not in ("", column.unit)):
             return math.nan
-        return spelled.value if spelled.thousands is None or spelled.decimal == decimal else round(spelled.thousands)
+        if spelled.thousands is None:
+            return spelled.value
+        as_decimal = spelled.decimal == (decimal or ".")
+        if decimal is None and column.least is not None and column.most is not None:  # 1,571: the declaration decides
+            fits = [column.least <= value <= column.most for value in (spelled.value, spelled.thousands)]
+            as_decimal = fits[0] if fits[0] != fits[1] else as_decimal or (column.decimals or 0) >= 3
+        return spelled.value if as_decimal else round(spelled.thousands)
 
     def days(text: str) -> float:
         try:
@@ -232,7 +241,11 @@ def _reader(column: Column, decimal: str) -> Callable[[str], float]:
         except ValueError:
             return _days_of(text.lstrip("\0"))
         has_year = any(directive in str(column.date) for directive in ("%Y", "%y"))
-        return (stamp - (EPOCH if has_year else datetime(1900, 1, 1))) / timedelta(days=1)
+        value = (stamp - (EPOCH if has_year else datetime(1900, 1, 1))) / timedelta(days=1)
+        if "%y" in str(column.date) and column.most is not None and value > column.most and stamp.year > 2000:
+            earlier = (stamp.replace(year=stamp.year - 100) - EPOCH) / timedelta(days=1)
+            return earlier if column.least is None or earlier >= column.least else value  # the bounds give the century
+        return value
 
     exact = {word: k for k, word in enumerate(column.words)}
     folded = {key_of(word): k for word, k in reversed(exact.items())}
@@ -244,7 +257,7 @@ def _reader(column: Column, decimal: str) -> Callable[[str], float]:
         return by_value.get(number(text), math.nan) if position is None else position
 
     if column.kind == "binary":
-        return lambda text: value if (value := number(text)) in (0, 1) else math.nan
+        return lambda text: value if (value := _TRUTHS.get(text.casefold(), number(text))) in (0, 1) else math.nan
     return category if column.words else days if column.date else number
 
 

@@ -43,6 +43,9 @@ def diagnose_run(
     else:
         final, since = game, 0.0
         diagnosis = _of_one_graph(game, monitor, prediction, examiner, rows)
+    if phases is None:
+        diversities = ([v.diversity for v in one.varieties if v is not None] for one in monitor.measurements)
+        diagnosis = judge_variety(diagnosis, game, [float(np.mean(values)) for values in diversities if values])
     times = np.array([record.time for record in monitor.trace.together])
     middle = min(int(np.searchsorted(times, (since + times[-1]) / 2)), len(times) - 1)
     graphs, absent = ((game.graph,), ()) if monitor.graphs is None else (monitor.graphs.graphs, monitor.graphs.absent)
@@ -60,10 +63,7 @@ def _of_one_graph(
         diagnosis = replace(diagnose(game, evidence, monitor.prediction, measured=True), by_class_shares=True)
         if diagnosis.outcome == "converged" and examiner is not None:
             diagnosis = with_objections(diagnosis, _class_shares(game, evidence, examiner, rows))
-    diversities = (
-        [v.diversity for v in measurement.varieties if v is not None] for measurement in monitor.measurements
-    )
-    return judge_variety(diagnosis, game, [float(np.mean(values)) for values in diversities if values])
+    return diagnosis
 
 
 _CLASSIFIED = 1 / 3

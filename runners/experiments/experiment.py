@@ -16,6 +16,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_valida
 
 from ...games import Gossip
 from ...games.data.schema import Schema
+from ...games.data.table import TABLE_SUFFIXES
 from ...games.player_spec import MAX_ROWS, StepSize, Stream
 from ...topology import RULES, UnknownNameError
 from ...topology.ignored import warn_ignored
@@ -578,7 +579,10 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
 def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
     """Pins a stored experiment to the columns that its run used: a later version might choose others."""
     data = content.get("data")
-    if not file.is_file() or not isinstance(data, dict) or data.get("source") != "table":
+    if not file.is_file() or not isinstance(data, dict):
+        return content
+    named_as_table = str(data.get("file")).lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)
+    if data.get("source") != "table" and not (data.get("source") == "npz" and named_as_table):
         return content
     if data.get("columns") is not None or data.get("schema") is not None:
         return content

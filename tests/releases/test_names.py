@@ -372,6 +372,7 @@ def test_held_out_is_a_field_of_players_observations_and_measurements():
     assert dataclasses.replace(changed, moves=1).held_out == -2.0
     assert dataclasses.replace(changed, figures={"held_out": -3.0}).held_out == -3.0
     assert runners.PlayerOutcome(**dataclasses.asdict(changed)).held_out == -2.0
+    assert runners.PlayerOutcome(*dataclasses.astuple(changed)).held_out == -2.0
     assert runners.PlayerOutcome("a", 1, None, None, None, -4.0, None, None, [], {}, 0.0).figures == {"held_out": -4.0}
 
     for figures in ({"a": -1.0}, {"a": {"held_out": -1.0}}):

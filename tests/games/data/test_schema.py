@@ -146,3 +146,20 @@ def test_an_invalid_declaration_is_refused(entry, message):
 def test_a_schema_that_contradicts_the_table_or_the_options_is_refused(options, message):
     with pytest.raises((DatasetOptionError, UnknownNameError), match=message):
         Dataset.of(ROWS, **{"schema": SCHEMA, **options})
+
+
+@pytest.mark.parametrize(
+    ("entry", "cells", "written"),
+    [
+        ({"kind": "real", "bounds": [0, 3], "decimals": 3}, ["1,571", "0,818"], [1.571, 0.818]),
+        ({"kind": "real", "bounds": [0, 5000], "decimals": 3}, ["1,571"], [1.571]),
+        ({"kind": "real", "bounds": [0, 5000], "decimals": 0}, ["1,571"], [1571]),
+        ({"kind": "binary"}, ["True", "False", "yes", "No"], [1, 0, 1, 0]),
+        ({"kind": "date", "bounds": ["00:00", "23:59"]}, ["08:30", "17:45"], ["08:30", "17:45"]),
+        ({"kind": "date", "bounds": ["1930-01-01", "2010-01-01"], "format": "%d.%m.%y"}, ["01.02.55"], ["01.02.55"]),
+    ],
+)
+def test_the_declaration_decides_how_an_ambiguous_cell_is_read(entry, cells, written):
+    declared = Schema.of({"columns": {"x": entry}}).columns["x"]
+    values, _, note = declared.encode(pd.Series(cells), None)
+    assert (list(declared.column.cells(values)), note) == (written, "")

@@ -21,7 +21,7 @@ from nashgossip.runners.evaluation.monitor import Monitor, Record
 from nashgossip.runners.evaluation.outcome import Outcome, conclude
 from nashgossip.runners.evaluation.signatures import SIGNATURES
 from nashgossip.runners.playing import play
-from nashgossip.topology import attach_alpha, generate_graph
+from nashgossip.topology import attach_alpha, generate_graph, sequence
 
 POISSON = Duration("exponential")
 N = 10
@@ -341,6 +341,10 @@ def test_black_boxes_are_judged_by_the_variety_of_what_they_generate(make: Any, 
     game = Game(attach_alpha(nx.cycle_graph(3), weight), specs, anchored=False)
     found = play(game, "rounds", moves=12, measure=300)
     assert found.outcome == outcome, found.diagnosis
+    if outcome == "diverging":  # also where the graph changes
+        unanchored = Game(attach_alpha(nx.cycle_graph(3), 0.01), specs)
+        graphs = sequence([(0, unanchored.graph), (3, attach_alpha(nx.path_graph(3), 0.01))])
+        assert play(unanchored, "virtual", moves=12, measure=300, graphs=graphs).outcome == outcome
     if outcome != "budget reached":
         assert "times the variance of real rows at first" in found.diagnosis.reasons[0]
 

@@ -5,7 +5,7 @@ from dataclasses import InitVar, field, fields, make_dataclass
 from functools import wraps
 from typing import Any, TypeVar
 
-from .old_names import released
+from .old_names import released, warn_old
 
 T = TypeVar("T", bound=type)
 
@@ -47,6 +47,7 @@ def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
                 value = options.pop(name)
                 # `replace` passes every field, also those that it was not asked to change.
                 if original is None or [value] != [getattr(original, name)]:  # in a list, NaN equals itself
+                    warn_old(f"{name!r} of {cls.__name__}()", f"it is now {now!r}")
                     options[now] = released(convert)(value, options.get(now))
             initialise(self, *arguments, **options)
 

@@ -115,8 +115,8 @@ class _RowShape:
         if self._width > 1 and len(full) == len(rest) >= _MANY_LINES and not any(row[-1] == "" for row in full):
             return True
         typical = sum(self._is_typical(row, column) for row in full)
-        # A well-formed cell of two lines is far more likely than two stray quotes on adjacent lines.
-        return len(rest) > 1 and self._is_typical(first, column) and 2 * typical > len(rest)
+        enough = len(rest) > 1 or self._width > 2  # one typical cell in one line is no reason to doubt a closed quote
+        return enough and self._is_typical(first, column) and 2 * typical > len(rest)
 
     def _is_typical(self, row: Sequence[str], quoted: int) -> bool:
         """Whether most cells of a row, apart from the one with the quote, are of their column's kind."""

@@ -364,6 +364,7 @@ def test_names_that_moved_out_of_a_module_stay_importable_from_it():
     assert not hasattr(data, "no_such_name")
 
 
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_held_out_is_a_field_of_players_observations_and_measurements():
     outcome = play(measure=5)
     player, measurement = outcome.players[0], outcome.measurements[-1]

@@ -251,7 +251,9 @@ HEALTHY = {
 }
 
 
-@pytest.mark.parametrize("game", HEALTHY)
+@pytest.mark.parametrize(
+    "game", [pytest.param(name, marks=[pytest.mark.slow] * ("verifier" in name)) for name in HEALTHY]
+)
 def test_a_healthy_run_is_called_converged(game):
     outcome = HEALTHY[game]()
     assert outcome.outcome == "converged", outcome.diagnosis.reasons

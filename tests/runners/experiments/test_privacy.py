@@ -150,6 +150,7 @@ def test_the_summary_tells_what_was_spent_and_what_it_cost() -> None:
     outcome = play(game, "rounds", seed=1, moves=4)
     cost = predict_privacy(game)
     assert outcome.summary()["privacy"] == {
+        "not_covered": [],
         "budgets": 3,
         "epsilon_max": 2.0,
         "delta_max": 0.001,

@@ -192,7 +192,7 @@ class Audit:
 
     @property
     def verdict(self) -> str:
-        """`leak` or `no leak found`, after the prefix `partly tested:` if there are `untested` players; or `not tested`."""
+        """One of `leak`, `no leak found` and `not tested`, after "partly tested" if some players are `untested`."""
         if self.leak is None:
             return "not tested"
         return ("partly tested: " if self.untested else "") + ("leak" if self.leak else "no leak found")

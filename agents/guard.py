@@ -11,8 +11,8 @@ from .. import games
 from ..games import Batch, Space
 from ..games.adversaries import clipped
 from ..games.families.base import Array
-from ..topology.old_names import takes_old
-from .messages import Received
+from ..topology.old_names import compatible
+from .mailbox import Received
 from .streams import PURPOSES, keyed_stream
 
 _ONE_THREAD = 2**18
@@ -144,7 +144,7 @@ class Defence(Protocol):
         ...
 
 
-@takes_old("agents.released.guard", "neighbours", defence="settings")
+@compatible
 @final
 class Guard(Defence):
     """The defence that `games.Defence` describes: screens messages, adapts trust and bounds shares.

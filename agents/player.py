@@ -13,11 +13,13 @@ from numpy.typing import NDArray
 from ..games import Batch, BatchError, PlayerSpec, Space
 from ..games.former_edges import weights_with_former
 from ..games.player_spec import MAX_ROWS, Stream
-from ..topology.old_names import old_member, takes_old
+from ..topology.old_names import compatible
 from .deferred_calls import call_model, flush, run_batched
 from .guard import Defence, Weights
-from .messages import Mailbox, Message, Move, Received, Speaker
+from .mailbox import Mailbox, Received
+from .messages import Message
 from .models.protocol import GenerativeModel, ModelError, Request, Source, State
+from .sender import Move, Speaker
 from .streams import PURPOSES, keyed_stream, stream
 
 _MOST_LOGGED = 10_000
@@ -44,11 +46,7 @@ class FormerNeighbour:
     self_weight: float
 
 
-@takes_old(
-    "agents.released.player",
-    *("data", "holdout", "self_weight", "neighbours", "listeners", "samples"),
-    *("start", "gossip", "max_rows", "clone", "way", "guard"),
-)
+@compatible
 @final
 class Player:
     """One player of the game, the same object in every engine.
@@ -72,19 +70,6 @@ class Player:
         threads: that the model may use for one operation, as far as it does not choose them itself; None for no limit.
         log: what each move learned from, as `measures.take_moves` hands it out.
     """
-
-    estimate_regret = old_member("agents.measures.estimate_regret")
-    held_out = old_member("agents.measures.held_out")
-    mean_parameters = old_member("agents.measures.mean_parameters", called=True)
-    measure = old_member("agents.measures.measure")
-    number_from = old_member("agents.actors.checkpointing.number_from")
-    pause = old_member("agents.actors.asynchronous.pause")
-    privacy_spent = old_member("agents.measures.privacy_spent", called=True)
-    rewire = old_member("connect")
-    score = old_member("agents.measures.score")
-    shares = old_member("agents.measures.shares", called=True)
-    spending = old_member("agents.measures.spending", called=True)
-    take_back = old_member("agents.actors.host.take_back")
 
     def __init__(
         self,

@@ -13,7 +13,7 @@ import numpy as np
 from nashgossip.games import FleetGame
 from nashgossip.games.families import synthetic_family
 from nashgossip.games.fleet import FleetClosedForm, FleetSchedule, array_graph, predict_fleet, synthetic_fleet
-from nashgossip.games.fleet.game import Blocks
+from nashgossip.games.fleet.blocks import Blocks
 from nashgossip.runners.engines.fleet import Clocks, Rounds, fleet
 
 STATISTICS, DEGREE = 16, 8

@@ -7,6 +7,7 @@ from .adversaries import Verifier as Verifier
 from .data.dataset import Dataset as Dataset
 from .data.registry import load_dataset as load_dataset
 from .data.splits import split_dataset as split_dataset
+from .errors import GameError as GameError
 from .families.base import BoundaryError as BoundaryError
 from .families.base import ExponentialFamily as ExponentialFamily
 from .families.composite import ClassConditional as ClassConditional
@@ -16,11 +17,9 @@ from .families.real import Gaussian as Gaussian
 from .families.registry import family_for as family_for
 from .fleet.game import FleetGame as FleetGame
 from .game import Game as Game
-from .player_spec import GameError as GameError
-from .player_spec import Gossip as Gossip
-from .player_spec import Memory as Memory
+from .gossip import Gossip as Gossip
+from .gossip import Memory as Memory
 from .player_spec import PlayerSpec as PlayerSpec
-from .player_spec import StepSize as StepSize
 from .player_spec import Stream as Stream
 from .privacy import Privacy as Privacy
 from .space import Batch as Batch
@@ -28,6 +27,7 @@ from .space import BatchError as BatchError
 from .space import Space as Space
 from .space import SpaceError as SpaceError
 from .space import Variable as Variable
+from .step_size import StepSize as StepSize
 from .theory.collapse import best_real_share as best_real_share
 from .theory.equilibrium import equilibrium as equilibrium
 from .theory.equilibrium import nash_conv as nash_conv

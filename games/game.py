@@ -10,8 +10,11 @@ import numpy as np
 
 from .. import topology
 from .adversaries import FreeRider, Poisoner
+from .errors import GameError
 from .families.base import Array, BoundaryError, ExponentialFamily
-from .player_spec import GameError, Gossip, Memory, ModelTraits, PlayerSpec, Tabulated, row_spaces
+from .gossip import Gossip, Memory
+from .model_traits import ModelTraits, Tabulated
+from .player_spec import PlayerSpec, row_spaces
 from .privacy import Privacy, PrivacyError, inferred_columns, row_bound
 from .space import Space, SpaceError, Variable
 

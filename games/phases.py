@@ -13,12 +13,12 @@ from numpy.typing import NDArray
 
 from ..topology import GraphSequence
 from ..topology.graph import isolated_players, keep_company
-from ..topology.old_names import old_member
+from ..topology.old_names import compatible
 from .game import Game, gossip_degrees
 from .theory.equilibrium import ClosedForm
+from .theory.joint_tables import TableClosedForm, closed_form_or_none
 from .theory.prediction import Prediction, predict
 from .theory.schedule import Schedule
-from .theory.tables import TableClosedForm, closed_form_or_none
 
 _FADED = float(np.log(20.0))
 """Time constants after which an exponential has faded to a twentieth."""
@@ -77,6 +77,7 @@ class Change:
         return text if self.shift is None else f"{text}; equilibria shift by up to {self.shift:.3g}"
 
 
+@compatible
 @final
 class Phases:
     """The games of those present, one for each graph of a sequence, in turn.
@@ -104,8 +105,6 @@ class Phases:
         self._rule, self._schedules = graphs.rule, schedules
         self.closed_form = cache(lambda number: closed_form_or_none(self.games[number]))
         self.prediction = cache(self._prediction)
-
-    look = old_member("runners.released.look_at_present")
 
     def __len__(self) -> int:
         return len(self.starts)

@@ -1,192 +1,26 @@
-"""What one player brings to a game: its model or family, its private rows, its step size and its gossip."""
+"""The specification of one player."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property
-from typing import Any, Literal, Protocol, TypeAlias, final, runtime_checkable
+from typing import Any, Literal
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ..topology import named
-from ..topology.old_names import old_member, takes_old, warn_old
+from ..topology.old_names import compatible, forward_moved_names, warn_old
 from .adversaries import Attack, Defence, Verifier
 from .data.columns import Column
+from .errors import GameError
 from .families.base import Array, ExponentialFamily
 from .families.discrete import MOST_CELLS
+from .gossip import Gossip
+from .model_traits import ModelFactory, ModelTraits, Tabulated
 from .privacy import Privacy, released_mean
 from .space import Batch, Space, require_count
+from .step_size import StepSize
 
 MAX_ROWS = 100_000
 """The longest message that players accept, in rows."""
-
-
-class GameError(ValueError):
-    """The parts of a game do not fit together.
-
-    Not `AlphaError` and its kin, which are about the graph alone, and not `BatchError`, about rows alone.
-    """
-
-
-# --- whom a player tells and asks, and what it keeps ------------------------------------------------------------------
-
-
-Order: TypeAlias = Callable[[int, int, int, np.random.Generator], Sequence[int]]
-"""(n, count, turn, rng) → which `count` of n players have their turn, by position. `turn` counts, modulo n, how many
-had theirs before."""
-
-
-def _at_random(n: int, count: int, turn: int, rng: np.random.Generator) -> Sequence[int]:
-    return sorted(rng.choice(n, size=count, replace=False))
-
-
-def _in_turn(n: int, count: int, turn: int, rng: np.random.Generator) -> Sequence[int]:
-    return [(turn + k) % n for k in range(count)]
-
-
-ORDERS: dict[str, Order] = {"random": _at_random, "round-robin": _in_turn}
-"""Gossip orders by name."""
-
-
-@dataclass(frozen=True)
-class Memory:
-    """What a listener keeps of each neighbour: its newest messages, or rows of everything that it has said.
-
-    All rows that are kept of a neighbour count alike. Without a window and a budget nothing is forgotten, and the
-    memory grows with time.
-
-    Arguments:
-        window: messages kept, the newest ones.
-        budget: rows kept, drawn evenly from everything heard (Vitter, *Random sampling with a reservoir*, 1985).
-
-    Raises:
-        ValueError: a number below 1, or a window and a budget.
-    """
-
-    window: int | None = None
-    budget: int | None = None
-
-    def __post_init__(self) -> None:
-        if self.window is not None and self.budget is not None:
-            raise ValueError("a memory has a window and a budget, expected one of them")
-        for name, value in vars(self).items():
-            if value is not None:
-                require_count(f"{name} of a memory is", value)
-
-    @staticmethod
-    def of(given: "Memory | int | str") -> "Memory":
-        """The memory that a setting stands for.
-
-        >>> Memory.of("replace"), Memory.of("accumulate"), Memory.of(10)
-        (Memory(window=1, budget=None), Memory(window=None, budget=None), Memory(window=10, budget=None))
-        """
-        if isinstance(given, Memory):
-            return given
-        if given in ("replace", "accumulate"):
-            return Memory(window=1 if given == "replace" else None)
-        if type(given) is not int:
-            raise ValueError(
-                f"gossip memory is {given!r}, expected replace, accumulate, {{window: messages}} or {{budget: rows}}"
-            )
-        return Memory(window=given)
-
-
-@takes_old(keep="memory")
-@dataclass(frozen=True)
-class Gossip:
-    """A player's gossip policy.
-
-    Arguments:
-        style: `push`: tell listeners after a move; `pull`: ask neighbours after a move, which send a fresh batch;
-            `push-pull`: both.
-        fan_out: listeners told, and neighbours asked, each time; None for all of them.
-        order: how these are chosen: `random` (without replacement), `round-robin`, or `my_module:order`, see `ORDERS`.
-        every: tells and asks after every `every`-th move only; None for once, before the first move.
-        fresh: whether every listener gets a batch of its own instead of one batch for all.
-        memory: what is kept of each neighbour: `replace` (its newest message alone), `accumulate` (everything), a
-            number of messages, or a `Memory`; None for `replace`, and for `accumulate` at a commons.
-        echo: share of its own last message in what it learns from, as of a single model that is trained on its own
-            output. The rest goes by α.
-        weights: `alpha`, or `rows`: every row that it has counts alike, private ones too, and α only selects senders.
-
-    Raises:
-        ValueError: a number below 1, a share outside [0, 1], or an unknown style or weights.
-        UnknownNameError: an unknown order.
-
-    Source: Demers et al., *Epidemic algorithms for replicated database maintenance*, 1987.
-    """
-
-    style: Literal["push", "pull", "push-pull"] = "push"
-    fan_out: int | None = None
-    order: str = "random"
-    every: int | None = 1
-    fresh: bool = False
-    memory: Memory | int | str | None = None
-    echo: float = 0.0
-    weights: Literal["alpha", "rows"] = "alpha"
-
-    def __post_init__(self) -> None:
-        if self.weights not in ("alpha", "rows"):
-            raise ValueError(f"gossip weights are {self.weights!r}, expected alpha or rows")
-        if isinstance(self.echo, bool) or not 0 <= self.echo <= 1:
-            raise ValueError(f"gossip echo is {self.echo!r}, expected a share from 0 to 1")
-        if self.style not in ("push", "pull", "push-pull"):
-            raise ValueError(f"gossip style is {self.style!r}, expected push, pull or push-pull")
-        named("gossip order", self.order, ORDERS)
-        for name, value in {"fan_out": self.fan_out, "every": self.every}.items():
-            if value is not None:
-                require_count(f"gossip {name} is", value)
-        if self.memory is not None:
-            object.__setattr__(self, "memory", Memory.of(self.memory))
-
-    keep = old_member("keeps.window")
-
-    @property
-    def keeps(self) -> Memory:
-        """What is kept of each neighbour."""
-        return Memory.of("replace" if self.memory is None else self.memory)
-
-    @property
-    def pushes(self) -> bool:
-        """Whether listeners are told."""
-        return self.style != "pull"
-
-    @property
-    def pulls(self) -> bool:
-        """Whether neighbours are asked."""
-        return self.style != "push"
-
-
-# --- how it learns ----------------------------------------------------------------------------------------------------
-
-
-@dataclass(frozen=True)
-class StepSize:
-    """How far a move goes towards the best response: μ ← (1 − η_t) μ + η_t m, t = 0, 1, 2, … the player's moves.
-
-    η_t = size for a constant step; η_t = size · horizon / (horizon + t) for a decreasing one, which falls like 1/t and
-    drives the noise floor to 0 (Robbins & Monro, *A Stochastic Approximation Method*, 1951).
-
-    Arguments:
-        size: 0 < size ≤ 1.
-        horizon: moves after which a decreasing step has halved; None for a constant step.
-
-    >>> StepSize(horizon=10.0).at(10)
-    0.5
-    """
-
-    size: float = 1.0
-    horizon: float | None = None
-
-    def __post_init__(self) -> None:
-        if not 0 < self.size <= 1:
-            raise GameError(f"step size is {self.size}, expected above 0 and at most 1")
-        if self.horizon is not None and not 0 < self.horizon < float("inf"):
-            raise GameError(f"horizon of the step is {self.horizon}, expected above 0 and finite")
-
-    def at(self, move: int) -> float:
-        """η at the given move, counted from 0."""
-        return self.size if self.horizon is None else self.size * self.horizon / (self.horizon + move)
 
 
 @dataclass(frozen=True)
@@ -208,90 +42,7 @@ class Stream:
         require_count("rows of a stream are", self.rows)
 
 
-@runtime_checkable
-class Tabulated(Protocol):
-    """A model that is a joint table and learns by p ← (1 − η_t) p + η_t F(p), F the map of `TableGame`."""
-
-    @property
-    def space(self) -> Space:
-        """Its variables."""
-        ...
-
-    @property
-    def probabilities(self) -> NDArray[np.float64]:
-        """p, `[cells]`."""
-        ...
-
-    @property
-    def step(self) -> StepSize:
-        """η_t."""
-        ...
-
-    @property
-    def smoothing(self) -> float:
-        """Pseudo-count λ of a uniform table beside the private rows."""
-        ...
-
-
-@dataclass(frozen=True, eq=False)
-class ModelTraits:
-    """What a game must know of a black box.
-
-    Arguments:
-        name: of its class.
-        space: its variables.
-        completes: whether it fills in variables that rows lack (`agents.HasCompletion`).
-        table: the model itself, as made, if it is a joint table.
-        budget: the budget of privacy that it learns with; None for a model that learns without privacy.
-    """
-
-    name: str
-    space: Space
-    completes: bool
-    table: Tabulated | None
-    budget: Privacy | None
-
-    @staticmethod
-    def of(model: Any) -> "ModelTraits":
-        """The traits of a model that has not learned yet."""
-        return ModelTraits(
-            name=type(model).__name__,
-            space=model.space,
-            completes=callable(getattr(model, "complete", None)),
-            table=model if isinstance(model, Tabulated) else None,
-            budget=getattr(getattr(model, "accountant", None), "budget", None),
-        )
-
-
-@final
-class ModelFactory:
-    """Makes a player's black boxes, and caches their traits.
-
-    Arguments:
-        make: a function without arguments that makes one.
-        traits: of the models; None to build one and see, which takes long where models are large.
-    """
-
-    def __init__(self, make: Callable[[], Any], traits: ModelTraits | None = None) -> None:
-        self.make = make
-        if traits is not None:
-            self.__dict__["traits"] = traits
-
-    def __call__(self) -> Any:
-        return self.make()
-
-    @cached_property
-    def traits(self) -> ModelTraits:
-        """What a game must know of the models; one is built to see it, and only once."""
-        return ModelTraits.of(self.make())
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return ModelFactory, (self.make,)  # players are built elsewhere without the traits
-
-
-# --- the player -------------------------------------------------------------------------------------------------------
-
-
+@compatible
 @dataclass(frozen=True, eq=False)
 class PlayerSpec:
     """What one player brings to the game.
@@ -359,8 +110,6 @@ class PlayerSpec:
     owner: str | None = None
     stream: Stream | None = None
     holdout_with_gaps: tuple[Batch, ...] = ()
-
-    anchor = old_member("private_mean")
 
     def __repr__(self) -> str:
         traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None  # builds none
@@ -501,9 +250,6 @@ class PlayerSpec:
         return None
 
 
-# --- a player without its rows ----------------------------------------------------------------------------------------
-
-
 @dataclass(frozen=True, eq=False)
 class DataSummary:
     """Stands for private rows in a `PlayerSpec`: all that the closed forms need of them, and no row.
@@ -614,3 +360,6 @@ def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
     """The share of each class among the rows of several batches, at least one row in all: `[k]`."""
     counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
     return np.asarray(counts / sum(map(len, parts)))
+
+
+forward_moved_names(__name__)

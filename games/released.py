@@ -10,13 +10,15 @@ from numpy.typing import ArrayLike, NDArray
 
 from ..topology import GraphSequence, listening_matrix, named, self_weights, time_average
 from .adversaries import ATTACKS, Attack, AttackError
+from .errors import GameError
 from .families.base import Array, ExponentialFamily
 from .game import Game
-from .player_spec import GameError, Gossip, StepSize
+from .gossip import Gossip
 from .space import Batch
+from .step_size import StepSize
 from .theory import schedule as today
 from .theory.equilibrium import ClosedForm, NoClosedFormError
-from .theory.tables import Linearised, TableGame
+from .theory.joint_tables import Linearised, TableGame
 
 # --- players ---------------------------------------------------------------------------------------------------------
 

@@ -8,13 +8,14 @@ from typing import Any, final
 from ..games import FleetGame, Game, Prediction
 from ..games.phases import Change
 from ..topology import named
-from ..topology.old_names import takes_old
+from ..topology.old_names import compatible
 from .engines.fleet import fleet
 from .engines.loop import rounds, virtual
 from .engines.observation import Engine, Measurements, Observation
+from .evaluation.conclusion import conclude
 from .evaluation.examiner import Examiner, Measurement
 from .evaluation.monitor import Record
-from .evaluation.outcome import Outcome, conclude
+from .evaluation.outcome import Outcome
 from .evaluation.prediction import monitor_of
 
 
@@ -28,7 +29,7 @@ ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "vi
 """The engines that `play` knows by name."""
 
 
-@takes_old("runners.released.play", "on_look", "on_change", "on_samples", "rate", looks="measurements")
+@compatible
 def play(
     game: Game | FleetGame,
     runner: str = "rounds",
@@ -110,7 +111,7 @@ class Step:
 
 
 @final
-@takes_old(looked="earlier_measurements")
+@compatible
 class Playthrough:
     """A game that is being played: iterate over its steps to play it, then ask for its outcome.
 

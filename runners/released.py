@@ -15,7 +15,9 @@ from ..games import Batch, Game, GameError, PlayerSpec, Space, StepSize, Variabl
 from ..games.families import Cells
 from ..games.phases import Change, Phases
 from ..topology import attach_alpha
-from .engines.cluster import deployment as layout
+from .engines.cluster import capacity
+from .engines.cluster.deployment import Deployment
+from .engines.cluster.nodes import StartEstimate
 from .engines.observation import Measurements, Observation
 from .evaluation.examiner import Examiner, Measurement
 from .evaluation.monitor import Record, examine_present
@@ -24,7 +26,8 @@ from .playing import Playthrough, Step
 from .runs import samples
 from .runs.records import WholeRows
 from .runs.run import Run
-from .storage.paths import RunPath, readable
+from .storage.file_names import readable
+from .storage.paths import RunPath
 
 # --- play ------------------------------------------------------------------------------------------------------------
 
@@ -74,11 +77,11 @@ def cluster(call: Callable[..., Iterator[Observation]], game: Game, **options: A
 _OF_PERSISTENCE = ("resume", "kept", "on_start", "on_observation", "on_checkpoint")
 
 
-def _deployed(*, deployment: "layout.Deployment | None" = None, **options: Any) -> dict[str, Any]:
+def _deployed(*, deployment: Deployment | None = None, **options: Any) -> dict[str, Any]:
     """Options of `cluster` as they are today."""
     given = {name: options.pop(name) for name in ("rate", "patience", "source") if name in options}
     workers = options.pop("workers", None)
-    deployment = deployment or layout.Deployment(workers=workers)
+    deployment = deployment or Deployment(workers=workers)
     kept = {name: options.pop(name) for name in _OF_PERSISTENCE if name in options}
     persistence = replace(deployment.persistence, **kept)
     return {**options, "deployment": replace(deployment, **given, persistence=persistence)}
@@ -166,7 +169,7 @@ def available_memory() -> int:
 
 def estimate_start(
     processes: int, players: int, *, bytes_per_player: float, neural: bool, cpus: float
-) -> "layout.StartEstimate":
+) -> StartEstimate:
     """Take `runners.engines.cluster.estimate_start`, which is asked of a game and a deployment.
 
     Arguments:
@@ -184,18 +187,18 @@ def estimate_start(
             f"{processes} processes came for {players} players of {bytes_per_player:g} bytes on {cpus:g} CPUs, "
             "expected from 1 process up to one for each player, and CPUs; set cluster.players_per_actor"
         )
-    base, seconds = layout.PROCESS_COSTS[neural]
+    base, seconds = capacity.PROCESS_COSTS[neural]
     memory = int(processes * base + players * bytes_per_player)
-    return layout.StartEstimate(processes, players, memory, seconds * max(1.0, processes / cpus))
+    return StartEstimate(processes, players, memory, seconds * max(1.0, processes / cpus))
 
 
-def require_room(estimate: "layout.StartEstimate", memory: int, cpus: float) -> None:
+def require_room(estimate: StartEstimate, memory: int, cpus: float) -> None:
     """Take `runners.engines.cluster.require_room`, which takes the resources as Ray tells them.
 
     Raises:
         TooLargeError: there is no room.
     """
-    layout.require_room(estimate, {"memory": memory, "CPU": cpus})
+    capacity.require_room(estimate, {"memory": memory, "CPU": cpus})
 
 
 # --- files -----------------------------------------------------------------------------------------------------------
@@ -225,9 +228,9 @@ def read_sheets(run: RunPath | str, after: float = float("-inf")) -> "list[sampl
 
 def specs_here(experiment_yaml: str) -> Mapping[Hashable, PlayerSpec]:
     """Take `runners.experiments.spec_here` for each player, or the `specs` of `runners.build_game`."""
-    from .experiments.experiment import parse_experiment
-    from .experiments.game import spec_here
     from .experiments.graph import bare_graph
+    from .experiments.loading import parse_experiment
+    from .experiments.remote_rows import spec_here
 
     players = bare_graph(parse_experiment(experiment_yaml).topology)
     return {player: spec_here(experiment_yaml, player) for player in players}

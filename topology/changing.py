@@ -30,7 +30,7 @@ from .graph import (
     validate,
 )
 from .names import UnknownNameError, require_name
-from .old_names import takes_old
+from .old_names import compatible
 
 Event: TypeAlias = tuple[float, Any, str]
 """Time, player, and `join` or `leave`."""
@@ -201,7 +201,7 @@ def _in_force_from(time: float) -> Iterator[None]:
         raise type(error)(f"graph from time {time:g}: {error}", error.players) from error
 
 
-@takes_old("topology.released.sequence", "sizes")
+@compatible
 def sequence(
     pieces: Iterable[tuple[float, AnyGraph]],
     *,
@@ -516,7 +516,7 @@ def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str
 # --- edges that move --------------------------------------------------------------------------------------------------
 
 
-@takes_old("topology.released.rewired", "times", "method", "sizes")
+@compatible
 def rewired(
     G: AnyGraph,
     *,

@@ -19,8 +19,8 @@ import networkx as nx
 from .characters import NOT_IN_XML, escaped
 from .encodings import encoding_of
 from .formats.assembly import FileGraph, assembled, shown_names
+from .formats.edge_lists import read_adjacency_list, read_edge_table
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
-from .formats.tables import read_adjacency_list, read_edge_table
 from .graph import AnyGraph, GraphFileError, name_some
 
 _MOST_BYTES = 1 << 30

@@ -12,7 +12,7 @@ from scipy.sparse import linalg as sla
 from scipy.spatial.distance import cdist, pdist
 
 from .graph import Array, DiGraph, EdgeArrays, GraphError, edge_arrays, positions, validate
-from .old_names import takes_old
+from .old_names import compatible
 
 SparseMatrix: TypeAlias = "sp.csr_array[np.float64, tuple[int, int]]"
 
@@ -395,7 +395,7 @@ def _clipped_like(rhs: Array, X: Array) -> Array:
 # --- the slowest mode: ρ(W) and its eigenvector -----------------------------------------------------------------------
 
 
-@takes_old(G="network")
+@compatible
 def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
     """ρ(W), the largest modulus of an eigenvalue of the listening matrix W = A − D.
 

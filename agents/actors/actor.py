@@ -12,14 +12,16 @@ from numpy.typing import NDArray
 from ray.exceptions import RayError, RayTaskError
 
 from ...topology import trust
-from ..measures import mean_parameters, spending, view_player
 from ..models.protocol import ModelError, State
 from ..player import Player
+from ..views import mean_parameters, spending, view_player
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
-from .host import Envelope, Host, Outbox, Packet, SideThread, pack
+from .host import Host
 from .plan import HostPlan, Report
+from .side_thread import SideThread
 from .synchronous import Parcel, SynchronousPlay
+from .transport import Envelope, Outbox, Packet, pack
 
 T = TypeVar("T")
 

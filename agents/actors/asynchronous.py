@@ -8,12 +8,14 @@ from collections.abc import Callable, Hashable, Iterable
 from contextlib import suppress
 from typing import final
 
-from ..measures import spending
 from ..models.protocol import kind_of
 from ..player import Player
+from ..views import spending
 from .checkpointing import Checkpointer, ModelFailures
-from .host import Envelope, Host, Outbox, SideThread
+from .host import Host
 from .plan import HostPlan
+from .side_thread import SideThread
+from .transport import Envelope, Outbox
 
 _IN_LOOP_S, _IN_THREAD_S = 0.0005, 0.002
 """Seconds of one slice of moves, in the event loop and in the thread."""

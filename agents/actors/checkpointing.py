@@ -7,9 +7,9 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast, final
 
-from ..measures import privacy_spent
 from ..models.protocol import ModelError
 from ..player import Player
+from ..views import privacy_spent
 from .host import Host
 from .plan import Failure, HostPlan
 from .synchronous import SynchronousPlay

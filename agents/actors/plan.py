@@ -6,11 +6,11 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
-from ...topology.old_names import old_member
+from ...topology.old_names import compatible
 from ..blueprint import Blueprint
-from ..measures import PlayerView
 from ..messages import Message
 from ..models.protocol import ModelError
+from ..views import PlayerView
 
 
 class Store(Protocol):
@@ -72,6 +72,7 @@ def tell(log: Log | None, origin: str, event: str, **fields: Any) -> None:
         logging.getLogger(__name__).error("%s: %s, %s (%s)", origin, event, fields, error)
 
 
+@compatible
 @dataclass(frozen=True, eq=False)
 class HostPlan:
     """What an actor is made from, and made anew from after a crash.
@@ -124,8 +125,6 @@ class HostPlan:
     shared: Callable[[], bool] = lambda: True
     graph_index: int = 0
     trusted: tuple[str, ...] = ()
-    wiring = old_member("graph_index")
-    wirings = old_member("blueprints_by_graph")
 
     def tell(self, event: str, player: Hashable = None, *, level: str = "info", **fields: Any) -> None:
         """Writes to the log what happens to the actor, or to one of its players.
@@ -169,6 +168,7 @@ class Failure:
         return error
 
 
+@compatible
 @dataclass(frozen=True, eq=False)
 class Report:
     """What the supervisor reads of an actor at one moment.
@@ -194,4 +194,3 @@ class Report:
     failure: Failure | None = None
     aside: Mapping[Hashable, Failure] = field(default_factory=dict)
     restarted: int = 0
-    wiring = old_member("graph_index")

@@ -4,8 +4,10 @@ import asyncio
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from typing import Any, TypeAlias, final
 
-from .host import Envelope, Host, Packet, SideThread, pack
+from .host import Host
 from .plan import HostPlan
+from .side_thread import SideThread
+from .transport import Envelope, Packet, pack
 
 Parcel: TypeAlias = tuple[Packet, Sequence[Any]]
 """What the players of one process say to those of another: a packet, and large contents or where they lie."""

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from ...games import Privacy
 from ...games.privacy import PrivacyError, PrivacySpent
-from ...topology.old_names import old_member, takes_old
+from ...topology.old_names import compatible
 from .protocol import State
 
 ORDERS = (*range(2, 65), 80, 96, 128, 192, 256, 512, 1024)
@@ -95,7 +95,7 @@ class ReleaseAccountant:
         self.looked = self.looked or bool(state["looked"])
 
 
-@takes_old(privacy="budget")
+@compatible
 @final
 class GradientAccountant:
     """Counts private gradient steps against a budget (ε, δ), by Rényi differential privacy.
@@ -122,8 +122,6 @@ class GradientAccountant:
     >>> 500 < steps < 1000, accountant.spent().epsilon <= 2.0, accountant.spent().exhausted
     (True, True, True)
     """
-
-    spending = old_member("state")
 
     def __init__(self, budget: Privacy, schedule: Sequence[tuple[float, int]] | None = None) -> None:
         if budget.noise is None and not schedule:
@@ -178,7 +176,7 @@ class GradientAccountant:
         self._rho, self.steps = rho, int(state["steps"])
         self._rate, self._order = state["rate"], state["order"]
 
-    @takes_old(spending="state")
+    @compatible
     def keep(self, state: State) -> None:
         """See `Accountant`."""
         self._rho = np.maximum(self._rho, state["rho"])

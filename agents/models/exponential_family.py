@@ -8,12 +8,13 @@ import numpy as np
 
 from ...games import Batch, ExponentialFamily, Privacy, Space, StepSize
 from ...games.privacy import PrivacyError
-from ...topology.old_names import OldKeys, old_member
+from ...topology.old_names import OldKeys, compatible
 from ..streams import Streams
 from .accounting import ReleaseAccountant
 from .protocol import Array, Source, State
 
 
+@compatible
 class ExponentialFamilyModel:
     """p_μ of an exponential family; `learn` does μ ← (1 − η_t) μ + η_t Σ_k weight_k E_μ[φ̄_k | what the rows hold].
 
@@ -50,9 +51,6 @@ class ExponentialFamilyModel:
     smoothing: float
     step: StepSize
     alone = frozenset({"learn"})
-    keep_spending = old_member("agents.released.keep_spending")
-    privacy_spent = old_member("agents.released.privacy_spent")
-    spending = old_member("agents.released.spending")
 
     def __init__(
         self,

@@ -1,3 +1,6 @@
+from .bundled import load_breast_cancer as load_breast_cancer
+from .bundled import load_digits as load_digits
+from .bundled import load_random_tables as load_random_tables
 from .errors import DatasetCorrupt as DatasetCorrupt
 from .errors import DatasetError as DatasetError
 from .errors import DatasetNotFound as DatasetNotFound
@@ -7,9 +10,6 @@ from .mnist import load_medmnist as load_medmnist
 from .mnist import load_mnist_format as load_mnist_format
 from .mnist import load_published_polymnist as load_published_polymnist
 from .npz import load_npz as load_npz
-from .registry import load_breast_cancer as load_breast_cancer
-from .registry import load_digits as load_digits
-from .registry import load_random_tables as load_random_tables
 from .splits import Shard as Shard
 from .splits import SplitError as SplitError
 from .splits import class_counts as class_counts

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
-from ...topology.old_names import takes_old
+from ...topology.old_names import compatible
 from ..space import BatchError, Variable
 from .columns import Column, alike
 from .dataset import Dataset, Values, batch_with_gaps, numbered
@@ -20,7 +20,7 @@ _IMAGE = 3
 """Dimensions from which on bytes are images, `[n, rows, columns]`."""
 
 
-@takes_old(path="file")
+@compatible
 def load_npz(
     file: str | Path, label: str | None = None, classes: int | None = None, binarize: float | None = None
 ) -> Dataset:

@@ -6,7 +6,7 @@ from typing import Any, ClassVar, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology.old_names import old_member, released
+from ...topology.old_names import compatible, released
 from ..space import Batch, Kind, Space, SpaceError, Variable
 
 Array: TypeAlias = NDArray[np.float64]
@@ -20,6 +20,7 @@ class BoundaryError(ValueError):
     """
 
 
+@compatible
 class ExponentialFamily(ABC):
     """p_θ(x) = h(x) exp(⟨θ, φ(x)⟩ − A(θ)) over the rows of a space, parametrised by μ = ∇A(θ) = E φ(x).
 
@@ -49,8 +50,6 @@ class ExponentialFamily(ABC):
     """What besides name and space tells one family from another, such as a known variance."""
     reference: Array
     """`[size]`, mean parameters of the reference member: the prior of smoothing, and a start that knows nothing."""
-
-    sample_rows = old_member("games.released.one_row_each")
 
     def __init_subclass__(cls) -> None:
         if "sample_rows" in vars(cls):  # as families of earlier versions have it in place of `draw`

@@ -9,11 +9,14 @@ from numpy.typing import NDArray
 
 from ...topology import spectral_radius
 from ...topology.matrices import left_eigenvector
-from ...topology.old_names import takes_old
+from ...topology.old_names import compatible
 from ..families.base import Array
 from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
 from ..theory.schedule import Schedule, mode_rates
-from .game import Blocks, FleetClosedForm, FleetGame, fresh_variances
+from .blocks import Blocks
+from .closed_form import FleetClosedForm
+from .game import FleetGame
+from .message_noise import fresh_variances
 
 _PROBES = (4, 64)
 """Fewest and most vectors of signs."""
@@ -84,7 +87,7 @@ class Floor:
     standard_error: float
 
 
-@takes_old(oracle="closed_form")
+@compatible
 def predict_fleet(
     game: FleetGame, schedule: FleetSchedule, *, closed_form: FleetClosedForm | None = None, seed: int = 0
 ) -> tuple[Prediction, Floor | None]:

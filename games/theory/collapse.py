@@ -13,11 +13,13 @@ from scipy.sparse.csgraph import connected_components, shortest_path
 from ...topology import attach_alpha, listening_matrix, require_name, self_weights
 from ...topology.graph import SCHEMES
 from ...topology.matrices import left_eigenvector
+from ..errors import GameError
 from ..families.base import Array, ExponentialFamily
 from ..families.discrete import Bernoulli, Categorical, Poisson
 from ..families.real import Gaussian, GaussianDiagonal
 from ..game import Game, drawing_noise, learned_weights
-from ..player_spec import GameError, Gossip, PlayerSpec
+from ..gossip import Gossip
+from ..player_spec import PlayerSpec
 from .equilibrium import NoClosedFormError, anchors_and_start
 from .prediction import lyapunov_series
 from .replay import choice_variance

@@ -12,7 +12,8 @@ from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
 from ..game import Game, drawing_noise, learned_weights, own_rows, unreached_players
-from ..player_spec import Memory, PlayerSpec
+from ..gossip import Memory
+from ..player_spec import PlayerSpec
 
 _DENSE = 2000
 """The most players whose W is a dense array."""

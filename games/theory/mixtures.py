@@ -7,15 +7,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import blend, listening_matrix, require_name, self_weights
+from ..errors import GameError
 from ..families.base import Array
 from ..families.composite import ClassConditional
 from ..families.discrete import Categorical
 from ..game import Game
-from ..player_spec import GameError, class_shares_among
+from ..player_spec import class_shares_among
 from ..space import Space
 from .equilibrium import ClosedForm, NoClosedFormError
+from .joint_tables import TableClosedForm
 from .replay import MoveLog, expected_means
-from .tables import TableClosedForm
 
 
 def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | None = None) -> Array:

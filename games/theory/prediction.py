@@ -15,15 +15,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import named, spectral_radius
-from ...topology.old_names import takes_old, warn_old
+from ...topology.old_names import compatible, warn_old
 from ..families.base import Array
 from ..families.discrete import TableSizeError
 from ..game import Game, heard_by, weights_with_echo
-from ..player_spec import Memory
+from ..gossip import Memory
 from .equilibrium import ClosedForm, NoClosedFormError, is_of_bits, rms
+from .joint_tables import Linearised, TableClosedForm, closed_form_of
 from .replay import MoveLog, Replay, ReplayError, replay
 from .schedule import Schedule, mode_rates
-from .tables import Linearised, TableClosedForm, closed_form_of
 
 _ROUNDING = 1e-9
 
@@ -96,7 +96,7 @@ class Prediction:
     samples_factor: float | None = None
 
 
-@takes_old(oracle="closed_form")
+@compatible
 def predict(
     game: Game, schedule: Schedule | str = "rounds", *, closed_form: ClosedForm | TableClosedForm | None = None
 ) -> Prediction:
@@ -560,7 +560,7 @@ _STRAIGHT = 0.02
 """How far a slope may be off that of its mode, relative to it, where the mode counts as alone."""
 
 
-@takes_old(oracle="closed_form")
+@compatible
 def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm) -> Prediction:
     """Speed and noise floor of a game of tables near its fixed point.
 

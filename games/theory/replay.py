@@ -21,7 +21,8 @@ from numpy.typing import NDArray
 from ..families.base import Array, ExponentialFamily
 from ..former_edges import weights_with_former
 from ..game import Game, drawing_noise, own_rows, rows_held
-from ..player_spec import Gossip, PlayerSpec
+from ..gossip import Gossip
+from ..player_spec import PlayerSpec
 from .equilibrium import ClosedForm, is_of_bits
 from .move_log import MoveLog as MoveLog
 from .move_log import Senders, senders_by_graph

@@ -10,7 +10,7 @@ from typing import Any, Literal
 
 import numpy as np
 
-from ...topology.old_names import old_member
+from ...topology.old_names import compatible
 
 _ROUNDING = 1e-9
 
@@ -21,6 +21,7 @@ _LARGEST_EXPONENT = 300.0
 _NOTHING = 1e-12
 
 
+@compatible
 @dataclass(frozen=True)
 class Schedule:
     """Moves and deliveries, in units of the mean time between two moves of a player.
@@ -47,9 +48,6 @@ class Schedule:
     fresh: bool = False
     known: bool = True
     simulate: bool = field(default=False, kw_only=True, compare=False, repr=False)
-
-    instant = old_member("games.released.instant", called=True)
-    picks = old_member("games.released.picks", called=True)
 
     def __post_init__(self) -> None:
         if self.clock not in ("rounds", "poisson"):

@@ -21,8 +21,11 @@ from ...games.player_spec import exchangeable_rows
 from ..engines.loop import rounds, virtual
 from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
 from ..evaluation.copying import equal_to_any
-from ..experiments.experiment import Experiment, experiment_of
-from ..experiments.game import build_game, canaries_of, with_new_noise
+from ..experiments.budgets import with_new_noise
+from ..experiments.building import build_game
+from ..experiments.canaries import canaries_of
+from ..experiments.experiment import Experiment
+from ..experiments.loading import experiment_of
 from ..experiments.prepare import prepare
 from ..runs.run import Run
 from ..storage.paths import RunPath
@@ -39,7 +42,7 @@ from .findings import (
     strength,
 )
 from .gaps import MaskedRows, masked, space_of
-from .tables import Matrix, attack_table, is_table, units_of
+from .table_attacks import Matrix, attack_table, is_table, units_of
 
 _FARTHEST = 3
 """Greatest distance of an attacker from its victim."""

@@ -8,11 +8,13 @@ import numpy as np
 
 from ...topology.graph import first_names
 from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts
+from ..plain_values import finite
 from ..reports.frame import MOST_ROWS, PageTable, render_page, svg_markup
 from ..reports.numbers import number_text, with_interval
 from ..runs.run import RunDirectoryError, versions
+from ..storage.atomic import write_whole
 from ..storage.directory import FORMAT
-from ..storage.paths import RunPath, finite, run_path, write_whole
+from ..storage.paths import RunPath, run_path
 from .findings import RATES, Audit, Budget, Finding, Strength, strengths
 
 _MOST_REASONS, _MOST_NAMES = 3, 5

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 
-from ..experiments.files import built_in_list, built_in_names
+from ..experiments.built_in import built_in_list, built_in_names
 from ..runs.interruption import interruptible
 from .terminal import Terminal, outlive_readers, terminal
 
@@ -239,7 +239,7 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
 
 def _prepared(stack: contextlib.ExitStack, source: Any, settings: list[str], out: str | None = None) -> "Prepared":
     """Loads and prepares an experiment. `stack` keeps its cluster open; `out` is the directory of a new run."""
-    from ..experiments.experiment import load_experiment
+    from ..experiments.loading import load_experiment
     from ..experiments.prepare import prepare, reading
     from ..runs.trackers import require_observers
     from ..storage.paths import run_path
@@ -260,13 +260,14 @@ def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool 
         changed: whether it goes on otherwise than the directory says, as for more moves.
     """
     from ...agents import ModelError
-    from ..engines.cluster.deployment import StartError, TooLargeError
+    from ..engines.cluster.errors import StartError, TooLargeError
     from ..runs.checkpointing import Interrupted
     from ..runs.progress import ProgressDisplay
     from ..runs.session import Session
     from ..storage.checkpoints import CheckpointError
-    from ..storage.paths import StorageError, without_credentials
-    from ..storage.tables import RecordsError
+    from ..storage.credentials import without_credentials
+    from ..storage.growing_table import RecordsError
+    from ..storage.paths import StorageError
 
     def how_to_resume() -> str:
         if not directory.has_records:
@@ -308,7 +309,7 @@ def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool 
 def _show(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
     """Draws the pictures of a run, and prints its results."""
     from ..reports.figures import draw_run
-    from .tables import player_table, run_summary
+    from .printing import player_table, run_summary
 
     pictures: Sequence[Any] = ()
     try:
@@ -361,7 +362,7 @@ def study(
     from ..studies import figures, results
     from ..studies.run import study as play_study
     from ..studies.study import StudyError
-    from .tables import claim_table, study_table
+    from .printing import claim_table, study_table
 
     total = done = failed = 0
 
@@ -507,10 +508,10 @@ def compare(
 
     Runs of the same settings count as seeds of one setting.
     """
+    from ..studies.compare import compare as side_by_side
     from ..studies.figures import draw_study
     from ..studies.page import write_study_report
-    from ..studies.run import compare as side_by_side
-    from .tables import study_table
+    from .printing import study_table
 
     with terminal(as_json=as_json) as term:
         with term.request():
@@ -532,7 +533,7 @@ def watch(
     until_end: Annotated[bool, typer.Option("--until-end", help="Stop once the run has ended.")] = False,
 ) -> None:
     """Show a run as a web page while it plays; Ctrl-C ends it."""
-    from ..reports.run_page import watch_run
+    from ..reports.live import watch_run
 
     with terminal() as term, term.request():
 
@@ -634,10 +635,11 @@ def data(
     No row is shown, and nothing is played.
     """
     from ..experiments.data_view import view_data, view_file
-    from ..experiments.experiment import ExperimentError, experiment_names, load_experiment
+    from ..experiments.experiment import ExperimentError
+    from ..experiments.loading import experiment_names, load_experiment
     from ..experiments.schema_draft import draft_schema
     from ..storage.paths import run_path
-    from .tables import data_parts
+    from .printing import data_parts
 
     changes = _changes(settings, {"data.label": label, "data.player": player, "data.drop": drop or None})
     output = sys.stdout
@@ -681,12 +683,12 @@ def topology(
     If players come and go, it shows each change, and then those who are there in the end.
     """
     from ...topology import is_graph_file, validate
-    from ..evaluation.prediction import graph_figures
-    from ..experiments.experiment import load_experiment
+    from ..evaluation.graph_summary import graph_figures
     from ..experiments.graph import bare_graph, graph_notes, graph_with_alpha
+    from ..experiments.loading import load_experiment
     from ..experiments.needs import require_game
     from ..experiments.prepare import prepare, reading
-    from .tables import prediction_parts
+    from .printing import prediction_parts
 
     changes = _changes(settings, {"cluster.address": address, "observe": {}})  # no trackers
     with terminal(as_json=as_json) as term:
@@ -718,7 +720,8 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
     """
     from ...games import FleetGame, predict
     from ...topology import validate
-    from ..evaluation.prediction import array_figures, graph_figures, phases_of, played_schedule, simulate_run
+    from ..evaluation.graph_summary import array_figures, graph_figures
+    from ..evaluation.prediction import phases_of, played_schedule, simulate_run
 
     game, runner, options = ready.game, ready.plan.play.runner, ready.options
     if isinstance(game, FleetGame):

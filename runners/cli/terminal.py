@@ -35,7 +35,7 @@ def _showing_ignored(term: "Terminal") -> Iterator[None]:
     show_other = warnings.showwarning
 
     def show(message: Warning | str, category: type[Warning], *where: Any, **more: Any) -> None:
-        from ..storage.paths import without_credentials
+        from ..storage.credentials import without_credentials
 
         if not issubclass(category, IgnoredSettingWarning):
             show_other(message, category, *where, **more)
@@ -77,7 +77,7 @@ class Terminal:
 
     def fail(self, text: str, status: int) -> NoReturn:
         """Ends the command with an error."""
-        from ..storage.paths import without_credentials
+        from ..storage.credentials import without_credentials
 
         self.say(f"error: {without_credentials(text)}", "bold red")
         raise typer.Exit(status)
@@ -85,7 +85,7 @@ class Terminal:
     @contextlib.contextmanager
     def request(self) -> Iterator[None]:
         """Every error of a request is a ValueError that says what to do; it ends with status 2."""
-        from ..engines.cluster.deployment import StartError
+        from ..engines.cluster.errors import StartError
 
         try:
             yield

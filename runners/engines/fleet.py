@@ -14,10 +14,11 @@ from scipy import sparse as sp
 
 from ...games import Batch, BoundaryError, FleetGame, Game, Gossip
 from ...games.families.base import ExponentialFamily
-from ...games.fleet.game import Blocks, BlockStreams, aligned, edge_noise, law_of
+from ...games.fleet.blocks import Blocks, BlockStreams, aligned
+from ...games.fleet.message_noise import edge_noise, law_of
 from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
-from ...topology.old_names import takes_old
+from ...topology.old_names import compatible
 from .observation import Measurements, Observation, PlayerArrays
 
 Ints: TypeAlias = NDArray[np.int64]
@@ -32,7 +33,7 @@ _ROUNDING = 1e-6
 """Tolerance of times, so that the rounding of a multiple of the slice length does not add a slice."""
 
 
-@takes_old(looks="measurements")
+@compatible
 def fleet(
     game: Game | FleetGame,
     *,

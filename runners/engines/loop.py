@@ -19,18 +19,19 @@ import numpy as np
 
 from ...agents import Message, Move, Player, blueprints
 from ...agents.deferred_calls import DeferredCalls
-from ...agents.measures import view_player
 from ...agents.models.protocol import limited_threads
 from ...agents.placement import Placement
+from ...agents.views import view_player
 from ...games import Game
 from ...games.phases import present_game
 from ...topology import GraphSequence
 from ...topology.ignored import warn_unknown
-from ...topology.old_names import takes_old
+from ...topology.old_names import compatible
 from ..storage.checkpoints import CheckpointError
 from .averaging import Exchange, average_parameters, parameters_of
-from .network import MOVE, OBSERVE, Event, Network, World, edges_of
+from .network import Network, edges_of
 from .observation import Measurements, Observation, measured, require_whole
+from .world import MOVE, OBSERVE, Event, World
 
 
 class Simulation:
@@ -214,7 +215,7 @@ class Simulation:
         self._play(self._world.until(until, OBSERVE))
         self._world.time = until
 
-    @takes_old(looks="measurements")
+    @compatible
     def observe(
         self,
         began: float,
@@ -280,7 +281,7 @@ class Simulation:
             ) from error
 
 
-@takes_old(looks="measurements")
+@compatible
 def virtual(
     game: Game,
     *,
@@ -337,7 +338,7 @@ def virtual(
             on_observation(simulation)
 
 
-@takes_old(looks="measurements")
+@compatible
 def rounds(
     game: Game,
     *,

@@ -9,14 +9,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import Player, State, measures
-from ...agents.measures import PlayerView as PlayerView
-from ...agents.measures import RegretEstimate, Scores
+from ...agents.regret import RegretEstimate, estimate_regret
+from ...agents.scores import Scores, score
+from ...agents.views import PlayerView as PlayerView
 from ...games import Batch
 from ...games.space import is_text
-from ...topology.old_fields import old_field
+from ...topology.old_names import compatible
 
 
-@old_field("held_out", "figures", "runners.released.observed_figures")
+@compatible
 @dataclass(frozen=True, eq=False)
 class Observation:
     """All players at one moment.
@@ -271,10 +272,10 @@ def measured(
         fields["samples"] = {name: measures.measure(p, measurements.rows) for name, p in players.items()}
     if measurements.asks_regrets(first=first):
         steps = measurements.regret_steps
-        fields["regret_estimates"] = {name: measures.estimate_regret(p, steps) for name, p in players.items()}
+        fields["regret_estimates"] = {name: estimate_regret(p, steps) for name, p in players.items()}
     if measurements.test is not None:
         fields["scores"] = {
-            name: measures.score(p, rows, measurements.label)
+            name: score(p, rows, measurements.label)
             for name, p in players.items()
             if (rows := measurements.test_of(name)) is not None
         }

@@ -12,7 +12,7 @@ import numpy as np
 from ...agents.blueprint import model_of
 from ...agents.player import own_sources
 from ...games import FleetGame, Game, PlayerSpec, predict
-from ...games.fleet.game import FleetClosedForm
+from ...games.fleet.closed_form import FleetClosedForm
 from ...games.game import learned_weights
 from ...games.theory.equilibrium import ClosedForm, row_rms
 from ...games.theory.noise_bounds import regret_bound, variance_bound

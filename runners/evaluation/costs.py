@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from ...agents.measures import PlayerView
+from ...agents.views import PlayerView
 from ...games import FleetGame, Game, Prediction, predict
 from ...games.adversaries import ATTACKS, Attack, Flooder, Poisoner
 from ...games.theory.costs import honest_players, predict_poisoned, predict_privacy

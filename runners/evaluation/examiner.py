@@ -10,8 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents.guard import energy_test, features
-from ...agents.measures import RegretEstimate, Scores, bits_together
 from ...agents.models.text_judge import distinct_ngrams, self_similarity
+from ...agents.regret import RegretEstimate
+from ...agents.scores import Scores, bits_together
 from ...games import Batch, FleetGame, Game, GameError, Space
 from ...games.data.columns import Column
 from ...games.data.texts import decode_texts
@@ -20,8 +21,7 @@ from ...games.player_spec import class_histogram, class_shares_among, label_of
 from ...games.space import is_text
 from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ...topology import UnanchoredError
-from ...topology.old_fields import old_field
-from ...topology.old_names import old_member
+from ...topology.old_names import compatible
 from ..engines.observation import Observation
 from .class_presence import ClassPresence
 
@@ -49,8 +49,7 @@ class Variety:
     unknown: float | None = None
 
 
-@old_field("held_out", "figures", "runners.released.measured_figures")
-@old_field("surprises", "distance_to_expected", "runners.released.renamed_field")
+@compatible
 @dataclass(frozen=True, eq=False)
 class Measurement:
     """All players at one measurement, in the order of the graph; None where a figure does not apply.
@@ -79,7 +78,6 @@ class Measurement:
     scores: tuple[Scores | None, ...]
     distance_to_expected: tuple[float | None, ...] = ()
     varieties: tuple[Variety | None, ...] = ()
-    surprises = old_member("distance_to_expected")
 
     def figure(self, name: str) -> tuple[float | None, ...]:
         """One figure of all players, by its name in `agents.measures`."""
@@ -192,6 +190,7 @@ _MOST_COMPARED = 200
 """Players whose variety is compared with that of real rows."""
 
 
+@compatible
 @final
 @dataclass(frozen=True, eq=False)
 class Examiner:
@@ -305,8 +304,6 @@ class Examiner:
             return None
         features = references.view(batch)
         return None if features is None else references._presence.present(features)
-
-    look = old_member("examine")
 
     def examine(self, observed: Observation) -> Measurement:
         """The measurement of a close observation."""

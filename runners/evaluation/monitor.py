@@ -15,20 +15,20 @@ import numpy as np
 from numpy.typing import NDArray
 from safetensors.numpy import load, save
 
-from ...agents.measures import PlayerView
+from ...agents.views import PlayerView
 from ...games import FleetGame, Game, Prediction, predict
-from ...games.fleet.game import FleetClosedForm
+from ...games.fleet.closed_form import FleetClosedForm
 from ...games.fleet.prediction import FleetSchedule, predict_fleet
 from ...games.phases import Phases
 from ...games.theory.costs import honest_players
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ...games.theory.joint_tables import TableClosedForm, closed_form_or_none
 from ...games.theory.mixtures import expected_mixtures, total_variation
 from ...games.theory.prediction import Mode
 from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
 from ...games.theory.schedule import Schedule
-from ...games.theory.tables import TableClosedForm, closed_form_or_none
 from ...topology import GraphSequence
-from ...topology.old_names import old_member, takes_old
+from ...topology.old_names import compatible
 from ..engines.observation import LazySequence, Observation, PlayerArrays
 from .comparison import RunningMean, SenderScores, is_certain, measured_slope, score_senders
 from .examiner import Examiner, Measurement
@@ -259,7 +259,7 @@ _FLEET_FIGURES = 5_000_000
 """Records × players of a game of arrays of which the trace has figures of single players."""
 
 
-@takes_old(stages="phases")
+@compatible
 class Monitor:
     """Turns observations into records and keeps a bounded trace of them for the summary.
 
@@ -489,8 +489,6 @@ class Monitor:
             vector=vector,
             since=int(np.searchsorted(times, self._late_means.since)),
         )
-
-    looks = old_member("compared_measurements")
 
     def compared_measurements(self) -> tuple[Measurement, ...]:
         """The measurements, each compared with the class shares expected from the messages heard until then."""

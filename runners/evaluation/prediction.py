@@ -1,43 +1,31 @@
-"""Predictions before play: figures of a graph alone, and of an experiment as it will be played."""
+"""The prediction for a game on the engine that will play it."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import cache, partial
-from typing import Any, Literal
+from functools import partial
+from typing import Any
 
 import numpy as np
 
 from ...agents import Source, State
-from ...games import Batch, FleetGame, Game, PlayerSpec, Prediction, predict
-from ...games.fleet.game import FleetClosedForm
-from ...games.fleet.prediction import FleetSchedule, predict_fleet
-from ...games.game import unreached_players
+from ...games import Batch, FleetGame, Game, PlayerSpec, Prediction
+from ...games.fleet.prediction import FleetSchedule
 from ...games.phases import Phases
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ...games.theory.prediction import game_radius
 from ...games.theory.schedule import Schedule
-from ...games.theory.tables import closed_form_or_none
 from ...topology import (
     GraphSequence,
-    UnanchoredError,
-    effective_sources,
-    fates,
-    influence,
     require_name,
-    spectral_radius,
 )
+from ...topology.old_names import forward_moved_names
+from ..engines.durations import Duration
 from ..engines.fleet import fleet_schedule, prediction_schedule
 from ..engines.loop import rounds, virtual
-from ..engines.network import Duration, Link, Network, schedule_of
+from ..engines.network import Link, Network, schedule_of
 from .examiner import Examiner
 from .monitor import Monitor
 
-_MOST_SHOWN = 100
-"""Players up to whose number the influence matrix is given."""
-
 _RUNNERS = ("fleet", "ray", "rounds", "virtual")
-
-_BASIC = {"synchronous": "rounds", "poisson": "poisson"}
 
 _POISSON = Network(compute=Duration("exponential"))
 
@@ -202,124 +190,4 @@ class _Mute:
         """Nothing."""
 
 
-def describe(schedule: Schedule) -> str:
-    """A schedule in a few words."""
-    if not schedule.known:
-        return "a schedule without a formula"
-    words = ["rounds" if schedule.clock == "rounds" else "Poisson clocks"]
-    if schedule.delay:
-        words.append(f"delay {schedule.delay:.3g}")
-    if schedule.delivery < 1:
-        words.append(f"a listener is reached by {100 * schedule.delivery:.3g} % of publications")
-    if schedule.fresh:
-        words.append("a fresh batch for every listener")
-    return ", ".join(words)
-
-
-def graph_figures(
-    graph: Any,
-    game: Game | None = None,
-    *,
-    runner: str | None = None,
-    played: Schedule | None = None,
-    prediction: Prediction | None = None,
-    influenced: bool = True,
-) -> dict[str, Any]:
-    """What a graph decides; with a game also the floors, and with a schedule also what is predicted for that one.
-
-    Arguments:
-        graph: a graph with α.
-        game: the game on it, if there is one.
-        runner: the engine that the game would be played on.
-        played: the schedule that it would be played by.
-        prediction: for that schedule, where it is not that of a game from its start.
-        influenced: whether influence and effective sources are given, which take time in proportion to players × edges.
-
-    Returns:
-        Figures for JSON, None where one is not known. `predicted` has the keys `synchronous` and `poisson`, and
-        `as_played` where there is a schedule: its `rate` is that of a start in general position, as for the others,
-        `rate_from_start` that of the slowest mode that this start lifts above the noise.
-    """
-    rho = spectral_radius(graph) if game is None else game_radius(game)
-    predicted: dict[str, Any] = {
-        "synchronous": {"rate": float(np.log(rho)) if rho > 0 else None, "noise_floor_rms": None},
-        "poisson": {"rate": rho - 1.0, "noise_floor_rms": None},
-    }
-    closed_form = None if game is None else closed_form_or_none(game)
-    if game is not None and closed_form is not None:
-        basic = {key: predict(game, name, closed_form=closed_form) for key, name in _BASIC.items()}
-        predicted = {key: _basic(one) for key, one in basic.items()}
-        if isinstance(closed_form, ClosedForm):  # which knows weights by rows too
-            rho = basic["synchronous"].spectral_radius
-    if game is not None and played is not None:
-        prediction = None if closed_form is None else prediction or predict(game, played, closed_form=closed_form)
-        predicted["as_played"] = _as_played(runner, played, prediction)
-    return {
-        "players": len(graph),
-        "edges": sum(i != j for i, j in graph.edges),
-        "spectral_radius": rho,
-        "collapse": _collapse(graph, "rounds" if played is None else played.clock),
-        "unreached": [] if game is None else list(map(str, unreached_players(game))),
-        **(_influence(graph) if influenced else {}),
-        "predicted": predicted,
-    }
-
-
-def _collapse(graph: Any, clock: Literal["rounds", "poisson"]) -> dict[str, Any] | None:
-    """The players that collapse, by name, and what would save most, see `topology.fates`; None if none does."""
-    fate = fates(graph, clock)
-    if not fate.orphans:
-        return None
-    return {
-        "orphans": [list(map(str, players)) for players in fate.orphans],
-        "drifting": list(map(str, fate.drifting)),
-        "uniform": list(map(str, fate.uniform)),
-        "helper": str(fate.helper),
-        "edge": None if fate.edge is None else list(map(str, fate.edge)),
-        "saved": fate.saved,
-    }
-
-
-def _influence(graph: Any) -> dict[str, Any]:
-    """Effective sources and influence; None of both unless real data reaches all players."""
-    try:
-        sources = effective_sources(graph)
-    except UnanchoredError:
-        return {"effective_sources": None, "influence": None}
-    return {
-        "effective_sources": dict(zip(map(str, graph), map(float, sources), strict=True)),
-        "influence": influence(graph).tolist() if len(graph) <= _MOST_SHOWN else None,
-    }
-
-
-def array_figures(game: FleetGame, played: FleetSchedule) -> dict[str, Any]:
-    """`graph_figures` of a game of arrays: floors are estimates with a standard error; nothing of single players."""
-    closed_form = FleetClosedForm(game)
-
-    @cache  # of a million players each takes half a minute
-    def estimate(schedule: FleetSchedule) -> tuple[Prediction, float | None]:
-        prediction, floor = predict_fleet(game, schedule, closed_form=closed_form)
-        return prediction, None if floor is None else floor.standard_error
-
-    predicted: dict[str, Any] = {}
-    for name, schedule in zip(_BASIC, (FleetSchedule(), FleetSchedule("poisson")), strict=True):
-        prediction, error = estimate(schedule)
-        predicted[name] = {**_basic(prediction), "standard_error": error}
-    prediction, error = estimate(played)
-    predicted["as_played"] = {**_as_played("fleet", prediction.schedule, prediction), "standard_error": error}
-    radius = prediction.spectral_radius
-    return {"players": game.size, "edges": game.edges, "spectral_radius": radius, "predicted": predicted}
-
-
-def _basic(prediction: Prediction) -> dict[str, Any]:
-    return {"rate": prediction.asymptotic_rate, "noise_floor_rms": prediction.noise_floor_rms}
-
-
-def _as_played(runner: str | None, schedule: Schedule, prediction: Prediction | None) -> dict[str, Any]:
-    return {
-        "runner": runner,
-        "schedule": describe(schedule),
-        "rate": None if prediction is None else prediction.asymptotic_rate,
-        "rate_from_start": None if prediction is None else prediction.rate,
-        "noise_floor_rms": None if prediction is None else prediction.noise_floor_rms,
-    }
+forward_moved_names(__name__)

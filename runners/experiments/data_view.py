@@ -10,11 +10,12 @@ from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.images import media_type
 from ...games.data.splits import owner_notes
 from ...games.data.table import TABLE_SUFFIXES
-from ...games.fleet.game import ARRAY_GRAPHS
+from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
 from .data import LOADERS, Part, groups_of, load_data, load_groups, parts_of
-from .experiment import Experiment, ExperimentError, experiment_of
+from .experiment import Experiment, ExperimentError
 from .graph import bare_graph
+from .loading import experiment_of
 from .needs import require_game
 from .private_rows import synthetic_shards
 

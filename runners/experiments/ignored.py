@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 from ...games import FleetGame, Game, Gossip
-from ...games.fleet.game import ARRAY_GRAPHS
+from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology.generators import is_deterministic
+from ..engines.durations import Duration
 from ..engines.fleet import MOST_MEASURED
-from ..engines.network import Duration
 from .experiment import (
     USED_BY,
     ChangesSection,

@@ -19,7 +19,7 @@ from ...agents import (
 )
 from ...agents.models.text_judge import TextJudge
 from ...games import Dataset, Space, StepSize
-from ...games.player_spec import ModelFactory, ModelTraits
+from ...games.model_traits import ModelFactory, ModelTraits
 from ...games.privacy import PrivacyError
 from ...games.space import is_text
 from ...topology import named, require_name

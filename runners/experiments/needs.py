@@ -9,7 +9,7 @@ from dataclasses import dataclass, is_dataclass
 from typing import Any
 
 from ...games.data.registry import DATA_SETS
-from ...games.fleet.game import ARRAY_GRAPHS
+from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import require_name
 from ...topology.ignored import warn_ignored
 from ..engines.published import PUBLISHING_ENGINES

@@ -18,17 +18,18 @@ from ..engines.cluster.session import call_where_players_live, ray_session
 from ..engines.fleet import require_listeners
 from ..engines.network import Link, Network, Partition, edges_of
 from ..engines.observation import Measurements, require_whole
+from ..engines.timetables import read_times
 from ..evaluation.examiner import Examiner, References
 from ..playing import ENGINES, Playthrough
-from ..storage.paths import read_times
+from .building import build_game
 from .data import Purpose, lexicon_of, load_data, load_tests, spawned_rng, unbounded
 from .experiment import Experiment, ExperimentError, given
-from .game import SpecReader, build_game, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .graph import bare_graph, by_player, players_named
 from .ignored import review_for_game, review_settings, warnings_of
 from .models import judge_of
 from .needs import require_fleet, require_game, require_play
 from .private_rows import by_variables
+from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 
 _MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
 

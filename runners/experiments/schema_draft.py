@@ -11,7 +11,7 @@ from ...games import Dataset
 from ...games.data.columns import EPOCH, Column
 from .data_view import DataView
 from .experiment import ExperimentError
-from .files import dump_yaml
+from .plain_yaml import dump_yaml
 
 _RARE = 5
 """Rows below which a category is pointed out to the reviewer."""

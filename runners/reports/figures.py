@@ -15,19 +15,21 @@ from PIL import Image, ImageDraw, ImageFont
 from scipy.linalg import eigh
 from scipy.sparse import csgraph, csr_array, load_npz
 
-from ...agents.measures import MEASURES, RegretEstimate
+from ...agents.measures import MEASURES
+from ...agents.regret import RegretEstimate
 from ...games import Game
-from ...games.fleet.game import ARRAY_GRAPHS, array_graph
+from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import title_of, titles_of
 from ...topology import UnanchoredError, influence, require_name, solve_listening
-from ...topology.old_names import takes_old
+from ...topology.old_names import compatible
 from ..evaluation.examiner import Measurement
 from ..evaluation.outcome import Outcome
 from ..evaluation.pictures import COLOURS, Curves, Picture, draw_curves, new_picture, plain_texts, show_image
 from ..runs.records import evenly_spaced
 from ..runs.run import Run
 from ..runs.samples import plan_sheet, read_sheets, read_story
-from ..storage.paths import RunPath, run_path, write_whole
+from ..storage.atomic import write_whole
+from ..storage.paths import RunPath, run_path
 
 _FEWEST_MEASUREMENTS = 2
 """Measurements up to which there is nothing to draw over time: the first and the last."""
@@ -265,7 +267,7 @@ def draw_mixtures(run: Run | Outcome) -> Picture | None:
     return figure
 
 
-@takes_old(view="run")
+@compatible
 @plain_texts
 def draw_influence(run: Game | Outcome | Run) -> Picture | None:
     """The influence matrix B as a heat map; None without a graph, or where real data does not reach everyone.
@@ -322,7 +324,7 @@ _MOST_BY_PATHS = 60
 """Players that are placed by path lengths."""
 
 
-@takes_old(view="run")
+@compatible
 @plain_texts
 def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | None:
     """Draws the graph, with lines as wide as α and players coloured by a figure.

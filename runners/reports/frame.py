@@ -18,7 +18,9 @@ from matplotlib import rc_context
 from ...topology.characters import NOT_PRINTED, escaped
 from ..evaluation.pictures import Picture
 from ..runs.run import RunDirectoryError
-from ..storage.paths import RunPath, run_path, without_credentials, write_whole
+from ..storage.atomic import write_whole
+from ..storage.credentials import without_credentials
+from ..storage.paths import RunPath, run_path
 
 MOST_ROWS, MOST_FAILURES = 1_000, 50
 """Rows of a table on a page, and of a table of failures."""

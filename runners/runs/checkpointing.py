@@ -17,10 +17,13 @@ from numpy.typing import NDArray
 
 from ..engines.cluster.deployment import Deployment, Persistence
 from ..engines.loop import Simulation
-from ..experiments.experiment import Experiment, dump_experiment, load_experiment
+from ..experiments.experiment import Experiment
+from ..experiments.loading import dump_experiment, load_experiment
+from ..storage.atomic import whole_file, write_whole
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
+from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, format_of, write_format
-from ..storage.paths import remove_folder, whole_file, without_credentials, write_whole
+from ..storage.paths import remove_folder
 from .records import read_trace, unrecorded_moves
 from .run import Run
 

@@ -16,12 +16,14 @@ from ...topology import require_name
 from ..engines.observation import Observation
 from ..evaluation.examiner import table_columns
 from ..evaluation.outcome import Outcome
+from ..experiments.building import build_game
 from ..experiments.data import lexicon_of
 from ..experiments.experiment import Experiment
-from ..experiments.game import build_game, model_factories
 from ..experiments.graph import by_player
+from ..experiments.players import model_factories
+from ..storage.atomic import write_whole
 from ..storage.checkpoints import CheckpointStore, stores_in
-from ..storage.paths import RunPath, write_whole
+from ..storage.paths import RunPath
 from .checkpointing import upgraded_checkpoint
 from .records import MOST_PLAYERS, evenly_spaced
 from .run import Run

@@ -119,7 +119,7 @@ class _Watch:
 
 def _waiting_for() -> str:
     from ...agents.models.protocol import busy_players  # every command imports this file, and help comes at once
-    from ..engines.cluster.deployment import named
+    from ..engines.cluster.errors import named
 
     if busy := busy_players():
         return f"{named(busy)} still learn{'s' * (len(busy) == 1)}"

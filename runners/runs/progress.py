@@ -13,7 +13,7 @@ from rich import progress
 from rich.console import Console
 from rich.text import Text
 
-from ..storage.paths import without_credentials
+from ..storage.credentials import without_credentials
 
 if TYPE_CHECKING:  # every command imports this file, also those that need no models
     from ...agents.models.protocol import LearningProgress

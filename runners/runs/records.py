@@ -9,16 +9,19 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from ...agents.measures import MEASURES, PlayerView, RegretEstimate, Scores
+from ...agents.measures import MEASURES
+from ...agents.regret import RegretEstimate
+from ...agents.scores import Scores
+from ...agents.views import PlayerView
 from ...games.theory.replay import Replay
-from ...topology.old_names import old_member, warn_old
+from ...topology.old_names import compatible, warn_old
 from ..engines.observation import PlayerArrays
 from ..evaluation.examiner import Measurement, Variety
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..storage.directory import format_of, require_readable
+from ..storage.growing_table import GrowingTable, RecordsError, read_table, table_parts
 from ..storage.paths import RunPath, listing, run_path
-from ..storage.tables import GrowingTable, RecordsError, read_table, table_parts
 
 _BAND = ("rms", "low", "high")
 
@@ -78,7 +81,7 @@ MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))
 """Of `moves`: a row a record, with what the moves since the last one learned from.
 
 `heard` holds for each player in turn the number of its moves, the length of a row, and so many rows as
-`agents.measures.take_moves` makes them. It is null where the engine does not tell.
+`agents.views.take_moves` makes them. It is null where the engine does not tell.
 """
 
 EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(_BAND, pa.float64())})
@@ -106,6 +109,7 @@ _SCHEMAS = {
 # --- writing ---------------------------------------------------------------------------------------------------------
 
 
+@compatible
 class RecordWriter:
     """Writes the records of a run as tables, see `GrowingTable`; used with `with`.
 
@@ -191,8 +195,6 @@ class RecordWriter:
                 "honest_error_rms": [_nan_to_none(record.honest_error_rms)],  # written only if the schema has it
             }
         )
-
-    write_look = old_member("write_measurement")
 
     def write_measurement(self, measurement: Measurement) -> None:
         """Adds what a measurement showed."""

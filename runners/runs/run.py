@@ -23,29 +23,20 @@ from numpy.typing import NDArray
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
-from ...topology.old_fields import old_dataclass
-from ...topology.old_names import old_member
+from ...topology.old_names import compatible
+from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, outcome_rows
 from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblance_of
-from ..evaluation.outcome import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, Outcome, outcome_rows, short_html
-from ..experiments.experiment import Experiment, load_experiment
+from ..evaluation.outcome import Outcome, short_html
+from ..experiments.experiment import Experiment
+from ..experiments.loading import load_experiment
+from ..plain_values import finite, flat
+from ..storage.atomic import write_whole
+from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, Mirror, format_of, is_vacant, only_writer, require_readable, write_consent
+from ..storage.file_names import readable
+from ..storage.growing_table import read_table
 from ..storage.journal import append_line, read_journal
-from ..storage.paths import (
-    RunPath,
-    StorageError,
-    finite,
-    flat,
-    listing,
-    new_folder,
-    reaching,
-    readable,
-    remove_folder,
-    run_path,
-    set_aside,
-    without_credentials,
-    write_whole,
-)
-from ..storage.tables import read_table
+from ..storage.paths import RunPath, StorageError, listing, new_folder, reaching, remove_folder, run_path, set_aside
 from .private_copy import PrivateCopy
 from .records import (
     DISTANCE_SCHEMA,
@@ -82,11 +73,7 @@ class RunDirectoryError(ValueError):
     """
 
 
-@old_dataclass(
-    "runners.released.copy_of_run",
-    *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),
-    *("prediction", "players", "summary", "expected", "diagnosis", "events", "notes"),
-)
+@compatible
 class Run:
     """A run in its directory: new, in progress, killed or ended.
 
@@ -110,9 +97,6 @@ class Run:
     _ended_when_loaded: bool | None = None  # None unless `_load` has filled the cache
     _records_copy: PrivateCopy | None = None  # of records that `_load` found too large for memory
     _mirror: Mirror | None = None  # of a run at a URL, made when its files are first needed
-
-    foretell = old_member("write_expected_errors")
-    looks = old_member("measurements")
 
     def __init__(self, path: RunPath | str) -> None:
         self.path = run_path(path)

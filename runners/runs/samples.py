@@ -23,7 +23,8 @@ from ...games.space import is_text
 from ..engines.observation import Observation
 from ..evaluation.examiner import Examiner
 from ..evaluation.outcome import CAN_GENERATE, Outcome
-from ..storage.paths import RunPath, listing, run_path, write_whole
+from ..storage.atomic import write_whole
+from ..storage.paths import RunPath, listing, run_path
 from .records import evenly_spaced
 
 _SHEETS, _STORY = "sheets", "story"

@@ -17,13 +17,15 @@ from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..evaluation.prediction import simulate_run
 from ..experiments.data_view import data_lines, data_notes
-from ..experiments.experiment import Experiment, dump_experiment, load_experiment, parse_experiment
+from ..experiments.experiment import Experiment
 from ..experiments.graph import bare_graph, graph_notes
+from ..experiments.loading import dump_experiment, load_experiment, parse_experiment
 from ..experiments.prepare import Prepared, prepare, reading
 from ..playing import Playthrough
+from ..storage.atomic import write_whole
+from ..storage.credentials import without_credentials
 from ..storage.directory import write_consent
-from ..storage.paths import without_credentials, write_whole
-from ..storage.tables import RecordsError
+from ..storage.growing_table import RecordsError
 from .checkpointing import checkpointing_of, upgrade_run
 from .generate import keep_columns, keep_models
 from .interruption import interruptible

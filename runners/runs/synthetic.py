@@ -14,8 +14,9 @@ from ...games.data.columns import Column, table_of
 from ...games.data.texts import decode_texts
 from ...games.data.words import Alphabet
 from ...games.space import is_text
+from ..storage.atomic import whole_folder
 from ..storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table
-from ..storage.paths import readable, whole_folder
+from ..storage.file_names import readable
 from .samples import image_variable
 
 IN_MEMORY = 1_000_000

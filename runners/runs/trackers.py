@@ -18,13 +18,15 @@ from numpy.typing import NDArray
 
 from ...agents.measures import MEASURES, Measure
 from ...games.theory.equilibrium import ClosedForm
-from ...topology.old_names import old_member, released, warn_old
+from ...topology.old_names import compatible, released, warn_old
 from ..engines.observation import total_moves, total_rejected
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import Experiment, ExperimentError, ObserveSection
+from ..plain_values import flat
 from ..playing import Step
-from ..storage.paths import RunPath, flat, is_local, without_credentials
+from ..storage.credentials import without_credentials
+from ..storage.paths import RunPath, is_local
 
 
 class MissingExtraError(ValueError):
@@ -44,6 +46,7 @@ class Observer(Protocol):
         """Called once, with the outcome; None if the run failed or was interrupted."""
 
 
+@compatible
 @final
 class Observers:
     """Several observers of one run. When the block ends before `close` was called, they are closed without an outcome.
@@ -61,9 +64,6 @@ class Observers:
 
     def __exit__(self, *_: object) -> None:
         self.close(None)
-
-    on_look = old_member("runners.released.on_look")
-    on_record = old_member("runners.released.on_record")
 
     def on_step(self, step: Step) -> None:
         """Tells each observer of a step."""
@@ -227,6 +227,7 @@ def _safe_names(names: Iterable[str]) -> list[str]:
 # --- TensorBoard, MLflow, and Weights & Biases -----------------------------------------------------------------------
 
 
+@compatible
 @final
 class TensorBoardObserver:
     """Writes event files to `DIR/tensorboard`; `tensorboard --logdir DIR` shows them.
@@ -238,9 +239,6 @@ class TensorBoardObserver:
         directory: of the run.
         players: their names, in the order of the records.
     """
-
-    on_look = old_member("runners.released.on_look")
-    on_record = old_member("runners.released.on_record")
 
     def __init__(self, plan: Experiment, directory: Path, players: Sequence[Hashable]) -> None:
         from tensorboardX import SummaryWriter
@@ -278,6 +276,7 @@ _LONGEST, _MOST = 6000, 100
 _TAG = "nashgossip.directory"
 
 
+@compatible
 @final
 class MlflowObserver:
     """One MLflow run for each run directory; a run that is resumed goes on in it. Steps are moves per player, rounded.
@@ -291,10 +290,6 @@ class MlflowObserver:
         directory: of the run; its name becomes that of the MLflow run.
         players: their names, in the order of the records.
     """
-
-    run_id = old_member("_run")
-    on_look = old_member("runners.released.on_look")
-    on_record = old_member("runners.released.on_record")
 
     def __init__(self, plan: Experiment, directory: Path, players: Sequence[Hashable]) -> None:
         os.environ.setdefault("MLFLOW_DISABLE_TELEMETRY", "true")
@@ -340,6 +335,7 @@ class MlflowObserver:
             self._client.log_batch(self._run, **{kind: entries[start : start + _MOST]})
 
 
+@compatible
 @final
 class WandbObserver:
     """One run of Weights & Biases for each run directory, over moves per player; a run that is resumed goes on in it.
@@ -353,10 +349,6 @@ class WandbObserver:
         directory: of the run; its name becomes that of the run.
         players: their names, in the order of the records.
     """
-
-    directory = old_member("runners.released.directory_of", called=True)
-    on_look = old_member("runners.released.on_look")
-    on_record = old_member("runners.released.on_record")
 
     def __init__(self, plan: Experiment, directory: Path, players: Sequence[Hashable]) -> None:
         os.environ.setdefault("WANDB_ERROR_REPORTING", "false")

@@ -12,8 +12,10 @@ import numpy as np
 from numpy.typing import NDArray
 from safetensors.numpy import load, save
 
+from .atomic import DRAFT, write_whole
 from .directory import FORMAT, NewerVersionError, require_readable
-from .paths import DRAFT, RunPath, listing, require_file_name, run_path, write_whole
+from .file_names import require_file_name
+from .paths import RunPath, listing, run_path
 
 _TREE, _SUM, _FORMAT = "tree", "checksum", "format"
 """Tensors of a file besides those of numbers."""

@@ -16,7 +16,8 @@ from typing import Any, final
 from filelock import FileLock, Timeout
 from upath import UPath
 
-from .paths import DRAFT, RunPath, StorageError, listing, reaching, write_whole
+from .atomic import DRAFT, write_whole
+from .paths import RunPath, StorageError, listing, reaching
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 

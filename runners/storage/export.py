@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import IO, Any, final
 
 from ...topology.characters import NOT_IN_XML, NOT_PRINTED, escaped
-from .paths import RunPath, whole_file, write_whole
+from .atomic import whole_file, write_whole
+from .paths import RunPath
 
 _EXCEL_ROWS, _EXCEL_COLUMNS, _EXCEL_CELL = 1_048_576, 16_384, 32_767
 """Size of a worksheet, including the header row, and UTF-16 code units of a cell."""

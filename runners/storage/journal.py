@@ -10,7 +10,10 @@ from typing import Any, final
 
 import numpy as np
 
-from .paths import RunPath, finite, listing, run_path, without_credentials, write_whole
+from ..plain_values import finite
+from .atomic import write_whole
+from .credentials import without_credentials
+from .paths import RunPath, listing, run_path
 
 _LEVELS = ("debug", "info", "warning", "error")
 

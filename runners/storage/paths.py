@@ -1,24 +1,22 @@
-"""Local folders and fsspec URLs behind one path; files written whole; safe names; texts without passwords."""
+"""One path type for local folders and fsspec URLs."""
 
-import csv
 import itertools
-import math
 import os
 import re
-import secrets
 import shutil
-import unicodedata
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO, Any, TypeAlias
+from typing import TypeAlias
 from urllib.parse import unquote, urlsplit
 
 from fsspec import get_filesystem_class
 from upath import UPath
 
-# --- paths -----------------------------------------------------------------------------------------------------------
+from ...topology.old_names import forward_moved_names
+from .credentials import LOGIN, without_credentials
+from .file_names import LONGEST_NAME, LONGEST_PATH
 
 RunPath: TypeAlias = Path | UPath
 """A plain local path, or a path on another storage: both join by `/`, and read and write alike."""
@@ -100,16 +98,13 @@ def _remote(text: str, protocol: str) -> UPath:
         warnings.simplefilter("ignore", UserWarning)  # that upath knows nothing special of a protocol
         try:
             path = UPath(text)
-            if protocol in _WEB or "::" in text or not _LOGIN.search(str(path)):
+            if protocol in _WEB or "::" in text or not LOGIN.search(str(path)):
                 return path
             url = urlsplit(text)
             login = {"username": unquote(url.username or ""), "password": unquote(url.password or "")}
-            return UPath(_LOGIN.sub("://", text), **login)
+            return UPath(LOGIN.sub("://", text), **login)
         except (ValueError, TypeError) as error:
             raise StorageError(f"{shown} is no URL of a storage {protocol!r}: {error}; mend it") from None
-
-
-# --- folders ---------------------------------------------------------------------------------------------------------
 
 
 def listing(folder: RunPath) -> list[RunPath]:
@@ -163,226 +158,17 @@ def set_aside(source: Path, target: Path) -> None:
         source.unlink()
 
 
-# --- files that are written whole ------------------------------------------------------------------------------------
-
-DRAFT = ".draft"
-"""Suffix of a file while it is written."""
-
-
-def write_whole(path: RunPath, data: bytes) -> None:
-    """Writes a file whole or not at all; its folder must exist.
-
-    Object stores (S3, GCS, Azure) make an object at once. On SFTP, SMB and the like a process that is killed can leave
-    the beginning of a file.
-    """
-    if not isinstance(path, Path):
-        path.write_bytes(data)
-        return
-    with whole_file(path) as file:
-        file.write(data)
-
-
-@contextmanager
-def whole_file(path: Path) -> Iterator[IO[bytes]]:
-    """Opens a file for writing that replaces `path` when the block ends without an error; its folder must exist.
-
-    The data goes to a file of another name, which is synchronised to disk with its folder and then renamed.
-    """
-    draft = path.with_name(_draft_name(path))
-    try:
-        with draft.open("xb") as file:
-            yield file
-            file.flush()
-            os.fsync(file.fileno())
-        os.replace(draft, path)
-    except BaseException:
-        draft.unlink(missing_ok=True)
-        raise
-    synchronise(path.parent)
-
-
-@contextmanager
-def whole_folder(path: Path) -> Iterator[Path]:
-    """Yields a hidden folder that becomes `path` when the block ends without an error, and is removed otherwise.
-
-    If `path` is an empty folder already, it stays (it may be a mount point or a working directory), and the finished
-    entries are moved into it one by one.
-    """
-    exists = path.is_dir()
-    draft = (path if exists else path.parent) / _draft_name(path)
-    draft.mkdir()
-    try:
-        yield draft
-        if exists:
-            with os.scandir(draft) as entries:
-                for entry in entries:
-                    os.rename(entry, path / entry.name)
-            set_aside(draft, path)  # a listing may skip entries while its folder changes
-        else:
-            draft.rename(path)
-    except BaseException:
-        remove_folder(draft)
-        raise
-
-
-def _draft_name(path: Path) -> str:
-    """A hidden, unique name that stays within the length that file systems allow."""
-    return f".{path.name[:56]}.{secrets.token_hex(4)}{DRAFT}"
-
-
-def synchronise(folder: Path) -> None:
-    """Writes a folder to disk: from then on a loss of power takes none of its files, and undoes no renaming."""
-    handle = os.open(folder, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
-
-
-# --- names of files --------------------------------------------------------------------------------------------------
-
-_ALLOWED, _BYTES = "-_.", 80
-"""Signs that names of files may hold, and their length."""
-
-_LONGEST, _LONGEST_PATH = 255, 4000
-"""Bytes of a name, and of a path, that file systems take."""
-
-
-def readable(name: str) -> str:
-    """A text reduced to what is safe in a file name: letters, digits, `-`, `_`, and dots inside.
-
-    At most 80 bytes of UTF-8, and maybe nothing.
-
-    >>> readable("a b/c"), readable("..")
-    ('a_b_c', '')
-    """
-    plain = unicodedata.normalize("NFC", name)
-    kept = "".join(c if c.isalnum() or c in _ALLOWED else "_" for c in plain).strip(_ALLOWED)
-    return kept.encode()[:_BYTES].decode(errors="ignore").rstrip(_ALLOWED)
-
-
-def require_file_name(name: str) -> str:
-    """The name again, if it names an entry of a folder and nothing else.
-
-    Raises:
-        ValueError: it is empty, hidden, too long, or leads elsewhere.
-    """
-    try:
-        long = len(name.encode()) > _LONGEST
-    except UnicodeEncodeError:
-        long = True
-    if not name or long or name.startswith(".") or any(c in "/\\" or not c.isprintable() for c in name):
-        raise ValueError(
-            f"{name!r:.80} is no file name, expected 1 to {_LONGEST} bytes without separators, control characters or a "
-            "dot at the front; choose another name"
-        )
-    return name
-
-
 def _require_valid(text: str) -> str:
     """Refuses a local path that no file system accepts."""
     try:
         name = os.fsencode(text)
     except UnicodeEncodeError:
         name = b"\0"
-    if b"\0" in name or len(name) > _LONGEST_PATH or any(len(part) > _LONGEST for part in name.split(b"/")):
+    if b"\0" in name or len(name) > LONGEST_PATH or any(len(part) > LONGEST_NAME for part in name.split(b"/")):
         raise StorageError(
-            f"{text!r:.80} can name no file, expected names of at most {_LONGEST} bytes without NUL; mend the path"
+            f"{text!r:.80} can name no file, expected names of at most {LONGEST_NAME} bytes without NUL; mend the path"
         )
     return text
 
 
-# --- texts without credentials ---------------------------------------------------------------------------------------
-
-_LOGIN = re.compile(
-    r"""://(?:[^\s/@:"'<>]{0,200}:(?!\d{1,5}[/?#])(?:[^\s/"'<>]{0,1000}|[^\s@"'<>]{0,1000})@"""
-    r"""|(?:(?<=http://)|(?<=https://))[^\s/@"'<>]{1,1000}@)""",
-    re.IGNORECASE,
-)
-"""User and password in a URL. A password may hold `/`, as in the URL of a database; a port is none.
-
-A user alone stays, since it can name a container (`abfs://container@account`); before a web server it can be a token.
-"""
-
-_KEY = re.compile(
-    r"""((?:[?&]|&amp;|\\u0026)(?:[\w.-]*(?:token|secret|password|passwd|pwd|signature|credential)|"""
-    r"""(?:[\w.-]*[_-])?(?:api)?(?:sig|key|auth))=)[^&#\s"'<>\\]+""",
-    re.IGNORECASE,
-)
-"""What signs a URL, such as `?token=…` or `&sig=…`."""
-
-
-def without_credentials(value: Any) -> Any:
-    """The same text, or tree of dictionaries, lists and tuples, without the passwords and tokens of its URLs.
-
-    Whatever is written or shown goes through here; what is opened does not.
-
-    >>> without_credentials(["s3://me:secret@bucket/run", "https://host/data.npz?v=2&sig=abc"])
-    ['s3://bucket/run', 'https://host/data.npz?v=2&sig=***']
-    """
-    if isinstance(value, str):
-        return _KEY.sub(r"\1***", _LOGIN.sub("://", value)) if "://" in value else value
-    if isinstance(value, dict):
-        return {key: without_credentials(inner) for key, inner in value.items()}
-    if isinstance(value, list | tuple):
-        return type(value)(map(without_credentials, value))
-    return value
-
-
-# --- trees of plain values -------------------------------------------------------------------------------------------
-
-
-def flat(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """A tree of dictionaries as one, by dotted names.
-
-    >>> flat({"play": {"moves": 10}, "seed": 1})
-    {'play.moves': 10, 'seed': 1}
-    """
-    leaves: dict[str, Any] = {}
-    for name, value in tree.items():
-        leaves |= flat(value, f"{prefix}{name}.") if isinstance(value, Mapping) else {f"{prefix}{name}": value}
-    return leaves
-
-
-def finite(value: Any) -> Any:
-    """The same tree of dictionaries and lists, with None for numbers that are not finite.
-
-    >>> finite({"a": [1.5, float("inf")]})
-    {'a': [1.5, None]}
-    """
-    if isinstance(value, dict):
-        return {key: finite(inner) for key, inner in value.items()}
-    if isinstance(value, list):
-        return [finite(inner) for inner in value]
-    return None if isinstance(value, float) and not math.isfinite(value) else value
-
-
-# --- a user's file of times ------------------------------------------------------------------------------------------
-
-_LARGEST_TEXT = 1 << 26
-
-
-def read_times(file: Path, *columns: str) -> list[tuple[Any, ...]]:
-    """Reads a user's text file: on each line a time, and after commas the texts of the named columns.
-
-    Raises:
-        ValueError: it cannot be read, or holds something else.
-    """
-    try:
-        with file.open("rb") as opened:
-            data = opened.read(_LARGEST_TEXT + 1)
-        if len(data) > _LARGEST_TEXT:
-            raise ValueError(f"it holds more than {_LARGEST_TEXT >> 20} MiB")
-        rows = [row for row in csv.reader(data.decode("utf-8").splitlines()) if any(map(str.strip, row))]
-    except (OSError, ValueError, csv.Error) as error:
-        raise ValueError(f"{file} cannot be read as text: {error}") from None
-    entries = list[tuple[Any, ...]]()
-    for time, *rest in rows:
-        if len(rest) != len(columns):
-            expected = ",".join(("time", *columns))
-            raise ValueError(f"{file} has the line {','.join((time, *rest))!r}, expected {expected}")
-        try:
-            entries.append((float(time), *map(str.strip, rest)))
-        except ValueError:
-            raise ValueError(f"{file} has {time.strip()!r} where a time is expected") from None
-    return entries
+forward_moved_names(__name__)

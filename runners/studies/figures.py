@@ -14,9 +14,11 @@ from scipy.special import stdtrit
 from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts, round_ticks
 from ..reports.figures import save_figure
 from ..storage.paths import RunPath
-from .measures import axis_title, column_title, mean_or_none, require_columns, selecting_columns
+from .curves import mean_or_none
+from .measures import require_columns, selecting_columns
 from .results import Rows, Study, rows_by, successful_trials
 from .study import FigureSection, StudyError
+from .titles import axis_title, column_title
 
 _LINES: Sequence[Any] = ("-", "--", ":", "-.")
 

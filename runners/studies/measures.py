@@ -6,7 +6,7 @@ in the `@_measure(...)` above the function that computes it, at the end of this 
 
 import difflib
 import inspect
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeAlias
 
@@ -14,26 +14,27 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy.spatial.distance import pdist
 
-from ...agents.measures import MEASURES
 from ...games import ExponentialFamily, FleetGame, Game
 from ...games.theory.collapse import location_statistics, predict_collapse
 from ...games.theory.costs import equilibrium_with, predict_privacy, wanted_distances
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ...games.theory.tables import closed_form_of
+from ...games.theory.joint_tables import closed_form_of
 from ...topology import UnanchoredError, fates, homogenisation, influence, require_name, self_weights
-from ..evaluation.examiner import Measurement
-from ..evaluation.outcome import PLAYER_COLUMNS, RUN_COLUMNS, Number, Outcome, PlayerOutcome
+from ...topology.old_names import forward_moved_names
+from ..evaluation.columns import PLAYER_COLUMNS, RUN_COLUMNS, Number
+from ..evaluation.outcome import Outcome, PlayerOutcome
 from ..experiments.experiment import Experiment
-from ..storage.paths import flat
+from ..plain_values import flat
+from .curves import CURVE_COLUMNS, mean_or_none
 from .study import FigureSection, StudyError, StudyFile
 
 Figures: TypeAlias = dict[str, Any]
 """Column → value; None where it is not known."""
 
-_SUMMARY = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name != "seconds"}
+SUMMARY_COLUMNS = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name != "seconds"}
 """Figure of a run → its column. Seconds are those of the whole trial."""
 
-_PLAYER_NUMBERS: dict[str, Callable[[PlayerOutcome], float | None]] = {
+PLAYER_NUMBERS: dict[str, Callable[[PlayerOutcome], float | None]] = {
     **{column.name: column.read for column in PLAYER_COLUMNS if column.kind == Number},
     "regret_estimate": lambda player: None if player.regret_estimate is None else player.regret_estimate.gain,
 }
@@ -112,104 +113,14 @@ def measured(played: Played, measures: Mapping[str, Mapping[str, Any]]) -> Figur
 
 def summary_columns(summary: Mapping[str, Any]) -> Figures:
     """The single figures of a `summary.json`, by the columns that they have in studies."""
-    return _run_columns(dict.fromkeys(_SUMMARY) | flat(summary))
+    return _run_columns(dict.fromkeys(SUMMARY_COLUMNS) | flat(summary))
 
 
 def _run_columns(figures: Mapping[str, Any]) -> Figures:
     """Figures of `RUN_COLUMNS` under their names in studies, and `rate_ratio`: measured ÷ predicted slope."""
-    row = {column: figures[name] for name, column in _SUMMARY.items() if name in figures}
+    row = {column: figures[name] for name, column in SUMMARY_COLUMNS.items() if name in figures}
     rate, predicted = row["measured_rate"], row["predicted_rate"]
     return row | {"rate_ratio": rate / predicted if rate is not None and predicted else None}
-
-
-def mean_or_none(values: Iterable[float | None]) -> float | None:
-    """The mean of the values that are not None; None if there are none."""
-    numbers = [value for value in values if value is not None]
-    return float(np.mean(numbers)) if numbers else None
-
-
-# --- the curve of a trial ---------------------------------------------------------------------------------------------
-
-CURVE_POINTS = 100
-"""Records in the curve of a trial, at most."""
-
-RECORDED_CURVES = ("time", "messages", "bytes", "nash_gap", "error_rms", "amplitude")
-"""Columns of a curve that records fill."""
-
-_MEASURED_CURVES: dict[str, Callable[[Measurement], float | None]] = {
-    "bits_per_byte": lambda measurement: measurement.bits_per_byte,
-    "bits_together": lambda measurement: measurement.bits_together,
-    "total_variation": lambda measurement: mean_or_none(measurement.total_variations),
-    "accuracy": lambda measurement: mean_or_none(measurement.accuracies),
-}
-"""Columns of a curve that measurements fill, besides the mean of each of `agents.measures`."""
-
-CURVE_COLUMNS = ("trial", *RECORDED_CURVES, *_MEASURED_CURVES, *(measure.name for measure in MEASURES))
-"""Of `curves.parquet`."""
-
-
-def curve_of(records: Iterable[Mapping[str, Any]], measurements: Iterable[Measurement]) -> dict[str, list[Any]]:
-    """The curve of a trial: column → its value at each time of a record or a measurement, None where it has none."""
-    rows = {record["time"]: dict(record) for record in records}
-    for measurement in measurements:
-        row = rows.setdefault(measurement.time, {"time": measurement.time})
-        row |= {name: read(measurement) for name, read in _MEASURED_CURVES.items()}
-        row |= {measure.name: mean_or_none(measurement.figure(measure.name)) for measure in MEASURES}
-    return {name: [rows[time].get(name) for time in sorted(rows)] for name in CURVE_COLUMNS[1:]}
-
-
-# --- titles of columns ------------------------------------------------------------------------------------------------
-
-_TITLES = {_SUMMARY[c.name]: c.meaning for c in RUN_COLUMNS if c.name in _SUMMARY} | {
-    "rate_ratio": "measured ÷ predicted slope",
-    "mean_frechet_own": "Fréchet distance to own classes",
-    "mean_frechet_other": "Fréchet distance to other classes",
-    "mean_frechet_all": "Fréchet distance to all classes",
-    "bits_per_byte": "bits per byte",
-    "bits_together": "bits per byte together",
-    "time": "moves per player",
-}
-
-_SLOPE = "slope of the log-distance (a move)"
-
-_AXES = {
-    "measured_rate": _SLOPE,
-    "predicted_rate": _SLOPE,
-    "alpha.self_weight": "weight of own data",
-    "play.samples": "rows in a message",
-    "play.moves": "moves per player",
-    "error_rms": "distance to the equilibrium (RMS)",
-    "nash_gap": "largest regret (nats)",
-    "total_variation": "total variation (mean of the players)",
-    "accuracy": "accuracy (mean of the players)",
-    **{measure.name: measure.title for measure in MEASURES},
-    "bits_per_byte": "bits per byte of real texts (mean of the models)",
-    "bits_together": "bits per byte of real texts (predictions averaged)",
-}
-
-
-def column_title(name: str) -> str:
-    """The display title of a study column; keys of the experiment stay as they are.
-
-    >>> column_title("predicted_noise_floor_rms"), column_title("alpha.self_weight")
-    ('predicted distance', 'alpha.self_weight')
-    """
-    return name if "." in name else _TITLES.get(name, name.replace("_", " "))
-
-
-def axis_title(name: str) -> str:
-    """The title of a column at an axis, where common keys are put into words too.
-
-    >>> axis_title("accuracy_2")
-    'accuracy of player 2'
-    """
-    figure, _, player = name.rpartition("_")
-    if figure in _PLAYER_NUMBERS and player.isdigit():
-        return f"{column_title(figure)} of player {player}"
-    return _AXES.get(name) or column_title(name)
-
-
-# --- checks before anything is played ---------------------------------------------------------------------------------
 
 
 def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
@@ -252,7 +163,7 @@ def require_figures(study: StudyFile) -> None:
     """
     columns = table_columns(study)
     # Columns of single players, such as `accuracy_3`, can be checked only by how they begin.
-    prefixes = tuple(f"{name}_" for name in _PLAYER_NUMBERS) if study.measure.get("players", {}).get("single") else ()
+    prefixes = tuple(f"{name}_" for name in PLAYER_NUMBERS) if study.measure.get("players", {}).get("single") else ()
     for name, section in study.figures.items():
         asked = selecting_columns(section)
         if section.kind == "curves":
@@ -283,9 +194,6 @@ def require_columns(columns: Sequence[str], names: Sequence[str], where: str, wh
             near = difflib.get_close_matches(name, columns, n=1)
             hint = f"did you mean {near[0]!r}?" if near else f"it has {', '.join(columns)}"
             raise StudyError(f"{who} asks for column {name!r}, which {where} has not; {hint}")
-
-
-# --- the measures -----------------------------------------------------------------------------------------------------
 
 
 def _measure(*columns: str) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
@@ -548,12 +456,12 @@ def _speed(played: Played) -> Sequence[Any]:
     return seconds, moves / seconds if seconds > 0 else None
 
 
-@_measure(*(f"mean_{name}" for name in _PLAYER_NUMBERS))
+@_measure(*(f"mean_{name}" for name in PLAYER_NUMBERS))
 def _players(played: Played, *, single: bool = False) -> Figures:
     """Means over players of what `players.json` tells of each, as far as it is known; with `single` also of each."""
     played.require_players()
     row: Figures = {}
-    for name, read in _PLAYER_NUMBERS.items():
+    for name, read in PLAYER_NUMBERS.items():
         each = {str(p.player): read(p) for p in played.outcome.players if p.present}
         row[f"mean_{name}"] = mean = mean_or_none(each.values())
         if single and mean is not None:
@@ -568,3 +476,6 @@ def _private_means(game: Game) -> NDArray[np.float64]:
 
 def _mean_distance(points: NDArray[np.float64]) -> float:
     return float(pdist(points).mean()) if len(points) > 1 else 0.0
+
+
+forward_moved_names(__name__)

@@ -8,7 +8,7 @@ import pyarrow as pa
 from markupsafe import Markup, escape
 from matplotlib.text import Text
 
-from ..evaluation.outcome import PLAYER_COLUMNS
+from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
 from ..reports.figures import (
     draw_convergence,
@@ -24,9 +24,9 @@ from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
 from ..storage.paths import RunPath, run_path
 from .figures import caption_of, draw_figure
-from .measures import axis_title, column_title
 from .results import FAILED, MAIN_COLUMNS, Study, figure_columns, mean_words, read_study
 from .study import StudyError, finding_cells
+from .titles import axis_title, column_title
 
 
 def write_study_report(study: RunPath | str | Study, out: RunPath | str | None = None) -> RunPath:

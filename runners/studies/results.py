@@ -16,11 +16,13 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ..experiments.files import renewed_column
+from ..experiments.old_keys import renewed_column
 from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
+from ..storage.atomic import write_whole
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
-from ..storage.paths import RunPath, listing, new_folder, readable, run_path, write_whole
+from ..storage.file_names import readable
+from ..storage.paths import RunPath, listing, new_folder, run_path
 from .overwrites import applying_order
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study
 

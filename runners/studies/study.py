@@ -11,9 +11,9 @@ import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ...topology import UnknownNameError
-from ..experiments.experiment import (
-    Experiment,
-    Section,
+from ..experiments.built_in import built_in_names, built_in_text
+from ..experiments.experiment import Experiment, Section
+from ..experiments.loading import (
     dump_experiment,
     experiment_names,
     experiment_of,
@@ -22,21 +22,13 @@ from ..experiments.experiment import (
     used_by,
     with_stored_split,
 )
-from ..experiments.files import (
-    YamlError,
-    built_in_names,
-    built_in_text,
-    dump_yaml,
-    is_whole_of_format_1,
-    read_yaml,
-    renewed,
-    renewed_column,
-    renewed_settings,
-    renewed_variants,
-)
+from ..experiments.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
+from ..experiments.plain_yaml import YamlError, dump_yaml, read_yaml
 from ..reports.numbers import number_text
+from ..storage.credentials import without_credentials
 from ..storage.directory import format_of, require_readable
-from ..storage.paths import RunPath, require_file_name, run_path, without_credentials
+from ..storage.file_names import require_file_name
+from ..storage.paths import RunPath, run_path
 
 _MOST_SEEDS = 10_000
 

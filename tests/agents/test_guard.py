@@ -8,9 +8,10 @@ import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, Message, Player
 from nashgossip.agents.guard import Guard, Weights
-from nashgossip.agents.measures import estimate_regret, mean_parameters, shares
-from nashgossip.agents.messages import Received
+from nashgossip.agents.mailbox import Received
 from nashgossip.agents.player import Neighbour
+from nashgossip.agents.regret import estimate_regret
+from nashgossip.agents.views import mean_parameters, shares
 from nashgossip.games import Batch, Categorical, Defence, Game, Gaussian, PlayerSpec, Space, Variable
 from nashgossip.games.adversaries import Screen, Trust
 from nashgossip.runners import play

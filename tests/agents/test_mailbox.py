@@ -9,7 +9,7 @@ import numpy as np
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from nashgossip.agents.messages import Mailbox, Received
+from nashgossip.agents.mailbox import Mailbox, Received
 from nashgossip.games import Space, Variable
 
 PROPERTY = settings(max_examples=60)

@@ -18,11 +18,11 @@ from nashgossip.games import load_dataset
 from nashgossip.games.data import DatasetError, load_npz
 from nashgossip.games.data.mnist import read_idx
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.reports import run_page as watch
+from nashgossip.runners.reports import live as watch
 from nashgossip.runners.runs.run import Run
 from nashgossip.runners.storage import Journal
 from nashgossip.runners.storage.checkpoints import CheckpointStore
-from nashgossip.runners.storage.paths import readable
+from nashgossip.runners.storage.file_names import readable
 from nashgossip.topology import UnknownNameError
 
 from .attempts import Leak, Surface

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 
 import nashgossip.topology
-from nashgossip.runners.storage.paths import require_file_name
+from nashgossip.runners.storage.file_names import require_file_name
 
 from .attempts import Leak, Surface, attempt
 from .test_checkpoints import SURFACES as CHECKPOINTS

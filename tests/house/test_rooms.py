@@ -11,10 +11,14 @@ ROOT = Path(__file__).resolve().parents[2]
 # Each room imports only itself and rooms that stand before it.
 ORDER = {
     "games": [
+        "errors",
         "space",
         "families",
         "adversaries",
         "privacy",
+        "gossip",
+        "step_size",
+        "model_traits",
         "player_spec",
         "game",
         "theory",
@@ -26,14 +30,19 @@ ORDER = {
         "models",
         "deferred_calls",
         "messages",
+        "mailbox",
+        "sender",
         "guard",
         "player",
         "blueprint",
-        "evaluation",
+        "scores",
+        "regret",
+        "views",
         "measures",
         "actors",
     ],
     "runners": [
+        "plain_values",
         "storage",
         "engines",
         "evaluation",
@@ -51,10 +60,12 @@ DATA = ["space", "families", "data"]
 
 
 def imported(path: Path) -> set[str]:
-    """The files of ours that a file imports, wherever in it the import stands."""
+    """The files of ours that a file imports, wherever the import stands, unless it is for annotations only."""
     package = path.parent
     found = set()
-    for node in ast.walk(ast.parse(path.read_text("utf-8"))):
+    tree = ast.parse(path.read_text("utf-8"))
+    tree.body = [node for node in tree.body if not ast.unparse(node).startswith("if TYPE_CHECKING")]
+    for node in ast.walk(tree):
         if not isinstance(node, ast.ImportFrom) or not node.level:
             continue
         place = package

@@ -10,10 +10,11 @@ import yaml
 from nashgossip.games import Memory
 from nashgossip.runners import build_game
 from nashgossip.runners.experiments import files
-from nashgossip.runners.experiments.experiment import ExperimentError, dump_experiment, experiment_of, load_experiment
+from nashgossip.runners.experiments.experiment import ExperimentError
+from nashgossip.runners.experiments.loading import dump_experiment, experiment_of, load_experiment
 from nashgossip.runners.experiments.prepare import build_changes, prepare
-from nashgossip.runners.studies.run import plan_trials
 from nashgossip.runners.studies.study import load_study, parse_study
+from nashgossip.runners.studies.trials import plan_trials
 from nashgossip.topology import attach_alpha, write_graph
 
 

@@ -17,7 +17,7 @@ from torch import Tensor, nn
 
 from ....games import Batch, Privacy, Space, SpaceError
 from ....games.privacy import PrivacyError
-from ....topology.old_names import old_member
+from ....topology.old_names import compatible
 from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
@@ -74,6 +74,7 @@ class SourceRows:
     private: bool
 
 
+@compatible
 class TorchModel(ABC, Generic[Net]):
     """A generative model with a network of torch, which learns by gradient steps, with a budget of privacy or without.
 
@@ -131,11 +132,6 @@ class TorchModel(ABC, Generic[Net]):
     """
 
     space: Space
-    lift_privacy = old_member("agents.released.lift_privacy")
-    keep_spending = old_member("agents.released.keep_spending")
-    privacy = old_member("agents.released.budget", called=True)
-    privacy_spent = old_member("agents.released.privacy_spent")
-    spending = old_member("agents.released.spending")
 
     def __init__(
         self,

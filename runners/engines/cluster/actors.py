@@ -24,12 +24,14 @@ from ray.util import list_named_actors
 
 from ....agents import ModelError, PlayerActor
 from ....agents.actors.actor import fetch_plan, find_actor, was_restarted
-from ....agents.actors.host import LARGE
 from ....agents.actors.plan import Failure, Report
 from ....agents.actors.synchronous import OutOfStepError
+from ....agents.actors.transport import LARGE
 from ....agents.models.protocol import WaitingFor
 from ...storage.checkpoints import CheckpointError
-from .deployment import Layout, PlayerLostError, StallError, StartError, StoreError, equal_share, named, start_limit
+from .capacity import equal_share, start_limit
+from .errors import PlayerLostError, StallError, StartError, StoreError, named
+from .layout import Layout
 from .session import FEW_S, answers, nodes
 
 _RETRY_S = 0.2

@@ -16,26 +16,20 @@ from numpy.typing import NDArray
 
 from ....agents import Player
 from ....agents.actors.plan import Report, tell
-from ....agents.measures import PlayerView
+from ....agents.views import PlayerView
 from ....games import Batch, Game
 from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
 from ....topology.ignored import warn_unknown
-from ....topology.old_names import takes_old
+from ....topology.old_names import compatible
 from ...storage.journal import Journal
 from ..observation import Measurements, Observation, measured, require_whole
 from .actors import ActorPool, FailurePolicy, Lost, Rollback, Silent, ready_of
-from .deployment import (
-    Deployment,
-    Layout,
-    Node,
-    PlayerLostError,
-    StoreError,
-    estimate_start,
-    named,
-    packed,
-    require_room,
-)
+from .capacity import estimate_start, require_room
+from .deployment import Deployment, packed
+from .errors import PlayerLostError, StoreError, named
+from .layout import Layout
+from .nodes import Node
 from .session import RAY_START_S, nodes, nodes_to_start, ray_session, warnings_of_ray
 
 _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
@@ -48,11 +42,7 @@ _REST_S = 5.0
 """Seconds that players may take for the move under way when the run is told to stop."""
 
 
-@takes_old(
-    "runners.released.cluster",
-    *("rate", "workers", "patience", "source", "resume", "kept", "on_start", "on_observation", "on_checkpoint"),
-    looks="measurements",
-)
+@compatible
 def cluster(
     game: Game,
     *,

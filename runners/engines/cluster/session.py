@@ -21,7 +21,10 @@ from typing import Any, TypeVar
 
 from ....topology.names import trusted, trusting
 from . import reaper
-from .deployment import Deployment, LoopbackError, Node, StartError, named, start_limit
+from .capacity import start_limit
+from .deployment import Deployment
+from .errors import LoopbackError, StartError, named
+from .nodes import Node
 
 
 @contextlib.contextmanager

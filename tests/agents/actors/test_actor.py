@@ -10,7 +10,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import PlayerActor, Source, blueprints
-from nashgossip.agents.measures import held_out, mean_parameters, measure
+from nashgossip.agents.measures import held_out, measure
+from nashgossip.agents.views import mean_parameters
 from nashgossip.games import Game, Gossip
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 

@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Message
-from nashgossip.agents.actors import host as module
-from nashgossip.agents.actors.host import Envelope, Outbox
+from nashgossip.agents.actors import transport as module
+from nashgossip.agents.actors.transport import Envelope, Outbox
 
 BOUND_S = 120.0
 HOMES = {"a": 0, "b": 0, "c": 1}

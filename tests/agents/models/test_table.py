@@ -16,7 +16,7 @@ from nashgossip.agents import (
 )
 from nashgossip.games import Batch, Space, SpaceError, StepSize, Variable
 from nashgossip.games.families import Cells, TableSizeError, completed
-from nashgossip.games.player_spec import Tabulated
+from nashgossip.games.model_traits import Tabulated
 
 C = Variable("c", "categorical", categories=3)
 X = Variable("x", "binary", (2,))

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from nashgossip.games import Game, PlayerSpec, StepSize, predict
 from nashgossip.games.families import synthetic_data, synthetic_family
-from nashgossip.games.player_spec import Gossip
+from nashgossip.games.gossip import Gossip
 from nashgossip.games.theory import ClosedForm, NoClosedFormError
 from nashgossip.games.theory.collapse import Collapse, collapse_factor, consensus_weights, period, predict_collapse
 from nashgossip.runners.engines.loop import rounds

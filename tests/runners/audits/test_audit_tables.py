@@ -7,7 +7,7 @@ import pytest
 from scipy.stats import binom
 
 from nashgossip.games import Batch, Space, Variable
-from nashgossip.runners.audits.tables import TABLE_ATTACKS, attack_table, is_table
+from nashgossip.runners.audits.table_attacks import TABLE_ATTACKS, attack_table, is_table
 
 SPACE = Space(
     (

@@ -11,7 +11,7 @@ from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.runners import Audit, load_experiment, rounds
 from nashgossip.runners.audits import audit_batches, audit_lines
 from nashgossip.runners.audits.findings import pooled_risk
-from nashgossip.runners.audits.tables import TableRisk
+from nashgossip.runners.audits.table_attacks import TableRisk
 from nashgossip.runners.engines import PublishedBatches
 from nashgossip.runners.engines.published import PublishedBatch
 from nashgossip.topology import attach_alpha, generate_graph

@@ -23,7 +23,8 @@ from nashgossip.runners import (
 )
 from nashgossip.runners import rounds as by_rounds
 from nashgossip.runners import virtual as by_virtual
-from nashgossip.runners.evaluation.prediction import graph_figures, played_schedule
+from nashgossip.runners.evaluation.graph_summary import graph_figures
+from nashgossip.runners.evaluation.prediction import played_schedule
 from nashgossip.topology import UnknownNameError, influence
 
 from ...table_games import predicted_tables, random_table_game, total_variation_law

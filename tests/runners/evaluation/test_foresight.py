@@ -11,9 +11,10 @@ from nashgossip.games import Game, Gossip, predict
 from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.theory import Schedule
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.evaluation.prediction import array_figures, describe, played_schedule
-from nashgossip.runners.experiments.experiment import experiment_names, load_experiment
-from nashgossip.runners.experiments.game import build_game
+from nashgossip.runners.evaluation.graph_summary import array_figures, describe
+from nashgossip.runners.evaluation.prediction import played_schedule
+from nashgossip.runners.experiments.building import build_game
+from nashgossip.runners.experiments.loading import experiment_names, load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.playing import play
 

@@ -16,8 +16,8 @@ from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Monitor, Observation, play
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record, diagnose, monitor
+from nashgossip.runners.evaluation.conclusion import conclude
 from nashgossip.runners.evaluation.monitor import Trace
-from nashgossip.runners.evaluation.outcome import conclude
 from nashgossip.topology import attach_alpha, generate_graph
 
 

@@ -13,7 +13,8 @@ from nashgossip.games import Game, Privacy
 from nashgossip.games.game import privacy_caveats
 from nashgossip.runners import build_game, generate, load_experiment
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.experiment import ExperimentError, experiment_of
+from nashgossip.runners.experiments.experiment import ExperimentError
+from nashgossip.runners.experiments.loading import experiment_of
 
 from ...benchmark_scripts import benchmark
 

@@ -24,12 +24,8 @@ from pydantic import BaseModel
 from nashgossip import runners
 from nashgossip.runners import Duration, Experiment, Network, Playthrough, build_game
 from nashgossip.runners.experiments import answer_here
-from nashgossip.runners.experiments.experiment import (
-    OneDefenceSection,
-    OnePrivacySection,
-    OneVerifierSection,
-    experiment_of,
-)
+from nashgossip.runners.experiments.experiment import OneDefenceSection, OnePrivacySection, OneVerifierSection
+from nashgossip.runners.experiments.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import IgnoredSettingWarning, attach_alpha, names, write_graph
 

@@ -15,7 +15,7 @@ from nashgossip.games.data import load_breast_cancer, split_iid
 from nashgossip.games.data.splits import SplitError
 from nashgossip.runners import ExperimentError, Measurements, load_experiment, play
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.game import build_game
+from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.prepare import build_measurements, prepare
 from nashgossip.topology import UnknownNameError
 

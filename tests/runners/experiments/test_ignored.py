@@ -21,12 +21,12 @@ from nashgossip.runners import (
     write_report,
 )
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.experiment import experiment_of
 from nashgossip.runners.experiments.ignored import review_settings, warnings_of
+from nashgossip.runners.experiments.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.studies.overwrites import overwrite_warnings
-from nashgossip.runners.studies.run import plan_trials
 from nashgossip.runners.studies.study import StudyError
+from nashgossip.runners.studies.trials import plan_trials
 from nashgossip.topology import IgnoredSettingWarning, attach_alpha
 
 EVENTS = "changes.events=[[2.0, '0', leave]]"

@@ -7,9 +7,10 @@ import pytest
 
 from nashgossip.runners import build_game, run_experiment
 from nashgossip.runners.experiments.data_view import data_notes
-from nashgossip.runners.experiments.experiment import Experiment, ExperimentError, experiment_of
-from nashgossip.runners.experiments.game import answer_here, build_lean_game
+from nashgossip.runners.experiments.experiment import Experiment, ExperimentError
+from nashgossip.runners.experiments.loading import experiment_of
 from nashgossip.runners.experiments.prepare import build_measurements
+from nashgossip.runners.experiments.remote_rows import answer_here, build_lean_game
 
 
 def plan(data: dict, *players: str, **settings) -> Experiment:

@@ -32,7 +32,7 @@ from nashgossip.runners.experiments import (
     summaries,
     summary_here,
 )
-from nashgossip.runners.experiments.experiment import dump_experiment
+from nashgossip.runners.experiments.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError
 

@@ -20,7 +20,7 @@ from nashgossip.runners import Run, build_game, load_experiment, play, watch_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
-from nashgossip.runners.experiments.experiment import dump_experiment
+from nashgossip.runners.experiments.loading import dump_experiment
 from nashgossip.runners.reports import WatchError
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError
 from nashgossip.runners.storage import Journal
@@ -44,9 +44,9 @@ def run(tmp_path: Path) -> Run:
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Looks for news twenty times a second, and stops soon after the end where no page waits for it."""
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._EVERY", 0.05)
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 0.1)
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET_IF_STALE", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.live._EVERY", 0.05)
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET_IF_STALE", 0.1)
 
 
 @contextmanager
@@ -93,7 +93,7 @@ def newer(port: int, page: str) -> str:
 
 
 def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 120.0)  # however long the last page takes
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 120.0)  # however long the last page takes
     with watched(run) as port:
         status, headers, page = asked(port)
         assert status == 200
@@ -119,12 +119,12 @@ def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, mon
         while not data_of(page)["ended"]:
             page = newer(port, page)
         assert "The outcome is “" in page
-        monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 0.1)
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET_IF_STALE", 0.1)
+        monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET_IF_STALE", 0.1)
 
 
 def test_the_server_waits_for_a_slow_page_to_get_the_end(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET_IF_STALE", 300.0)
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET_IF_STALE", 300.0)
     started: Queue[str] = Queue()
     options = {"until_end": True, "on_start": started.put}
     thread = threading.Thread(target=watch_run, args=(run.path,), kwargs=options, daemon=True)
@@ -134,7 +134,7 @@ def test_the_server_waits_for_a_slow_page_to_get_the_end(run: Run, monkeypatch: 
     run.conclude(play(GAME, seed=1, moves=5))
     thread.join(1.0)  # ten times as long as it waits for pages that are up to date
     assert thread.is_alive()
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._QUIET", 2.0)  # lest it end while the page is sent
+    monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 2.0)  # lest it end while the page is sent
     assert data_of(newer(port, page))["ended"]
     thread.join(300)
     assert not thread.is_alive()
@@ -184,7 +184,7 @@ def test_a_run_that_is_not_there_yet_is_waited_for(run: Run, tmp_path: Path) -> 
 
 
 def test_a_run_that_does_not_come_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("nashgossip.runners.reports.run_page._PATIENCE", 0.1)
+    monkeypatch.setattr("nashgossip.runners.reports.live._PATIENCE", 0.1)
     (tmp_path / "empty").mkdir()
     for name in ("nothing", "empty"):
         result = CliRunner().invoke(app, ["watch", str(tmp_path / name)])

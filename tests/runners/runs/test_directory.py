@@ -12,8 +12,8 @@ import yaml
 from nashgossip.games import Game, Space
 from nashgossip.games.data.texts import encode_texts, text_variable
 from nashgossip.runners import Outcome, Run, build_game, load_experiment, play
-from nashgossip.runners.evaluation.outcome import PLAYER_COLUMNS
-from nashgossip.runners.experiments.experiment import dump_experiment
+from nashgossip.runners.evaluation.columns import PLAYER_COLUMNS
+from nashgossip.runners.experiments.loading import dump_experiment
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.topology import read_graph
 

@@ -10,7 +10,7 @@ from nashgossip.runners import load_experiment, run_path
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs.trackers import setting_figures
 from nashgossip.runners.storage import StorageError
-from nashgossip.runners.storage.paths import without_credentials
+from nashgossip.runners.storage.credentials import without_credentials
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ import pytest
 from python_calamine import CalamineWorkbook
 
 from nashgossip.runners import run_path
+from nashgossip.runners.storage.atomic import whole_folder
 from nashgossip.runners.storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_latex, write_table
-from nashgossip.runners.storage.paths import whole_folder
 
 FORMULAS = ["=1+1", "+x", "-2+3", "@sum(a1)", "\t=a1", "\r=a1", '=""', "-1*A:A", "-cmd|' /c x'!A0"]
 HARMLESS = ["-3.5", "+1e-3", "-3 kg", "-", "+", "a=b"]

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from nashgossip.runners import Run
-from nashgossip.runners.storage.paths import readable, require_file_name
+from nashgossip.runners.storage.file_names import readable, require_file_name
 
 ANYTHING = st.text(st.characters(codec=None), max_size=300)  # lone surrogates included
 NASTY = ["", ".", "..", "../..", "/etc/passwd", "a\0b", "C:\\x", "~", "-rf", "\ud800", "é" * 200, "x\n", "nul", " "]

@@ -20,7 +20,7 @@ from nashgossip.runners.evaluation import Record
 from nashgossip.runners.runs import RecordWriter
 from nashgossip.runners.runs.records import read_trace
 from nashgossip.runners.storage import RecordsError, StorageError
-from nashgossip.runners.storage import tables as module
+from nashgossip.runners.storage import growing_table as module
 
 PLAYERS = ["a", "b", "c"]
 

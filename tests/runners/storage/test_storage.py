@@ -21,8 +21,9 @@ from nashgossip.runners import RunPath, generate, read_records, read_run, run_pa
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.runs import checkpointing
 from nashgossip.runners.storage import CheckpointStore, StorageError, directory
+from nashgossip.runners.storage.atomic import write_whole
 from nashgossip.runners.storage.directory import Mirror
-from nashgossip.runners.storage.paths import is_local, listing, write_whole
+from nashgossip.runners.storage.paths import is_local, listing
 
 
 class ObjectStore(MemoryFileSystem):  # type: ignore[misc]

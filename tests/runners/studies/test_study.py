@@ -25,8 +25,9 @@ from nashgossip.runners.cli import main as command
 from nashgossip.runners.studies import StudyError, render_study
 from nashgossip.runners.studies.figures import _rows, draw_study
 from nashgossip.runners.studies.results import tabulate
-from nashgossip.runners.studies.run import plan_trials, play_trial
+from nashgossip.runners.studies.run import play_trial
 from nashgossip.runners.studies.study import load_study
+from nashgossip.runners.studies.trials import plan_trials
 
 from ...ray_runs import ray_session
 
@@ -404,6 +405,6 @@ def test_a_study_that_is_interrupted_before_its_first_trial_says_so(monkeypatch:
     def interrupt(*_: Any) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("nashgossip.runners.studies.run.plan_trials", interrupt)
+    monkeypatch.setattr("nashgossip.runners.studies.trials.plan_trials", interrupt)
     done = CliRunner().invoke(command.app, ["study", "ring"])
     assert (done.exit_code, done.stderr.strip()) == (130, "error: interrupted; nothing was played")

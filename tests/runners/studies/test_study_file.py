@@ -10,17 +10,13 @@ from nashgossip.games import equilibrium
 from nashgossip.games.theory import predict_collapse
 from nashgossip.runners import ExperimentError, build_game, load_study, study_names
 from nashgossip.runners.cli.main import varying
-from nashgossip.runners.experiments.experiment import experiment_of
+from nashgossip.runners.experiments.loading import experiment_of
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.measures import (
-    CURVE_COLUMNS,
-    TRIAL_MEASURES,
-    require_figures,
-    require_measures,
-    table_columns,
-)
-from nashgossip.runners.studies.run import Trial, plan_trials, play_trial
+from nashgossip.runners.studies.curves import CURVE_COLUMNS
+from nashgossip.runners.studies.measures import TRIAL_MEASURES, require_figures, require_measures, table_columns
+from nashgossip.runners.studies.run import play_trial
 from nashgossip.runners.studies.study import dump_study, parse_study
+from nashgossip.runners.studies.trials import Trial, plan_trials
 from nashgossip.topology import UnknownNameError, effective_sources, homogenisation
 
 SMALL: dict[str, Any] = {

@@ -20,8 +20,9 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import PlayerLostError, StartError, StoreError
 from nashgossip.runners.engines.cluster import deployment as cluster_limits
 from nashgossip.runners.engines.cluster.actors import ActorPool, FailurePolicy, Lost, Silent, ready_of
-from nashgossip.runners.engines.cluster.deployment import PACKING, Layout
-from nashgossip.runners.experiments.experiment import dump_experiment
+from nashgossip.runners.engines.cluster.deployment import PACKING
+from nashgossip.runners.engines.cluster.layout import Layout
+from nashgossip.runners.experiments.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import reading
 from nashgossip.runners.storage import CheckpointStore
 

@@ -12,16 +12,16 @@ from typer.testing import CliRunner
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.runners import Deployment
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.engines.cluster.deployment import (
+from nashgossip.runners.engines.cluster.capacity import (
     PLAYER_BYTES,
     PROCESS_COSTS,
     PROCESSES_PER_CPU,
-    Persistence,
-    StartEstimate,
-    TooLargeError,
     estimate_start,
     require_room,
 )
+from nashgossip.runners.engines.cluster.deployment import Persistence
+from nashgossip.runners.engines.cluster.errors import TooLargeError
+from nashgossip.runners.engines.cluster.nodes import StartEstimate
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.topology import attach_alpha
 

@@ -6,7 +6,7 @@ from copy import deepcopy
 import pytest
 
 from nashgossip.agents.actors import Report
-from nashgossip.agents.measures import PlayerView
+from nashgossip.agents.views import PlayerView
 from nashgossip.runners.engines.cluster.play import Counts
 
 

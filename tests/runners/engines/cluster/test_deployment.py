@@ -8,7 +8,9 @@ from typing import Any
 import pytest
 
 from nashgossip.runners import Deployment, Resources
-from nashgossip.runners.engines.cluster.deployment import Node, Persistence, equal_share, packed
+from nashgossip.runners.engines.cluster.capacity import equal_share
+from nashgossip.runners.engines.cluster.deployment import Persistence, packed
+from nashgossip.runners.engines.cluster.nodes import Node
 
 from ....ray_runs import ring_game
 

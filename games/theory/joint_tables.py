@@ -10,7 +10,7 @@ from ...topology import self_weights
 from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..game import Game
-from ..player_spec import StepSize
+from ..step_size import StepSize
 from .equilibrium import ClosedForm, NoClosedFormError
 
 _MOST_LINEARISED = 1500

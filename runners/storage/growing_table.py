@@ -10,7 +10,8 @@ from typing import IO, Any, final
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from .paths import DRAFT, RunPath, StorageError, listing, synchronise, whole_file
+from .atomic import DRAFT, synchronise, whole_file
+from .paths import RunPath, StorageError, listing
 
 _STREAM, _PARQUET = ".arrows", ".parquet"
 

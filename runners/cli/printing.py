@@ -16,13 +16,14 @@ from ...games.theory import NoClosedFormError, expected_regrets
 from ...topology import UnanchoredError, effective_sources, influence, self_weights
 from ...topology.graph import first_names, names_of
 from ..engines.observation import LazySequence
+from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.costs import privacy_sentence, unpaid_sentence
-from ..evaluation.outcome import PLAYER_COLUMNS, Outcome, PlayerOutcome
+from ..evaluation.outcome import Outcome, PlayerOutcome
 from ..experiments.data_view import DataView, rows_line, shorten
 from ..runs.progress import harmless
-from ..studies.measures import column_title
 from ..studies.results import MAIN_COLUMNS, Study, figure_columns, mean_words
 from ..studies.study import finding_cells
+from ..studies.titles import column_title
 
 _SHOWN = 40
 """Players that a table has at most."""

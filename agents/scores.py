@@ -1,0 +1,196 @@
+"""Scores of a model on test rows."""
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from typing import Any, cast
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..games import Batch, BoundaryError, Space
+from ..games.space import is_text
+from .blueprint import model_of
+from .models.protocol import (
+    GenerativeModel,
+    HasByteDensity,
+    HasClasses,
+    HasLogDensity,
+    ModelError,
+)
+from .player import Player
+
+
+@dataclass(frozen=True, slots=True)
+class Scores:
+    """Figures of one player on test rows; None where one does not apply.
+
+    Arguments:
+        accuracy: share of rows whose class it tells.
+        auc: area under the curve of its p(c = 1), the probability that it ranks a row of class 1 above one of class 0;
+            None unless there are two classes, both among the rows.
+        log_class: mean log-probability that it gives to the true class, in nats a row; −∞ where one is 0.
+        log_density: mean log-density of what it is shown and the class if it models it, in nats a row, over at most
+            1,000 rows spread evenly, or 300 texts.
+        bits_per_byte: what it would need to store these texts.
+        untouched: the same of its model before it learned anything, at the first measurement; None for one that then
+            knows nothing.
+        by_part: `accuracy` on each batch of the test rows, where they come in several.
+        by_byte: of models of texts, how they predict each byte of them, see `HasByteDensity`.
+    """
+
+    accuracy: float | None = None
+    auc: float | None = None
+    log_class: float | None = None
+    log_density: float | None = None
+    bits_per_byte: float | None = None
+    untouched: float | None = None
+    by_part: tuple[float, ...] = field(default=(), repr=False, compare=False)
+    by_byte: NDArray[np.float32] | None = field(default=None, repr=False, compare=False)
+
+
+def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:
+    """How the player does on labelled test rows; None while its model knows nothing.
+
+    The model is shown the variables that the player's own rows hold; without rows, all that it has.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    if not player.ready:
+        return None
+    held = {name for rows in player.data for name in rows.space.names}
+    with model_failures(player, "class_probabilities or log_density"):
+        scores = score_model(player.model, test, label, held or None)
+        if player.moves or scores.by_byte is None:
+            return scores
+        try:
+            return replace(scores, untouched=score_model(model_of(player.spec), test, label).bits_per_byte)
+        except ValueError:  # it has learned nothing yet
+            return scores
+
+
+_MOST_DENSITIES = 1000
+
+_MOST_TEXTS = 300
+"""Test texts that each player of texts is scored on."""
+
+
+def score_model(
+    model: GenerativeModel, test: Batch | Sequence[Batch], label: str, held: Collection[str] | None = None
+) -> Scores:
+    """Scores of a model on test rows.
+
+    Arguments:
+        model: the player's.
+        test: rows; the model is shown those of its own variables that they hold, but not the label. Rows that lack
+            variables come in batches of their own.
+        label: the variable that holds the class; empty for texts without one.
+        held: the variables that the player's rows hold, if it is not to see more; None for all of the model's.
+    """
+    visible = model.space.names if held is None else held
+    parts = [test] if isinstance(test, Batch) else test
+    texts = [v for v in model.space if is_text(v)]
+    if len(texts) == len(model.space.names) == 1 and isinstance(model, HasByteDensity):
+        return _score_on_texts(model, Batch.concatenate([part.restrict(Space((texts[0],))) for part in parts]))
+    has_label, total = label in model.space, max(1, sum(map(len, parts)))
+    truth, predictions, densities = [], [], []
+    for part in parts:
+        shown = tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in visible)
+        if not shown:
+            continue
+        rows = part.restrict(Space(shown))
+        dense = part.restrict(Space((part.space[label], *shown))) if has_label else rows
+        most = min(len(dense), max(1, round(_MOST_DENSITIES * len(dense) / total)))
+        chosen = np.unique(np.linspace(0, len(dense) - 1, most).astype(np.int64))
+        densities.append(mean_log_density(model, dense.select(chosen)))
+        truth.append(part[label])
+        if has_label and isinstance(model, HasClasses):
+            predictions.append(model.class_probabilities(rows))
+    if not truth:
+        return Scores()
+    classes = np.concatenate(truth)
+    means = [log * (len(part) / len(classes)) for log, part in zip(densities, truth, strict=True) if log is not None]
+    mean = sum(means) if len(means) == len(truth) else None
+    if not predictions:
+        return Scores(log_density=mean)
+    probabilities: NDArray[np.float64] = np.concatenate(predictions)
+    with np.errstate(divide="ignore"):
+        log_class = float(np.log(probabilities[np.arange(len(classes)), classes]).mean())
+    right = probabilities.argmax(axis=1) == classes
+    ends = np.cumsum([len(part) for part in truth])[:-1]
+    by_part = tuple(float(part.mean()) for part in np.split(right, ends)) if len(truth) > 1 else ()
+    auc = None
+    if probabilities.shape[1] == 2 and len(np.unique(classes)) == 2:
+        from sklearn.metrics import roc_auc_score  # not at import: players start without scikit-learn
+
+        auc = float(roc_auc_score(classes, probabilities[:, 1]))
+    return Scores(float(right.mean()), auc, log_class, mean, by_part=by_part)
+
+
+def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
+    """Scores of a model of texts on some of them, spread evenly."""
+    if not len(rows):
+        return Scores()
+    chosen = np.unique(np.linspace(0, len(rows) - 1, _MOST_TEXTS).astype(np.int64))
+    logs = model.byte_log_density(rows.select(chosen))
+    return Scores(
+        log_density=float(np.nansum(logs, axis=1).mean()),
+        bits_per_byte=bits_per_byte(logs),
+        by_byte=logs.astype(np.float32),
+    )
+
+
+def bits_per_byte(logs: NDArray[Any]) -> float:
+    """−log₂ p of all texts ÷ their bytes: what the model would need to store them. Comparable whatever the tokenizer.
+
+    Arguments:
+        logs: what `byte_log_density` gave, `[n, length + 1]`.
+
+    >>> bits_per_byte(np.log([[0.5, 0.25, np.nan, 0.5]]))
+    2.0
+    """
+    return float(-np.nansum(logs) / np.log(2) / max(1, np.isfinite(logs[:, :-1]).sum()))
+
+
+def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
+    """Bits per byte of models that predict together: p(next | before) is the mean of theirs.
+
+    Models with different tokenizers are averaged over the pieces between places where a token of each ends.
+
+    Arguments:
+        logs: of each model, what `byte_log_density` gave for the same texts; None is returned for none.
+
+    >>> sure, unsure = np.log([[0.75, np.nan]]), np.log([[0.25, np.nan]])
+    >>> round(bits_together([sure, unsure]), 9)
+    1.0
+    """
+    if not logs or len({log.shape for log in logs}) > 1:
+        return None
+    all_logs = np.stack(logs).astype(np.float64)
+    finite: NDArray[Any] = np.asarray(np.isfinite(all_logs).all(axis=0))
+    ends = ((all_logs != 0) & finite).all(axis=0).reshape(-1)
+    piece = np.cumsum(ends) - ends
+    sums = np.stack([np.bincount(piece, np.where(finite, log, 0.0).reshape(-1)) for log in all_logs])
+    largest = sums.max(axis=0)
+    mean = largest + np.log(np.exp(sums - largest).mean(axis=0))
+    return float(-mean.sum() / np.log(2) / max(1, finite[:, :-1].sum()))
+
+
+def mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
+    """In nats a row; None for a model that has none, or has none there."""
+    if not isinstance(model, HasLogDensity):
+        return None
+    try:
+        return float(cast("HasLogDensity", model).log_density(rows).mean())
+    except BoundaryError:
+        return None
+
+
+@contextmanager
+def model_failures(player: Player, method: str) -> Iterator[None]:
+    """Names player and move in what the model raises."""
+    try:
+        yield
+    except Exception as error:
+        raise ModelError.of(player.name, player.moves, method, error) from error

@@ -1,0 +1,185 @@
+"""The sender, which turns the rows that a player's model generates into messages."""
+
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from operator import index
+from typing import Any, final
+
+import numpy as np
+
+from ..games import Batch, PlayerSpec, Space, SpaceError
+from ..games.adversaries import Occasion, Speech
+from ..games.gossip import ORDERS
+from ..topology import named
+from .mailbox import Mailbox, Received
+from .messages import Message
+from .models.protocol import ModelError
+
+
+@dataclass(frozen=True, eq=False, slots=True)
+class Move:
+    """What a move leaves for others.
+
+    Arguments:
+        number: the player's number of moves.
+        messages: listener → message; none while the model knows nothing.
+        requests: neighbours that are asked to answer.
+        more: further messages of a player that floods its listeners, each as (listener, message).
+    """
+
+    number: int
+    messages: Mapping[Hashable, Message]
+    requests: tuple[Hashable, ...] = ()
+    more: tuple[tuple[Hashable, Message], ...] = ()
+
+
+@final
+class Speaker:
+    """Makes a player's messages out of what its model generates, or out of what its attack makes of that.
+
+    Arguments:
+        name: what messages call the player.
+        space: of its model.
+        spec: its gossip, the rows of a message, and its attack.
+        mailbox: what it has heard, which an attack may use; its echo goes there too.
+        streams: the player's random streams by purpose; those of `gossip` and `conduct` are drawn from here.
+
+    Attributes:
+        sequence: number of the next publication. Numbers of those that a model failed to generate may be left out.
+    """
+
+    def __init__(
+        self,
+        name: Hashable,
+        space: Space,
+        spec: PlayerSpec,
+        mailbox: Mailbox,
+        streams: Mapping[str, np.random.Generator],
+    ) -> None:
+        self._name, self._space, self._mailbox, self._streams = name, space, mailbox, streams
+        self._samples, self._gossip, self._attack = spec.samples, spec.gossip, spec.conduct
+        self._order = named("gossip order", spec.gossip.order, ORDERS)
+        self._listeners: Mapping[Hashable, Space] = {}
+        self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones
+        self._turns = {"listeners": 0, "neighbours": 0}
+        self._first: Batch | None = None
+        self.sequence = 0
+
+    def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space] | None = None) -> None:
+        """Sets the listeners, and the former ones whose requests are still answered; see `Player.connect`."""
+        published = self._space.publishable()
+        for listener, asked in listeners.items():
+            kept_back = [n for n in asked.names if published is None or n not in published]
+            if kept_back:
+                raise SpaceError(
+                    f"player {self._name} is to send {', '.join(kept_back)} to player {listener}, but does not publish "
+                    "it; change `publish` or the edge"
+                )
+        self._listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
+
+    def publish(self, number: int, neighbours: Iterable[Hashable], generate: Callable[[int], Batch] | None) -> Move:
+        """The messages and requests of a move.
+
+        Arguments:
+            number: the player's number of moves.
+            neighbours: players listened to, in order; with an echo the player itself is among them.
+            generate: makes n rows by the model; None while that knows nothing.
+        """
+        gossip = self._gossip
+        due = number == 0 if gossip.every is None else number % gossip.every == 0
+        if not due:
+            return Move(number, {})
+        if gossip.echo:
+            neighbours = [other for other in neighbours if other != self._name]
+        requests = self._choose("neighbours", tuple(neighbours)) if gossip.pulls else ()
+        if generate is None:
+            return Move(number, {}, requests)
+
+        # An audience hears the same rows. An empty one has rows generated for the echo alone.
+        listeners = self._choose("listeners", tuple(self._listeners)) if gossip.pushes else ()
+        audiences: list[tuple[Hashable, ...]]
+        if listeners and not gossip.fresh:
+            audiences = [listeners]
+        else:
+            audiences = [(listener,) for listener in listeners]
+            if gossip.echo:
+                audiences.append(())
+
+        messages: dict[Hashable, Message] = {}
+        more: list[tuple[Hashable, Message]] = []
+        last = None
+        for audience in audiences:
+            if (speech := self._speak(number, generate)) is None:
+                continue
+            last = speech
+            if speech.messages > 0:
+                messages |= self._address(speech.batch, audience, speech.sequence)
+            for k in range(1, speech.messages):  # an attack may repeat its rows under rising numbers
+                more += self._address(speech.batch, audience, speech.sequence + k).items()
+        if gossip.echo and last is not None:
+            self._mailbox.put(self._name, Received(last.sequence + last.messages - 1, last.batch, number))
+        return Move(number, messages, requests, tuple(more))
+
+    def answer(self, listener: Hashable, number: int, generate: Callable[[int], Batch]) -> Message | None:
+        """A fresh message for a listener that asks; None for a stranger, and where an attack is to say nothing."""
+        speech = self._speak(number, generate) if listener in self._may_ask else None
+        if speech is None or speech.messages < 1:
+            return None
+        return self._address(speech.batch, [listener], speech.sequence)[listener]
+
+    def state(self) -> dict[str, Any]:
+        """What the next message depends on besides the streams; `first` only if an attack may come back to it."""
+        return {
+            **({} if self._first is None else {"first": {n: a.copy() for n, a in self._first.arrays.items()}}),
+            "sequence": self.sequence,
+            "turns": dict(self._turns),
+        }
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores `state()`; other keys than those of that are left alone."""
+        self.sequence = index(state["sequence"])
+        self._turns = {side: index(state["turns"][side]) for side in self._turns}
+        self._first = self._space.batch(state["first"]) if "first" in state else None
+
+    def _speak(self, number: int, generate: Callable[[int], Batch]) -> Speech | None:
+        """Generates and numbers the next publication; None if the player's attack is to say nothing."""
+        if self._attack is None:
+            honest = Speech(generate(self._samples), self.sequence)
+            self.sequence += 1
+            return honest
+        heard = [received[0].batch for received in self._mailbox.read().values()]
+        rng = self._streams["conduct"]
+        occasion = Occasion(generate, self._samples, self._space, number, self.sequence, heard, self._first, rng)
+        try:
+            if (speech := self._attack(occasion)) is None:
+                return None
+            if speech.batch.space != self._space:
+                raise ValueError(f"rows over {speech.batch.space.names}, expected over {self._space.names}")
+        except ModelError:
+            raise
+        except Exception as error:
+            raise ModelError.of(self._name, number, "conduct", error) from error
+        if self._first is None:
+            self._first = speech.batch.made()  # it is part of the speaker's state from now on
+        self.sequence += speech.messages
+        return speech
+
+    def _address(self, batch: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
+        """A message for each listener; one object for listeners of the same variables."""
+        by_space: dict[int, Message] = {}
+        messages = {}
+        for listener in listeners:
+            space = self._may_ask[listener]
+            if id(space) not in by_space:
+                by_space[id(space)] = Message.of(batch.restrict(space), sender=self._name, sequence=sequence)
+            messages[listener] = by_space[id(space)]
+        return messages
+
+    def _choose(self, side: str, others: tuple[Hashable, ...]) -> tuple[Hashable, ...]:
+        """All of `others`, or as many as the fan-out says, in the gossip's order."""
+        count = self._gossip.fan_out
+        if count is None or count >= len(others):
+            return others
+        positions = self._order(len(others), count, self._turns[side], self._streams["gossip"])
+        self._turns[side] = (self._turns[side] + count) % len(others)
+        return tuple(others[k] for k in positions)

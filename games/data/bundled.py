@@ -1,0 +1,177 @@
+"""Data sets that need no download."""
+
+from collections.abc import Mapping
+
+import numpy as np
+
+from ...topology.old_names import forward_moved_names
+from ..families.discrete import MOST_CELLS, Cells
+from ..space import Space, Variable
+from .dataset import Dataset
+from .errors import DatasetOptionError
+from .images import check_binarize, image_dataset, shades
+
+
+def load_digits(*, binarize: float | None = None) -> Dataset:
+    """The 1,797 scans of handwritten digits that scikit-learn carries.
+
+    Variables: `label`, categorical with 10 classes, and `x`, `[n, 8, 8]`, real in [0, 1] (the scans' 0 … 16 divided by
+    16) or binary.
+
+    Arguments:
+        binarize: a pixel becomes 1 where its value in [0, 1] is above this; None leaves it real.
+
+    Raises:
+        DatasetOptionError: `binarize` outside [0, 1].
+
+    Source: E. Alpaydin and C. Kaynak, Optical Recognition of Handwritten Digits, UCI Machine Learning Repository, 1998;
+    the part that its authors keep for tests.
+
+    >>> digits = load_digits(binarize=0.5)
+    >>> len(digits), digits.batch["x"].shape, digits.batch["x"].dtype.name
+    (1797, (1797, 8, 8), 'uint8')
+    >>> digits.labels[:3]
+    array([0, 1, 2], dtype=int32)
+    """
+    check_binarize(binarize)
+    from sklearn.datasets import load_digits as load_scans
+
+    scans = load_scans()
+    return image_dataset("digits", shades(scans.images.astype(np.uint8), 16, binarize), scans.target)
+
+
+def load_breast_cancer(*, standardize: bool = True) -> Dataset:
+    """The 569 breast tumours that scikit-learn carries, 212 of them malignant.
+
+    An aspirate of the tumour is stained and photographed, the outline of every nucleus traced, and a feature computed
+    of each nucleus. A hospital whose software knows a feature has its mean over the nuclei, the standard error of the
+    mean, and its `worst` value, the mean of the three largest: so each feature is one variable, `[3]` in this order.
+
+    Variables: `diagnosis`, categorical, 0 benign and 1 malignant; `radius`, `texture` (standard deviation of gray
+    values), `perimeter`, `area`, `smoothness` (of the outline), `compactness` (perimeter² / area − 1), `concavity`,
+    `concave_points`, `symmetry` and `fractal_dimension`, real, `[n, 3]`.
+
+    Arguments:
+        standardize: each value becomes its cube root, less the mean and divided by the standard deviation of the cube
+            roots of all 569 records. The cube root makes positive skewed values nearly normal (Wilson & Hilferty, *The
+            distribution of chi-square*, 1931) and leaves the zeros of `concavity` where they are. The constants come
+            from the whole published collection: they are units that all players agree on, as millimetres are, and
+            tell nothing of one player's rows. False leaves the published values.
+
+    Sources: W. H. Wolberg, W. N. Street and O. L. Mangasarian, Breast Cancer Wisconsin (Diagnostic), UCI Machine
+    Learning Repository, 1995; W. N. Street, W. H. Wolberg and O. L. Mangasarian, Nuclear feature extraction for breast
+    tumor diagnosis, 1993.
+
+    >>> tumours = load_breast_cancer()
+    >>> len(tumours), tumours.label, int(tumours.batch["diagnosis"].sum()), tumours.batch["radius"].shape
+    (569, 'diagnosis', 212, (569, 3))
+    """
+    from sklearn.datasets import load_breast_cancer as load_records
+
+    records = load_records()
+    values = records.data.astype(np.float64)
+    if standardize:
+        values = np.cbrt(values)
+        values = (values - values.mean(axis=0)) / values.std(axis=0)
+    names = [name.removeprefix("mean ").replace(" ", "_") for name in records.feature_names[:10].tolist()]
+    blocks = values.reshape(len(values), 3, len(names))  # the published order: all means, all errors, all worst
+    low = None if standardize else 0.0
+    features = [Variable(name, "real", (3,), low=low) for name in names]
+    space = Space((Variable("diagnosis", "categorical", categories=2), *features))
+    arrays = {name: blocks[:, :, k] for k, name in enumerate(names)}
+    malignant = 1 - records.target  # scikit-learn has 1 for benign
+    return Dataset("breast-cancer", space.batch({"diagnosis": malignant} | arrays), "diagnosis")
+
+
+_MOST_ROWS = 10_000_000
+_SIZES = {"a": 2, "b": 3, "c": 2, "d": 2, "e": 3, "f": 2}
+
+
+def load_random_tables(
+    *,
+    tables: int = 5,
+    rows: int = 400,
+    sizes: Mapping[str, int] | None = None,
+    concentration: float = 1.0,
+    seed: int = 0,
+) -> Dataset:
+    """Rows of several joint tables over the same variables, each drawn from a symmetric Dirichlet law.
+
+    Variables: `table`, which of them a row is from, and those of `sizes`: binary where the size is 2, else categorical.
+    Split by label, every player has the rows of a table of its own.
+
+    Arguments:
+        tables: how many.
+        rows: of each table.
+        sizes: variable → number of values.
+        concentration: of the Dirichlet law; small values make tables of few likely cells.
+        seed: of tables and rows.
+
+    Raises:
+        DatasetOptionError: a number out of range, or a variable called `table`.
+
+    >>> data = load_random_tables(tables=2, rows=3, sizes={"a": 2, "b": 3})
+    >>> len(data), data.batch.space.names, data.labels
+    (6, ('table', 'a', 'b'), array([0, 0, 0, 1, 1, 1], dtype=int32))
+    """
+    sizes = dict(_SIZES if sizes is None else sizes)
+    if not 1 <= tables <= _MOST_ROWS or not 1 <= rows <= _MOST_ROWS // tables or not 0 < concentration < np.inf:
+        raise DatasetOptionError(
+            f"tables is {tables}, rows {rows}, concentration {concentration}, expected at least 1, 1, and above 0, "
+            f"and at most {_MOST_ROWS:,} rows in all"
+        )
+    if not sizes or "table" in sizes or any(not isinstance(k, int) or k < 2 for k in sizes.values()):
+        raise DatasetOptionError(
+            f"sizes is {sizes}, expected names other than `table` with whole numbers of at least 2 values"
+        )
+    if np.prod(np.array(list(sizes.values()), float)) > MOST_CELLS:
+        raise DatasetOptionError(
+            f"sizes {sizes} make more than {MOST_CELLS} cells; take fewer variables, or smaller ones"
+        )
+    variables = [
+        Variable(name, "binary") if k == 2 else Variable(name, "categorical", categories=k) for name, k in sizes.items()
+    ]
+    cells = Cells(Space(tuple(variables)))
+    rng = np.random.default_rng(seed)
+    laws = rng.dirichlet(np.full(cells.count, concentration), size=tables)
+    codes = np.concatenate([rng.choice(cells.count, size=rows, p=law) for law in laws])
+    label = Variable("table", "categorical", categories=tables)
+    space = Space((label, *variables))
+    arrays = {"table": np.repeat(np.arange(tables), rows), **cells.rows(codes).arrays}
+    return Dataset("random-tables", space.batch(arrays), "table")
+
+
+def load_zipf(
+    *, words: int = 1000, exponent: float = 1.0, shift: float = 2.7, rows: int = 1000, seed: int = 0
+) -> Dataset:
+    """Words drawn as in a natural language: the k-th most frequent in proportion to 1 / (k + shift)^exponent.
+
+    Variable: `word`, categorical, one category for each word that was drawn.
+
+    Arguments:
+        words: how many different ones the language has.
+        exponent, shift: of the law.
+        rows: words drawn.
+        seed: of the draws.
+
+    Raises:
+        DatasetOptionError: a number out of range.
+
+    Source: Mandelbrot, *An informational theory of the statistical structure of language*, 1953.
+
+    >>> load_zipf(words=3, shift=0.0, rows=5).batch["word"].tolist()
+    [1, 0, 0, 0, 1]
+    """
+    if not (2 <= words <= MOST_CELLS and 1 <= rows <= _MOST_ROWS and 0 <= exponent <= 100 and 0 <= shift < np.inf):
+        raise DatasetOptionError(
+            f"words is {words}, rows {rows}, exponent {exponent}, shift {shift}, expected 2 to {MOST_CELLS:,} words, "
+            f"at most {_MOST_ROWS:,} rows, an exponent from 0 to 100, and a shift of at least 0"
+        )
+    shares = (np.arange(1, words + 1) + shift) ** -exponent
+    drawn = np.random.default_rng(seed).choice(words, size=rows, p=shares / shares.sum())
+    vocabulary, word = np.unique(drawn, return_inverse=True)
+    space = Space((Variable("word", "categorical", categories=max(len(vocabulary), 2)),))
+    return Dataset("zipf", space.batch({"word": word}), None)
+
+
+forward_moved_names(__name__)

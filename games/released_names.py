@@ -1,0 +1,77 @@
+"""What released versions called the things in `games`. `topology.old_names` explains the tables."""
+
+from ..topology.old_names import Adapter, old_members, takes_old
+
+MOVED: dict[str, dict[str, str]] = {
+    "games": {
+        "agents.guard": "EnergyTest energy_test features",
+        "games.adversaries": (
+            "CONDUCTS=ATTACKS Conduct=Attack ConductError=AttackError DefenceError Flooder FreeRider Liar Mute "
+            "Poisoner Screen Trust clipped"
+        ),
+        "games.data": (
+            "Alphabet DatasetCorrupt DatasetError DatasetNotFound DatasetOptionError Lexicon Shard SplitError "
+            "WordError WordList class_counts holdout load_breast_cancer load_built_polymnist load_digits "
+            "load_medmnist load_mnist_format load_npz load_published_polymnist load_random_tables load_words "
+            "read_word_list split_by_label split_dirichlet split_few split_iid split_quantity split_sizes split_whole"
+        ),
+        "games.families": (
+            "Cells Exponential FAMILIES GaussianDiagonal GaussianFull MOST_CELLS Poisson Product TableSizeError "
+            "completed synthetic_anchor synthetic_data synthetic_family"
+        ),
+        "games.fleet": (
+            "ARRAY_GRAPHS FleetOracle=FleetClosedForm FleetSchedule Floor NoShortcutError array_graph predict_fleet "
+            "synthetic_fleet"
+        ),
+        "games.model_traits": "Tabulated",
+        "games.player_spec": "DataSummary MAX_ROWS class_histogram label_of without_rows",
+        "games.privacy": "PrivacyError PrivacySpent noise_multiplier release_noise released_mean",
+        "games.released": (
+            "Schedule TableForecast Tracking conduct_for dual_residual equilibria forecast_tables predict_tracking "
+            "total_variation_law tracking_error"
+        ),
+        "games.space": "Kind",
+        "games.theory": (
+            "Collapse Linearised Mode NoClosedFormError Oracle=ClosedForm Poisoned PrivacyCost TableConvergenceError "
+            "TableEquilibrium TableGame TableOracle=TableClosedForm TableSource honest_players "
+            "oracle_of=closed_form_of poisoned_equilibrium predict_collapse predict_poisoned predict_privacy "
+            "predict_tables predicted_mixtures table_equilibrium total_variation"
+        ),
+    },
+}
+
+GONE: dict[str, str] = {}
+
+MODULES: dict[str, str] = {
+    "games.collapse": "games.theory",
+    "games.data.bundled": "games.data",
+    "games.data.cells": "games.data.columns",
+    "games.data.polymnist": "games.data.mnist",
+    "games.data.registry": "games.data.bundled",
+    "games.fleet.arrays": "games.fleet.game",
+    "games.fleet.game": "games.fleet.blocks games.fleet.closed_form games.fleet.graphs games.fleet.message_noise",
+    "games.fleet.graphs": "games.fleet.game",
+    "games.listening": "games.game",
+    "games.player_spec": "games.errors games.gossip games.model_traits games.step_size",
+    "games.scripts": "games.data.words",
+    "games.theory.curation": "games.theory.costs",
+    "games.theory.noise_floor": "games.theory.prediction",
+    "games.theory.real_share": "games.theory.collapse",
+    "games.theory.regret_noise": "games.theory.prediction",
+    "games.theory.tables": "games.theory.joint_tables",
+    "games.verifier": "games.adversaries",
+}
+
+ADAPTERS: dict[str, list[Adapter]] = {
+    "games.data.npz.load_npz": [takes_old(path="file")],
+    "games.families.base.ExponentialFamily": [old_members(sample_rows="games.released.one_row_each")],
+    "games.fleet.prediction.predict_fleet": [takes_old(oracle="closed_form")],
+    "games.gossip.Gossip": [takes_old(keep="memory"), old_members(keep="keeps.window")],
+    "games.phases.Phases": [old_members(look="runners.released.look_at_present")],
+    "games.player_spec.PlayerSpec": [old_members(anchor="private_mean")],
+    "games.theory.prediction.predict": [takes_old(oracle="closed_form")],
+    "games.theory.prediction.predict_tables": [takes_old(oracle="closed_form")],
+    "games.theory.schedule.Schedule": [
+        old_members(called=True, instant="games.released.instant", picks="games.released.picks")
+    ],
+}

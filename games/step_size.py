@@ -1,0 +1,34 @@
+"""The step size with which a player approaches its best response."""
+
+from dataclasses import dataclass
+
+from .errors import GameError
+
+
+@dataclass(frozen=True)
+class StepSize:
+    """How far a move goes towards the best response: μ ← (1 − η_t) μ + η_t m, t = 0, 1, 2, … the player's moves.
+
+    η_t = size for a constant step; η_t = size · horizon / (horizon + t) for a decreasing one, which falls like 1/t and
+    drives the noise floor to 0 (Robbins & Monro, *A Stochastic Approximation Method*, 1951).
+
+    Arguments:
+        size: 0 < size ≤ 1.
+        horizon: moves after which a decreasing step has halved; None for a constant step.
+
+    >>> StepSize(horizon=10.0).at(10)
+    0.5
+    """
+
+    size: float = 1.0
+    horizon: float | None = None
+
+    def __post_init__(self) -> None:
+        if not 0 < self.size <= 1:
+            raise GameError(f"step size is {self.size}, expected above 0 and at most 1")
+        if self.horizon is not None and not 0 < self.horizon < float("inf"):
+            raise GameError(f"horizon of the step is {self.horizon}, expected above 0 and finite")
+
+    def at(self, move: int) -> float:
+        """η at the given move, counted from 0."""
+        return self.size if self.horizon is None else self.size * self.horizon / (self.horizon + move)

@@ -1,0 +1,110 @@
+"""Estimates of the memory and the time that a cluster needs to start a run."""
+
+import math
+import sys
+from collections.abc import Hashable, Mapping, Sequence
+
+from rich.filesize import decimal
+
+from ....games import Game
+from .deployment import Deployment
+from .errors import TooLargeError
+from .nodes import MIB, Node, StartEstimate
+
+
+def equal_share(actors: Sequence[tuple[float | None, Mapping[str, str]]], nodes: Sequence[Node]) -> float:
+    """The CPUs that each actor can ask for, 1 at most, so that all find a node.
+
+    An actor has to fit on one node, whatever all have together. The node with the most CPUs is left out where others
+    can do: should a node be lost, its players have somewhere to go.
+
+    Arguments:
+        actors: of each the CPUs that it asks for, None for an equal share, and the labels that its node must have.
+        nodes: of the cluster.
+
+    >>> three_hosts = [Node(1.0)] * 3
+    >>> equal_share([(None, {})] * 10, three_hosts)
+    0.2
+    """
+    free, sharing = [node.cpus for node in nodes], [0] * len(nodes)
+    largest = max(range(len(nodes)), key=free.__getitem__, default=0)
+    for cpus, labels in sorted(actors, key=lambda actor: actor[0] is None):  # those that know what they need come first
+        allowed = [k for k, node in enumerate(nodes) if node.cpus > 0 and node.fits(labels)]
+        allowed = [k for k in allowed if k != largest] or allowed
+        if allowed and cpus is not None:
+            free[max(allowed, key=free.__getitem__)] -= cpus
+        elif allowed:
+            sharing[max(allowed, key=lambda k: free[k] / (sharing[k] + 1))] += 1
+    share = min([1.0, *(cpus / count for cpus, count in zip(free, sharing, strict=True) if count)])
+    return max(int(share * 10_000 + 1e-6), 1) / 10_000  # Ray's resolution, rounded down so that all shares fit
+
+
+PROCESS_COSTS = {False: (70 * MIB, 1.4), True: (240 * MIB, 2.8)}
+"""Memory and processor seconds that a Ray worker takes to start, by whether it imports torch (measured in 2026): 60 to
+69 MiB and 1.2 s to 1.5 s; with torch 180 to 240 MiB and 2 s to 3.5 s, and the networks come on top."""
+
+PLAYER_BYTES = 30_000
+"""Memory of a player besides its rows, its messages and its process: 20 kB were measured of Gaussian players
+(`benchmarks/cluster.py memory`)."""
+
+PROCESSES_PER_CPU = 100
+"""Processes on one processor from which on a run is refused: players that share one are late by a hundred turns."""
+
+
+def estimate_start(game: Game, deployment: Deployment, cpus: float, moves: int = 1) -> StartEstimate:
+    """What it takes to start the actors of a game on so many CPUs, and to hold what they hear in so many moves."""
+    processes = len(set(deployment.homes(game.players).values()))
+    neural = "torch" in sys.modules and any(spec.model is not None for spec in game.specs.values())
+    base, seconds = PROCESS_COSTS[neural]
+    kept = deployment.persistence.kept
+    rows = sum(_bytes_of_rows(game, player, 0 if kept is None else kept.limit, moves) for player in game.players)
+    memory = processes * base + len(game.players) * PLAYER_BYTES + rows
+    return StartEstimate(processes, len(game.players), memory, seconds * max(1.0, processes / cpus))
+
+
+def _bytes_of_rows(game: Game, player: Hashable, kept: int, moves: int) -> int:
+    """Bytes of a player's own rows, of its neighbours' messages, and of the batches that are kept of it.
+
+    Messages and batches that are replaced count twice: one is there while it replaces another.
+    """
+    spec, heard = game.specs[player], 0
+    for other in (game.specs[j] for j in game.graph.pred[player] if j != player):
+        if (most := spec.gossip.keeps.budget or other.samples * (spec.gossip.keeps.window or 0)) > 0:
+            heard += 2 * most
+        else:  # everything that is said
+            every = (other if other.gossip.pushes else spec).gossip.every
+            heard += other.samples * (1 if every is None else 1 + moves // every)
+    row = sum(math.prod(v.shape) * v.dtype.itemsize for v in game.space(player))
+    return row * (spec.rows + heard + 2 * kept * spec.samples)
+
+
+def require_room(estimate: StartEstimate, resources: Mapping[str, float]) -> None:
+    """Refuses a run for which there is no room.
+
+    Arguments:
+        estimate: what it takes.
+        resources: what there is, as `ray.cluster_resources()` tells: `CPU`, and `memory` in bytes.
+
+    Raises:
+        TooLargeError: more memory than there is, or more than `PROCESSES_PER_CPU` processes to a CPU.
+    """
+    cpus, memory = resources.get("CPU", 1.0), resources.get("memory", math.inf)
+    most = int(PROCESSES_PER_CPU * cpus)
+    if estimate.memory > memory:
+        lack = f"only {decimal(int(memory))} of memory is available"
+    elif estimate.processes > most:
+        lack = f"{cpus:g} CPUs take at most {most} processes ({PROCESSES_PER_CPU} each)"
+    else:
+        return
+    raise TooLargeError(
+        f"{estimate}, but {lack}; put more players into one process (cluster.players_per_actor), play fewer players, "
+        "let them keep less (gossip.memory), add nodes, or set cluster.oversubscribe: true to try all the same"
+    )
+
+
+START_S, START_PER_PROCESS_S = 60.0, 5.0
+
+
+def start_limit(processes: int) -> float:
+    """Seconds that so many processes may take to start, while none of them does."""
+    return START_S + START_PER_PROCESS_S * processes

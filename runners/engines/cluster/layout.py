@@ -1,0 +1,140 @@
+"""The assignment of players to actors."""
+
+import math
+from collections.abc import Callable, Hashable, Sequence
+from dataclasses import replace
+from functools import cached_property, partial
+from typing import Any, final
+
+from ....agents import Blueprint, blueprints
+from ....agents.actors.plan import HostPlan
+from ....games import Game
+from ....topology import GraphSequence, trusted
+from ....topology.old_names import forward_moved_names
+from ...storage.checkpoints import CheckpointStore
+from ...storage.journal import Journal
+from ...storage.paths import is_listed
+from .deployment import PACKING, Deployment, Resources
+
+
+@final
+class Layout:
+    """The actors of a game. Players that follow each other in the graph's order share a process.
+
+    Arguments:
+        seed: of all random streams.
+        deployment: how many players share a process, and what to do in trouble.
+        graphs: graphs that take over from each other; the game's own by default.
+        synchronous: whether the actors play in rounds.
+
+    `homes` is player → number of its actor, `indices` are these numbers. `changes` are the times, in moves, at which
+    the next graph takes over; `absent` holds the absent players of each graph. `first_graph` is the number of the graph
+    in which the run begins or is resumed. `pulls` says whether some players ask others.
+    """
+
+    def __init__(
+        self,
+        game: Game,
+        seed: int,
+        deployment: Deployment,
+        graphs: GraphSequence | None = None,
+        *,
+        synchronous: bool = False,
+    ) -> None:
+        self.deployment, self.synchronous = deployment, synchronous
+        self.game, self._seed = game, seed
+        self.pulls = any(spec.gossip.pulls for spec in game.specs.values())
+        self._graphs = [game.graph] if graphs is None else [piece.graph for piece in graphs]
+        self.absent = [frozenset()] if graphs is None else [graphs.absent_at(piece.start) for piece in graphs]
+        self.changes = () if graphs is None else graphs.changes
+        self.homes = deployment.homes(game.players)
+        self.indices = sorted(set(self.homes.values()))
+        resume = deployment.persistence.resume or {}
+        checkpoint, time = resume.get("checkpoint", 0), resume.get("time", 0)
+        self.first_graph = self.saved_in(checkpoint) if synchronous else self.in_force(time)
+
+    def in_force(self, now: float) -> int:
+        """The number of the graph at a time, in moves."""
+        return sum(at <= now for at in self.changes)
+
+    def saved_in(self, now: float) -> int:
+        """The number of the graph in which a checkpoint in rounds was saved: before those that change at that time."""
+        return sum(math.ceil(at) < now for at in self.changes)
+
+    def living(self, graph_index: int) -> list[int]:
+        """The actors there should be in the graph of this number.
+
+        An actor whose players have all left ends. In rounds, and where nothing is saved, it stays if one of them comes
+        back later, as only its memory knows what that player knew.
+        """
+
+        def needed(absences: Sequence[frozenset[Hashable]]) -> set[int]:
+            return {home for absent in absences for player, home in self.homes.items() if player not in absent}
+
+        if self.deployment.storage is not None and not self.synchronous:
+            return sorted(needed([self.absent[graph_index]]))
+        return sorted(needed(self.absent[: graph_index + 1]) & needed(self.absent[graph_index:]))
+
+    def players_of(self, *indices: int) -> list[Hashable]:
+        """The players of some actors."""
+        return [player for player, home in self.homes.items() if home in indices]
+
+    def labels_of(self, index: int) -> dict[str, str]:
+        """Labels of the nodes that an actor may live on."""
+        return self.deployment.labels_of(str(self.players_of(index)[0]))
+
+    def resources_of(self, index: int) -> Resources:
+        """What an actor asks for besides what all do."""
+        return self.deployment.players.get(str(self.players_of(index)[0]), Resources())
+
+    @cached_property
+    def listening(self) -> list[dict[int, list[int]]]:
+        """For each graph: number of an actor → the others that may receive from it, also along earlier graphs."""
+        by_graph = []
+        homes: dict[int, set[int]] = {index: set() for index in self.indices}
+        for row in self._blueprints_by_graph:
+            for blueprint in row:
+                others = (*blueprint.listeners, *blueprint.neighbours)  # requests travel against the edges
+                homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}
+            by_graph.append({index: sorted(others - {index}) for index, others in homes.items()})
+        return by_graph
+
+    def plan(self, index: int, **services: Callable[..., Any]) -> HostPlan:
+        """The plan of the actor of this number; `services` are its `find`, `put` and `restarted`."""
+        deployment, name = self.deployment, f"actor-{index:05d}"
+        here = [[one for one in row if self.homes[one.name] == index] for row in self._blueprints_by_graph]
+        involved = {p for row in here for one in row for p in (one.name, *one.neighbours, *one.listeners)}
+        storage, kept = deployment.storage, deployment.persistence.kept
+        return HostPlan(
+            index=index,
+            blueprints_by_graph=here,
+            absent=self.absent,
+            homes={player: self.homes[player] for player in self.homes if player in involved},
+            positions={player: k for k, player in enumerate(self.homes) if player in involved},
+            rate=deployment.rate,
+            synchronous=self.synchronous,
+            settled=deployment.settled,
+            shared=(lambda: True) if storage is None else partial(is_listed, storage / PACKING),
+            pulls=self.pulls,
+            policy=deployment.on_failure,
+            restarts=deployment.restarts,
+            store=None if storage is None else CheckpointStore(storage / "checkpoints", name),
+            checkpoint_seconds=deployment.checkpoint_seconds,
+            log=None if storage is None else Journal(storage / "logs" / f"{name}.jsonl"),
+            archive=None if kept is None else kept.among(involved),
+            graph_index=self.first_graph,
+            trusted=trusted(),
+            **services,
+        )
+
+    @cached_property
+    def _blueprints_by_graph(self) -> list[Sequence[Blueprint]]:
+        game, by_graph = self.game, list[Sequence[Blueprint]]()
+        for graph in self._graphs:
+            played = game if graph is game.graph else Game(graph, game.specs, anchored=game.anchored)
+            # Ray limits the threads of a process by the CPUs that it asked for
+            by_graph.append([replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)])
+        return by_graph
+
+
+forward_moved_names(__name__)

@@ -1,0 +1,257 @@
+"""The catalogue of the metrics of a run and of its players."""
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import asdict, dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...agents.measures import MEASURES
+from ..engines.observation import LazySequence, total_moves
+
+if TYPE_CHECKING:
+    from .outcome import Outcome, PlayerOutcome
+
+if TYPE_CHECKING:
+    pass
+
+
+Number: TypeAlias = float | None
+Count: TypeAlias = int | None
+"""As `Number`, the kind of a figure that is None where it does not apply."""
+
+
+def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
+    """The figures of players as `players.json` holds them; names of owners and classes only if there are any."""
+    columns = [column for column in PLAYER_COLUMNS if column.written]
+    rows = [{column.name: column.read(player) for column in columns} for player in players]
+    for name in ("owner", "own_class_names", "shares_by_class", "predicted_by_class"):
+        if all(row[name] is None for row in rows):
+            for row in rows:
+                del row[name]
+    return rows
+
+
+def _listed(shares: NDArray[np.float64] | None) -> list[float] | None:
+    return None if shares is None else shares.tolist()
+
+
+def _frechet(classes: str) -> Callable[["PlayerOutcome"], Number]:
+    return lambda p: None if p.quality is None else p.quality.frechet.get(classes)
+
+
+def _measure(name: str) -> Callable[["PlayerOutcome"], Number]:
+    return lambda p: p.figures.get(name)
+
+
+def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
+    """The players of a run; none of a game of arrays, whose players are not examined."""
+    return () if isinstance(outcome.players, LazySequence) else outcome.players
+
+
+Subject = TypeVar("Subject")
+
+
+@dataclass(frozen=True)
+class Column(Generic[Subject]):
+    """One figure of a run or of a player.
+
+    The files of a run, the checks of these files, and all tables take their figures from the two lists below.
+
+    Arguments:
+        name: its key in `summary.json` or `players.json`; `a.b` is the key b of the section a.
+        kind: the type of its value there.
+        meaning: what it is, in a few words, with its unit.
+        read: reads it off.
+        written: whether `players.json` holds it under this name. Tables alone have the others.
+    """
+
+    name: str
+    kind: Any
+    meaning: str
+    read: Callable[[Subject], Any]
+    written: bool = True
+
+    @property
+    def single(self) -> bool:
+        """Whether its value is one number or text, which fits into a cell of a table."""
+        return self.kind in (str, str | None, int, Count, float, Number)
+
+
+def _fields(part: str, *, written: bool = True, **meanings: str) -> list[Column["PlayerOutcome"]]:
+    """A column for each named field of a part of `PlayerOutcome`, such as `scores`; None without that part."""
+
+    def reader(name: str) -> Callable[["PlayerOutcome"], Number]:
+        return lambda player: None if (values := getattr(player, part)) is None else getattr(values, name)
+
+    return [Column(name, Number, meaning, reader(name), written) for name, meaning in meanings.items()]
+
+
+PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
+    Column("player", str, "player", lambda p: str(p.player)),
+    Column("owner", str | None, "whose rows it has", lambda p: p.owner),
+    Column("conduct", str | None, "conduct", lambda p: p.conduct),
+    Column("present", bool, "takes part in the end", lambda p: p.present),
+    Column("moves", int, "moves", lambda p: p.moves),
+    Column("regret", Number, "regret (nats)", lambda p: p.regret),
+    Column("error", Number, "distance", lambda p: p.error),
+    Column("floor", Number, "predicted distance", lambda p: p.floor),
+    Column("error_ratio", Number, "measured ÷ predicted distance", lambda p: p.error_ratio, written=False),
+    *(Column(m.name, Number, m.title, _measure(m.name)) for m in MEASURES),
+    Column("own_classes", list[int], "classes in its private data", lambda p: p.own_classes),
+    Column("own_class_names", list[str] | None, "classes in its private data", lambda p: p.own_class_names),
+    Column("generates", list[int], "classes that it generates", lambda p: p.generates),
+    Column(
+        "classes",
+        Number,
+        "number of classes that it generates",
+        lambda p: None if p.mixture is None else len(p.generates),
+        written=False,
+    ),
+    Column("mixture", list[float] | None, "share of each class", lambda p: _listed(p.mixture)),
+    Column(
+        "predicted_mixture", list[float] | None, "predicted share of each class", lambda p: _listed(p.predicted_mixture)
+    ),
+    Column(
+        "shares_by_class", dict[str, float] | None, "share of each class by name", lambda p: p.named_shares(p.mixture)
+    ),
+    Column(
+        "predicted_by_class",
+        dict[str, float] | None,
+        "predicted share of each class by name",
+        lambda p: p.named_shares(p.predicted_mixture),
+    ),
+    Column("total_variation", Number, "total variation", lambda p: p.total_variation),
+    Column(
+        "regret_estimate",
+        dict[str, Number] | None,
+        "what a clone gained by learning on (nats), a lower bound of the regret, ± standard error",
+        lambda p: p.regret_estimate and asdict(p.regret_estimate),
+    ),
+    *_fields("scores", accuracy="accuracy", auc="AUC"),
+    *_fields("scores", log_class="log-probability of the true class", log_density="log-density of test rows"),
+    *_fields("scores", bits_per_byte="bits per byte of test texts", untouched="bits per byte before it learned"),
+    Column(
+        "quality",
+        dict[str, Any] | None,
+        "how close generated rows are to real ones",
+        lambda p: p.quality and vars(p.quality),
+    ),
+    Column("frechet_own", Number, "Fréchet distance to real rows of own classes", _frechet("own"), written=False),
+    Column("frechet_other", Number, "Fréchet distance to real rows of other classes", _frechet("other"), written=False),
+    Column("frechet_all", Number, "Fréchet distance to real rows of all classes", _frechet("all"), written=False),
+    *_fields("quality", two_sample="accuracy with which generated rows are told from real ones", written=False),
+    *_fields("quality", distinct="different pairs of words among all in its texts", written=False),
+    *_fields("quality", similarity="how alike two of its texts are on average", written=False),
+    *_fields("variety", diversity="variance of what it generates ÷ that of real rows", written=False),
+    Column(
+        "distance_real",
+        Number,
+        "distance of what it generates from real rows",
+        lambda p: p.variety and p.variety.distance,
+        written=False,
+    ),
+    Column(
+        "lost_classes", Number, "real classes that it has lost", lambda p: p.variety and p.variety.lost, written=False
+    ),
+    *_fields("variety", copied="share of passages copied from private texts"),
+    *_fields("variety", unknown="share of texts of none of the kinds"),
+    Column("verified", Number, "share of rows heard that its verifier let pass", lambda p: p.verified, written=False),
+    Column("rejected", dict[str, int], "messages refused, by reason", lambda p: dict(p.rejected)),
+    Column("staleness", Number, "staleness (moves)", lambda p: p.staleness),
+    *_fields("privacy", epsilon="ε spent", delta="δ spent"),
+    Column("exhausted", bool | None, "budget of privacy is exhausted", lambda p: p.privacy and p.privacy.exhausted),
+)
+"""The figures of a player, in the order of `players.json`."""
+
+
+def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column["Outcome"]]:
+    """The columns of a mapping that the outcome holds, by key."""
+
+    def reader(key: str) -> Callable[["Outcome"], Any]:
+        return lambda outcome: (getattr(outcome, name) or {}).get(key)
+
+    for key, meaning in meanings.items():
+        yield Column(f"{name}.{key}", kind, meaning, reader(key))
+
+
+def _over_players(name: str, meaning: str) -> Iterator[Column["Outcome"]]:
+    """The largest and the mean value of an attribute of players, over those that have it."""
+
+    def read(combine: Callable[[list[float]], Any], outcome: "Outcome") -> Number:
+        values = [value for player in examined_players(outcome) if (value := getattr(player, name)) is not None]
+        return float(combine(values)) if values else None
+
+    yield Column(f"{name}.max", Number, f"largest {meaning}", partial(read, max))
+    yield Column(f"{name}.mean", Number, f"mean {meaning}", partial(read, np.mean))
+
+
+def _gap_estimate(outcome: "Outcome") -> tuple[Number, Number, Number]:
+    """The largest estimate of a regret, its standard error, and the mean estimate."""
+    estimates = [p.regret_estimate for p in examined_players(outcome) if p.regret_estimate is not None]
+    if not estimates:
+        return None, None, None
+    largest = max(estimates, key=lambda estimate: estimate.gain)
+    return largest.gain, largest.error, float(np.mean([estimate.gain for estimate in estimates]))
+
+
+RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
+    Column("runner", str, "engine", lambda o: o.runner),
+    Column("players", int, "players", lambda o: len(o.players)),
+    Column("moves", int, "moves of all players", lambda o: total_moves(o.last.players)),
+    Column("messages", int, "messages delivered", lambda o: o.last.messages),
+    Column("bytes", int, "bytes delivered", lambda o: o.last.bytes),
+    Column("seconds", float, "seconds", lambda o: round(o.last.seconds, 3)),
+    Column("seed", int, "seed", lambda o: o.seed),
+    Column("outcome", str, "outcome", lambda o: o.outcome),
+    *_section("nash_gap", Number, max="largest regret (nats)", mean="mean regret (nats)"),
+    *_section("equilibrium_error", Number, max="distance of the worst player", rms="distance to the equilibrium"),
+    Column("predicted.spectral_radius", Number, "spectral radius", lambda o: o.prediction.spectral_radius),
+    Column("predicted.rate", Number, "predicted slope", lambda o: o.prediction.rate),
+    Column("predicted.noise_floor_rms", Number, "predicted distance", lambda o: o.prediction.noise_floor_rms),
+    Column("measured.rate", Number, "measured slope", lambda o: o.rate),
+    *_over_players("total_variation", "total variation"),
+    *_over_players("accuracy", "accuracy"),
+    *_over_players("auc", "AUC"),
+    Column("nash_gap_estimate.max", Number, "largest estimate of a regret (nats)", lambda o: _gap_estimate(o)[0]),
+    Column("nash_gap_estimate.error", Number, "standard error of that estimate", lambda o: _gap_estimate(o)[1]),
+    Column("nash_gap_estimate.mean", Number, "mean estimate of a regret (nats)", lambda o: _gap_estimate(o)[2]),
+    *_section("privacy", Count, budgets="players with a budget of privacy"),
+    *_section("privacy", Number, epsilon_max="largest ε spent", delta_max="largest δ spent"),
+    *_section("privacy", Count, exhausted="players whose budget is spent"),
+    *_section("privacy", Count, exhausted_networks="networks whose budget is spent"),
+    *_section("privacy", Number, predicted_cost_rms="predicted shift of the equilibrium by privacy (RMS)"),
+    *_section("privacy", Number, measured_cost_rms="shift of the equilibrium by privacy (RMS)"),
+    Column(
+        "privacy.not_covered",
+        list[str] | None,
+        "what ε does not cover",
+        lambda o: list(o.privacy_caveats) if o.privacy.get("budgets") else None,
+    ),
+    Column(
+        "copied_rows",
+        dict[str, Any] | None,
+        "players whose private rows were copied, and those that were not checked",
+        lambda o: o.copying and o.copying.as_json(),
+    ),
+    Column("class_names", list[str] | None, "names of the classes, by number", lambda o: [*o.class_names] or None),
+    Column("changes", list[Any], "who came and went", lambda o: [change.figures() for change in o.changes]),
+    Column(
+        "aside", dict[str, str], "players set aside, and why", lambda o: {str(p): why for p, why in o.aside.items()}
+    ),
+    *_section("honest_error", Count, players="honest players"),
+    *_section(
+        "honest_error",
+        Number,
+        max="distance of the worst honest player",
+        rms="distance of honest players",
+        predicted_shift_rms="predicted shift of honest players (RMS)",
+        predicted_rms="predicted distance of honest players",
+    ),
+)
+"""The figures of a run, in the order of `summary.json`."""
+
+OPTIONAL_COLUMNS = ("class_names", "copied_rows", "privacy.not_covered", "honest_error")
+"""Keys and sections that a summary has only where they apply."""

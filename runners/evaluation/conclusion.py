@@ -1,0 +1,147 @@
+"""The computation of the outcome of a run from its records."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...games import FleetGame, Game
+from ...games.game import privacy_caveats
+from ...games.phases import Change, Phases
+from ..engines.observation import LazySequence, Observation
+from .comparison import Array, is_certain
+from .copying import copying_of
+from .costs import attack_name, honest_error, privacy_figures
+from .examiner import Examiner
+from .monitor import WINDOW, Monitor, Record, examine_present
+from .outcome import Outcome, PlayerOutcome, class_names_of
+from .verdict import diagnose_run
+
+if TYPE_CHECKING:
+    pass
+
+
+def conclude(
+    runner: str,
+    seed: int,
+    game: Game | FleetGame,
+    monitor: Monitor,
+    first: Observation,
+    last: Observation,
+    examiner: Examiner | None = None,
+) -> Outcome:
+    """The outcome of a run from its monitor, its first and last observations and its examiner."""
+    phases = monitor.phases
+    if monitor.last is None:
+        raise ValueError("the monitor has seen no observation, expected at least one")
+    errors, regrets, prediction = monitor.errors(), monitor.regrets(), monitor.replayed()
+    measured_rows = max((len(rows) for rows in last.samples.values() if rows is not None), default=0)
+    diagnosis = diagnose_run(game, monitor, prediction, examiner, measured_rows)
+    copying = copying_of(game, last.samples, first.samples if first.time == 0 else {})
+    if copying is not None:
+        diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
+    # Summary and diagnosis tell the same two slopes, fitted to the same records. In prompt rounds the formula is exact.
+    speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
+    if speed is not None and not is_certain(prediction.schedule):
+        prediction = replace(prediction, rate=speed.predicted)
+    players = _players(monitor, last, regrets, errors, prediction.floors if isinstance(game, Game) else None)
+    if isinstance(game, Game):
+        examiner = examiner or Examiner(game)
+        players = list(_with_measurements(players, game, monitor, last, examiner, seed))
+    if phases is not None:
+        errors, regrets = (None if values is None else values[phases.present[-1]] for values in (errors, regrets))
+    rms = None if errors is None else float(np.sqrt((errors**2).mean()))
+    return Outcome(
+        runner=runner,
+        seed=seed,
+        outcome=diagnosis.outcome,
+        nash_gap={"max": monitor.nash_gap(), "mean": None if regrets is None else float(regrets.mean())},
+        equilibrium_error={"max": None if errors is None else float(errors.max()), "rms": rms},
+        prediction=prediction,
+        rate=None if speed is None else speed.measured,
+        players=players,
+        trace=monitor.trace,
+        last=monitor.last,
+        before=first.samples if first.time == 0 else {},
+        after=last.samples,
+        states=last.states,
+        diagnosis=diagnosis,
+        measurements=monitor.compared_measurements(),
+        examiner=examiner,
+        aside=last.aside,
+        privacy=privacy_figures(game, last.players, changing=monitor.changing),
+        honest_error=None if isinstance(game, FleetGame) else honest_error(game, monitor, prediction),
+        changes=() if phases is None else tuple(_changes(monitor.trace.together, monitor.last.time, phases)),
+        graph=None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph,
+        privacy_caveats=privacy_caveats(game) if isinstance(game, Game) else (),
+        copying=copying,
+    )
+
+
+def _players(
+    monitor: Monitor, last: Observation, regrets: Array | None, errors: Array | None, floors: Array | None
+) -> Sequence[PlayerOutcome]:
+    """The outcomes of players as far as records tell them, each made on demand; the arrays are `[N]`."""
+
+    def make(i: int) -> PlayerOutcome:
+        view, present = last.players[i], monitor.phases is None or bool(monitor.phases.present[-1][i])
+        passed, failed = view.received.get("passed", 0), view.received.get("failed", 0)
+        return PlayerOutcome(
+            player=monitor.players[i],
+            moves=view.moves,
+            regret=None if regrets is None or not present else float(regrets[i]),
+            error=None if errors is None or not present else float(errors[i]),
+            floor=None if floors is None or not present else float(floors[i]),
+            figures={},
+            mixture=None,
+            predicted_mixture=None,
+            own_classes=[],
+            rejected=view.rejected,
+            staleness=view.staleness,
+            present=present,
+            privacy=view.privacy,
+            verified=passed / (passed + failed) if passed + failed else None,
+        )
+
+    return LazySequence(len(last.players), make)
+
+
+def _with_measurements(
+    players: Sequence[PlayerOutcome], game: Game, monitor: Monitor, last: Observation, examiner: Examiner, seed: int
+) -> Iterator[PlayerOutcome]:
+    """Completes the outcomes of players from their specs and the last measurement."""
+    phases, class_names, rng = monitor.phases, class_names_of(examiner), np.random.default_rng(seed)
+    measurement = monitor.measurements[-1] if monitor.measurements else None
+    if measurement is None or measurement.time != last.time:
+        measurement = examine_present(examiner, last, phases)
+    judge = examiner if phases is None else replace(examiner, game=phases.games[-1])
+    for i, (name, player) in enumerate(zip(game.players, players, strict=True)):
+        spec, scores = game.specs[name], measurement.scores[i]
+        if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
+            scores = replace(scores, untouched=initial.untouched)  # only the first measurement has it
+        yield replace(
+            player,
+            figures=measurement.figures[i],
+            mixture=measurement.shares[i],
+            predicted_mixture=judge.predicted_of(name) if player.present else None,
+            own_classes=examiner.own_classes(name),
+            regret_estimate=measurement.regrets[i],
+            scores=scores,
+            quality=judge.quality(name, last.samples.get(name), rng, measurement.shares[i]) if player.present else None,
+            conduct=attack_name(spec.conduct),
+            variety=measurement.varieties[i] if measurement.varieties else None,
+            owner=None if spec.owner == str(name) else spec.owner,
+            class_names=class_names,
+            classes_present=examiner.classes_present(last.samples.get(name)),
+        )
+
+
+def _changes(trace: Sequence[Record], now: float, phases: Phases) -> Iterator[Change]:
+    """The changes up to time `now`, each with the root mean square error over the last quarter of its phase."""
+    ends = [*phases.starts[1:], np.inf]
+    for k in range(1, phases.at(now) + 1):
+        late = phases.starts[k] + (min(ends[k], now) - phases.starts[k]) * (1 - WINDOW)
+        errors = [r.error_rms for r in trace if late <= r.time < ends[k]]  # at its very end the next phase is in force
+        rms = float(np.sqrt(np.mean(np.array(errors) ** 2))) if errors and None not in errors else None
+        yield phases.change(k, rms)

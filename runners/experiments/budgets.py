@@ -1,0 +1,85 @@
+"""The differential privacy budgets of the players of an experiment."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from ...agents.models.accounting import PrivacyPlan
+from ...games import PlayerSpec, Privacy
+from ...games.data.registry import DATA_SETS
+from ...games.data.schema import Schema
+from ...topology import self_weights
+from .data import Purpose
+from .experiment import Experiment, ExperimentError
+from .graph import bare_graph, by_player, graph_with_alpha
+from .needs import require_budgets
+
+
+def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
+    """The budgets of the players with a finite ε; each player, and each seed, has its own noise."""
+    sections = by_player(experiment.privacy.players, players, "privacy.players")
+    budgets = {}
+    for k, player in enumerate(players):
+        section = sections.get(player, experiment.privacy)
+        if section.epsilon < float("inf"):
+            budgets[player] = Privacy(**section.model_dump(exclude={"players"}), seed=_noise_seed(experiment.seed, k))
+    if budgets:
+        require_budgets(experiment)
+        _require_whole_rows(experiment)
+    return budgets
+
+
+def _require_whole_rows(experiment: Experiment) -> None:
+    """Refuses declared gaps beside a family, which would otherwise play or fail depending on a single row."""
+    if experiment.model.family is None or experiment.data.schema is None:
+        return
+    for name, declared in Schema.of(experiment.data.schema).columns.items():
+        if declared.fill is None and declared.column.variable is not None and name not in experiment.data.drop:
+            raise ExperimentError(
+                f"data.schema allows gaps in {name!r}, and the family {experiment.model.family} needs whole rows; "
+                "declare a fill in place of gaps, or take model.kind=dependency-network"
+            )
+
+
+def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
+    """The same budgets with noise of other seeds; specifications without a budget as they are."""
+    renewed = dict(specs)
+    for k, (player, spec) in enumerate(specs.items()):
+        if spec.privacy is not None:
+            renewed[player] = replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
+    return renewed
+
+
+def _noise_seed(seed: int, position: int) -> int:
+    return int(np.random.SeedSequence(seed, spawn_key=(Purpose.PRIVACY, position)).generate_state(1, np.uint64)[0])
+
+
+def private_learning(
+    experiment: Experiment, players: Sequence[Hashable], rows: Mapping[int, int]
+) -> dict[int, dict[str, Any]]:
+    """The arguments `privacy` and `plan` of the networks of players with rows and a finite ε, by position.
+
+    The plan is to learn once from the private rows alone, then `play.moves` times. A run may turn out otherwise:
+    players move more or less often than on average, or their α change. The budget is kept then too; the plan decides
+    the noise alone.
+
+    Arguments:
+        rows: the number of private rows of those that are wanted, by position.
+    """
+    budgets = budgets_of(experiment, players)
+    learners = [k for k, count in rows.items() if count and players[k] in budgets]
+    if not learners:
+        return {}
+    sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # how α is shared among neighbours leaves α_ii as it is
+    graph = graph_with_alpha(bare_graph(experiment.topology), experiment.alpha, sizes)
+    weights = dict(zip(graph, self_weights(graph), strict=True))
+    first = [(1.0, 1)] if experiment.model.start != "reference" else []
+    public_gaps = experiment.data.source in DATA_SETS  # their only gaps are those of data.observed and data.missing
+    arguments = {}
+    for k in learners:
+        weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0
+        calls = [*first, (weight, experiment.play.moves)] if weight > 0 else [(1.0, 1)]
+        arguments[k] = {"privacy": budgets[players[k]], "plan": PrivacyPlan(rows[k], tuple(calls), public_gaps)}
+    return arguments

@@ -1,0 +1,67 @@
+"""The construction of the game of an experiment."""
+
+from collections.abc import Mapping
+from typing import Any, cast
+
+import numpy as np
+
+from ...games import FleetGame, Game, PlayerSpec
+from ...games.fleet.game import synthetic_fleet
+from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
+from ...games.game import ROWS_OF
+from .data import Purpose, spawned_rng
+from .experiment import Experiment, ExperimentError
+from .graph import bare_graph, graph_with_alpha
+from .needs import require_game
+from .players import player_specs
+from .private_rows import family_of_synthetic
+
+
+def build_game(experiment: Experiment) -> Game | FleetGame:
+    """The game of an experiment.
+
+    Random numbers for data and split are spawned from the experiment's seed, apart from those of play.
+
+    Raises:
+        ExperimentError: `data.where` is `players`: see `build_lean_game`.
+        ValueError: one of the errors of `topology` and `games`, which say what is wrong.
+    """
+    if experiment.data.where == "players":
+        raise ExperimentError(
+            "data.where is 'players', so that rows are not read here; call build_lean_game, or set data.where=driver"
+        )
+    require_game(experiment)
+    if experiment.topology.generator in ARRAY_GRAPHS:
+        return _array_game(experiment)
+    graph = bare_graph(experiment.topology)
+    return game_of(experiment, graph, player_specs(experiment, list(graph)))
+
+
+def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
+    """The game of an experiment, from its bare graph and the players' specifications."""
+    sizes = {player: spec.rows for player, spec in specs.items()}
+    graph = graph.copy()
+    for player, spec in specs.items():
+        if spec.owner is not None and spec.owner != str(player):
+            graph.nodes[player][ROWS_OF] = spec.owner
+    return Game(graph_with_alpha(graph, experiment.alpha, sizes), specs, anchored=experiment.alpha.anchored)
+
+
+def _array_game(experiment: Experiment) -> FleetGame:
+    """A game without an object for any player; the rows of the private data are not made either."""
+    play, model, data, alpha = experiment.play, experiment.model, experiment.data, experiment.alpha
+    graph_rng = np.random.default_rng(experiment.topology.seed)
+    shares = array_graph(experiment.topology.generator or "", graph_rng, **experiment.topology.arguments)
+    return synthetic_fleet(
+        family_of_synthetic(experiment),
+        shares,
+        spawned_rng(experiment, Purpose.SYNTHETIC),
+        self_weight=cast("float", alpha.self_weight),  # see `require_game`
+        samples=play.samples,
+        rows=max(1, round(data.rows * (1 - data.holdout))),
+        spread=data.spread,
+        smoothing=model.smoothing,
+        step_size=model.step.size,
+        horizon=model.step.horizon,
+        start=model.start,
+    )

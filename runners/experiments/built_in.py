@@ -1,0 +1,35 @@
+"""The library of built-in experiments and studies."""
+
+from importlib import resources
+
+from ...topology.old_names import forward_moved_names
+
+_YAML = ".yaml"
+_KEY = "description: "
+
+
+def built_in_names(folder: str) -> dict[str, str]:
+    """The built-in `experiments` or `studies`: name → description, sorted.
+
+    >>> built_in_names("experiments")["ring"]
+    'Ten players on a ring, the smallest game.'
+    """
+    texts = {name: built_in_text(folder, name) for name in built_in_list(folder)}
+    return {  # built-in files keep the description on one line
+        name: next(line.removeprefix(_KEY) for line in text.splitlines() if line.startswith(_KEY))
+        for name, text in texts.items()
+    }
+
+
+def built_in_list(folder: str) -> list[str]:
+    """The names alone, sorted: no file is read."""
+    entries = resources.files("nashgossip.runners").joinpath(folder, "library").iterdir()
+    return sorted(entry.name.removesuffix(_YAML) for entry in entries if entry.name.endswith(_YAML))
+
+
+def built_in_text(folder: str, name: str) -> str:
+    """The YAML text of a built-in experiment or study."""
+    return resources.files("nashgossip.runners").joinpath(folder, "library", f"{name}{_YAML}").read_text("utf-8")
+
+
+forward_moved_names(__name__)

@@ -1,0 +1,215 @@
+"""Loading and saving of experiments."""
+
+import copy
+import json
+import re
+import shlex
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from pydantic import ValidationError
+
+from ...games.data.table import TABLE_SUFFIXES
+from ...topology import UnknownNameError
+from ...topology.ignored import warn_ignored
+from ..storage.directory import format_of, has_consent, require_readable
+from ..storage.paths import RunPath, run_path
+from .built_in import built_in_list, built_in_names, built_in_text
+from .experiment import USED_BY, ClusterSection, Experiment, ExperimentError, ObserveSection
+from .old_keys import is_whole_of_format_1, renewed
+from .overrides import override, put_key, unknown_key, with_settings
+from .plain_yaml import YamlError, dump_yaml, read_yaml
+
+
+def experiment_names() -> dict[str, str]:
+    """The built-in experiments: name → description, sorted."""
+    return built_in_names("experiments")
+
+
+def load_experiment(source: str | RunPath, settings: list[str] | None = None, *, to_play: bool = True) -> Experiment:
+    """A built-in experiment by name, or one from a YAML file, with settings applied.
+
+    Arguments:
+        source: a name of `experiment_names()`, or the path or URL of a YAML file.
+        settings: `key=value` each; see `override`.
+        to_play: whether it is to be played, perhaps on the Ray cluster that it names. The owner of a cluster can run
+            code on the machines that join it, so that `settings` have to name it too. So they have to name where
+            `observe` sends the figures, unless a run goes on that was allowed to.
+
+    Raises:
+        UnknownNameError: no built-in experiment has this name, and there is no such file.
+        StorageError: nothing here can reach the storage of the URL.
+        ExperimentError: the file cannot be read, or a key or value is wrong; the nearest key is suggested. Or the file
+            alone names a Ray cluster, or where figures go.
+        NewerVersionError: it is of a run that a newer version played.
+    """
+    where = run_path(source)
+    source = str(source)
+    if isinstance(where, Path) and source in built_in_list("experiments"):
+        return parse_experiment(built_in_text("experiments", source), source, settings)
+    if not where.is_file():
+        if where.suffix in (".yaml", ".yml"):
+            raise ExperimentError(f"there is no file {source}; `nashgossip list` shows the built-in experiments")
+        raise UnknownNameError("experiment", source, experiment_names())
+    require_readable(where.parent, format_of(where.parent))
+    try:
+        text = where.read_text(encoding="utf-8")
+    except (OSError, UnicodeDecodeError) as error:
+        raise ExperimentError(f"{where} cannot be read as text: {error}") from None
+    stored = (where.parent / "about.json").is_file()
+    content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
+    if stored:
+        content = with_stored_split(_with_columns(content, where.parent / "columns.json"))
+    experiment = experiment_of(content, source, settings)
+    if to_play:
+        observed = has_consent(where) and experiment.observe == experiment_of(content, source).observe
+        _require_consent(experiment, source, settings or [], observed=observed)
+    return experiment
+
+
+def parse_experiment(text: str, source: str = "the experiment", settings: list[str] | None = None) -> Experiment:
+    """The experiment that a text in YAML holds; see `experiment_of`."""
+    return experiment_of(_read_mapping(text, source), source, settings)
+
+
+def experiment_of(
+    content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
+) -> Experiment:
+    """The experiment of a mapping as YAML gives it, with settings applied. Errors name `source`, where it comes from.
+
+    Raises:
+        ExperimentError: a key or value is wrong; the nearest key is suggested.
+    """
+    format_1 = is_whole_of_format_1(content)
+    content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
+    try:
+        applied = with_settings(content, settings or [])
+        # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
+        runner = _runner(applied)
+        if runner != _runner(content) or format_1:
+            play = content.get("play")
+            if not format_1 and isinstance(play, dict) and play.get("exchange", "data") != "data":
+                warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
+            applied = with_settings(used_by(content, runner, network=format_1), settings or [])
+        return Experiment.model_validate(applied)
+    except ValidationError as error:
+        raise ExperimentError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
+
+
+def dump_experiment(experiment: Experiment) -> str:
+    """The experiment with every default written out, as YAML."""
+    return dump_yaml(experiment.model_dump(mode="json"))
+
+
+def file_name(where: RunPath) -> str:
+    """The default name of an experiment, made from the name of its file."""
+    return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
+
+
+def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
+    """Pins a stored experiment to the rows that it held out: without `data.holdout_gaps` those with gaps were not."""
+    data = content.get("data")
+    if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
+        return content
+    return {**content, "data": {"holdout_gaps": False, **data}}
+
+
+def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
+    """Pins a stored experiment to the columns that its run used: a later version might choose others."""
+    data = content.get("data")
+    if not file.is_file() or not isinstance(data, dict):
+        return content
+    named_as_table = str(data.get("file")).lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)
+    if data.get("source") != "table" and not (data.get("source") == "npz" and named_as_table):
+        return content
+    if data.get("columns") is not None or data.get("schema") is not None:
+        return content
+    used = [column["name"] for column in json.loads(file.read_text("utf-8")) if column["variable"] is not None]
+    return {**content, "data": {**data, "columns": used}}
+
+
+def _require_consent(plan: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:
+    """Refuses a Ray cluster or a remote tracker that only the file names, and not the settings.
+
+    `plan` has `settings` applied; `observed` says that the figures of this run went to its trackers already.
+    """
+    allowed: dict[str, Any] = {}
+    for setting in settings:
+        if setting.partition("=")[0].strip() not in plan.variants:
+            override(allowed, setting)
+    cluster = ClusterSection.model_validate(allowed.get("cluster", {}))
+    observe = ObserveSection.model_validate(allowed.get("observe", {}))
+    address, on_ray = plan.cluster.address, plan.play.runner == "ray" or plan.data.where == "players"
+    if on_ray and address not in (None, "auto", "local", cluster.address):
+        raise ExperimentError(
+            f"{source} names the Ray cluster {address}, whose owner could run code on this machine; if you trust them, "
+            f"add --address {shlex.quote(address)}, else play here with --address local"
+        )
+    mlflow, wandb = plan.observe.mlflow, plan.observe.wandb
+    if mlflow.enabled and mlflow.tracking not in (None, observe.mlflow.tracking) and not observed:
+        raise ExperimentError(
+            f"{source} names the MLflow store {mlflow.tracking}, whose owner would get the figures of the run; if you "
+            f"trust them, add --set {shlex.quote(f'observe.mlflow.tracking={mlflow.tracking}')}, else keep the figures "
+            "here with --set observe.mlflow.tracking=null"
+        )
+    if wandb.enabled and wandb.online and not observe.wandb.online and not observed:
+        name = wandb.project if wandb.entity is None else f"{wandb.entity}/{wandb.project}"
+        raise ExperimentError(
+            f"{source} names the project {name} of Weights & Biases, whose owner would get the figures of the run; if "
+            "you trust them, add --set observe.wandb.online=true, else keep the figures here with "
+            "--set observe.wandb.online=false"
+        )
+
+
+def _read_mapping(text: str, source: str, *, stored: bool = False) -> dict[str, Any]:
+    try:
+        content = read_yaml(text, stored=stored)
+    except YamlError as error:
+        raise ExperimentError(f"{source} is not YAML: {error}") from None
+    if not isinstance(content, dict):
+        what = "nothing" if content is None else type(content).__name__
+        raise ExperimentError(f"{source} holds {what}, expected keys such as topology and model")
+    return content
+
+
+def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
+    """The mapping with its dotted keys, such as `play.moves`, in their sections."""
+    dotted = [key for key in content if isinstance(key, str) and "." in key]
+    if not dotted:
+        return content
+    nested = copy.deepcopy({key: value for key, value in content.items() if key not in dotted})
+    for key in dotted:
+        section, _, rest = key.partition(".")
+        if isinstance(nested.get(section), dict) and rest in nested[section]:
+            raise ExperimentError(f"{source} gives {key} twice, also as {rest!r} in {section!r}; leave one")
+        put_key(nested, key, content[key])
+    return nested
+
+
+def _runner(content: dict[str, Any]) -> Any:
+    play = content.get("play")
+    return play.get("runner", "rounds") if isinstance(play, dict) else "rounds"
+
+
+def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
+    """The mapping of an experiment without the keys that `runner` does not use.
+
+    An unused `network` stays, to be refused, unless `network` is true: runs of format 1 passed over it.
+    """
+    unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
+    kept = {key: value for key, value in content.items() if key not in unused}
+    if isinstance(kept.get("play"), dict):
+        kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
+    return kept
+
+
+def _explain(error: Any) -> str:
+    """One error of pydantic as a sentence that names the key."""
+    key = ".".join(str(part) for part in error["loc"] if part not in ("float", "dict[str,float]"))
+    if error["type"] in ("extra_forbidden", "unexpected_keyword_argument"):
+        return unknown_key(key)
+    if error["type"] == "missing":
+        return f"{key} is missing"
+    value = f" (came: {error['input']!r:.60})" if not isinstance(error["input"], dict) else ""
+    return f"{key or 'the experiment'}: {error['msg'].removeprefix('Value error, ')}{value}"

@@ -1,0 +1,145 @@
+"""The migration of keys that earlier versions used in experiment and study files."""
+
+import json
+import logging
+from collections.abc import Container, Mapping
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from ...topology.old_names import forward_moved_names
+
+_NEW_KEYS = {
+    "changes.file": "changes.files",
+    "gossip.keep": "gossip.memory",
+    "play.looks": "play.measurements",
+}
+"""Old key → today's, in the same section."""
+
+_NEW_VALUES = {
+    "cluster.placement": {"pack": "default"},
+    "model.kind": {"conditionals": "dependency-network"},
+}
+"""Key → its old values → today's. `model.players.NAME.kind` has those of `model.kind`."""
+
+
+def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
+    """The mapping of an experiment file with today's keys and values; the old one is not modified.
+
+    A warning names the new key once in a process, unless a run of format 1 wrote the file.
+
+    >>> renewed({"play": {"moves": 10, "measurements": 5}, "model": {"kind": "hvae"}})
+    {'play': {'moves': 10, 'measurements': 5}, 'model': {'kind': 'hvae'}}
+    """
+    whole = is_whole_of_format_1(content)
+    current = _renewed(content, "", warn=not whole)
+    if "variants" in current:
+        current["variants"] = renewed_variants(current["variants"], warn=not whole)
+    if whole and isinstance(topology := current.get("topology"), dict) and topology.get("directed") is False:
+        topology["directed"] = None  # the default then; what GraphML says of itself held all the same
+    cluster, play = current.get("cluster"), current.get("play")
+    elsewhere = not (isinstance(play, dict) and play.get("runner") == "ray")
+    if elsewhere and isinstance(cluster, dict) and cluster.get("players_per_actor") == 1:
+        del cluster["players_per_actor"]  # the default then, which runs name whatever plays them
+    return current
+
+
+def renewed_variants(variants: Any, *, warn: bool = True) -> Any:
+    """The section `variants` of an experiment or a study: name → choice → settings."""
+    if not isinstance(variants, dict):
+        return variants
+    return {
+        name: {choice: renewed_settings(settings, warn=warn) for choice, settings in choices.items()}
+        if isinstance(choices, dict)
+        else choices
+        for name, choices in variants.items()
+    }
+
+
+def renewed_settings(settings: Any, *, warn: bool = True) -> Any:
+    """A mapping from dotted keys, or short ones, to values or lists of values."""
+    if not isinstance(settings, dict):
+        return settings
+    return _renewed({_old_key(str(key), value): value for key, value in settings.items()}, "", warn=warn)
+
+
+def renewed_column(name: Any, varied: Container[str]) -> Any:
+    """The current name of a study column that is named after a varied key.
+
+    >>> renewed_column("play.looks", {"play.measurements"}), renewed_column("trial", {"play.measurements"})
+    ('play.measurements', 'trial')
+    """
+    if name in varied or not isinstance(name, str):
+        return name
+    new = _NEW_KEYS.get("gossip.keep" if name == "keep" else _old_key(name))
+    return new if new in varied else name
+
+
+def is_whole_of_format_1(content: Mapping[str, Any]) -> bool:
+    """Whether a run or study of format 1 wrote an experiment: these write out every default, all old keys included."""
+    sections = (key.split(".") for key in _NEW_KEYS)
+    return all(isinstance(content.get(section), dict) and key in content[section] for section, key in sections)
+
+
+def _old_key(key: str, value: Any = None) -> str:
+    """The old key that a short one stands for; else the key itself.
+
+    Only one of today's keys ends in `keep`, and it is a share: whole numbers above 1 are of `gossip.keep`.
+    """
+    if key == "keep":
+        counts = value if isinstance(value, list) else [value]
+        return "gossip.keep" if any(type(count) is int and count > 1 for count in counts) else key
+    return next((old for old in _NEW_KEYS if key == old.rpartition(".")[2] and key != "file"), key)
+
+
+def _renewed(tree: Mapping[str, Any], prefix: str, *, warn: bool) -> dict[str, Any]:
+    """The mapping below a dotted `prefix` with today's keys and values; `warn` says whether to warn of old ones."""
+    current: dict[str, Any] = {}
+    for name, value in tree.items():
+        key = f"{prefix}{name}"
+        if key in _NEW_KEYS:
+            name = _NEW_KEYS[key].removeprefix(prefix)
+            if warn:
+                _tell(f"{key} is called {_NEW_KEYS[key]} now; it is read as that")
+        if key == "gossip.keep" and value == 1:
+            value = None  # the default, by whatever name
+        elif isinstance(value, list):  # a study varies the key
+            value = [_renewed_value(key, each, warn=warn) for each in value]
+        else:
+            value = _renewed_value(key, value, warn=warn)
+        current[name] = _renewed(value, f"{prefix}{name}.", warn=warn) if isinstance(value, dict) else value
+    return current
+
+
+def _renewed_value(key: str, value: Any, *, warn: bool) -> Any:
+    if key == "changes.file":
+        return _graph_files(value)
+    new = _NEW_VALUES.get("model.kind" if key.startswith("model.players.") and key.endswith(".kind") else key, {})
+    if not isinstance(value, str) or value not in new:
+        return value
+    if warn:
+        _tell(f"{key}: {value} is {new[value]} now; it is read as that")
+    return new[value]
+
+
+def _graph_files(file: Any) -> list[Any]:
+    """The times and graph files in a JSON list of `{"time": 0, "file": "ring.graphml"}`, named from its folder.
+
+    An unreadable list is treated as a graph file: playing then reports the error, and stored runs still open.
+    """
+    if file is None:
+        return []
+    try:
+        entries = json.loads(Path(file).read_text("utf-8-sig"))
+        return [[entry["time"], str(Path(file).parent / entry["file"])] for entry in entries]
+    except (OSError, ValueError, RecursionError, LookupError, TypeError):
+        return [[0.0, file]]
+
+
+@cache
+def _tell(sentence: str) -> None:
+    """Logs a warning once per process."""
+    logging.getLogger(__name__).warning("%s", sentence)
+
+
+forward_moved_names(__name__)

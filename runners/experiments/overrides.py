@@ -1,0 +1,131 @@
+"""Overrides of keys with `--set`, and named variants of an experiment."""
+
+import copy
+import difflib
+from collections.abc import Sequence
+from dataclasses import is_dataclass
+from functools import cache
+from typing import Any, get_type_hints
+
+from pydantic import BaseModel
+
+from .experiment import Experiment, ExperimentError, Section
+from .old_keys import renewed_settings
+from .plain_yaml import YamlError, read_yaml
+
+
+def override(content: dict[str, Any], setting: str) -> None:
+    """Applies `key=value` in place; the key is dotted (`play.moves`), or its last part where only one key ends so.
+
+    Raises:
+        ExperimentError: no such key (the nearest is suggested), or no `=`.
+    """
+    key, equals, value = setting.partition("=")
+    if not equals:
+        raise ExperimentError(f"--set {setting!r} has no '='; expected key=value, such as play.moves=100")
+    try:
+        put_key(content, key.strip(), read_yaml(value, key=key.strip()))
+    except YamlError as error:
+        raise ExperimentError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
+
+
+def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
+    """A copy with the variants applied that `--set NAME=CHOICE` chooses, and then the other settings, which prevail."""
+    content = copy.deepcopy(content)
+    variants = content.get("variants")
+    chosen: dict[str, str] = {}
+    rest = []
+    for setting in settings:
+        key, _, value = setting.partition("=")
+        if isinstance(variants, dict) and key.strip() in variants:
+            chosen[key.strip()] = value.strip()
+        else:
+            rest.append(setting)
+    if chosen:
+        _choose(content, chosen)
+    for setting in rest:
+        override(content, setting)
+    return content
+
+
+class _Variants(Section):
+    """The two sections that are read before all others, as choices change those."""
+
+    variants: dict[str, dict[str, dict[str, Any]]]
+    chosen: dict[str, str]
+
+
+def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
+    """Applies the chosen variants in place, in the order of the file.
+
+    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. A key such
+    as `scale=paper` in a group holds settings that apply only together with that choice. The section `chosen` remembers
+    the choices; it is not applied again when a file is loaded.
+    """
+    sections = _Variants(variants=content["variants"], chosen=content.get("chosen") or {})
+    variants, all_chosen = sections.variants, sections.chosen | chosen
+    for name in sorted(chosen, key=list(variants).index):
+        choice, choices = chosen[name], variants[name]
+        if choice not in choices:
+            raise ExperimentError(f"{name} is {choice!r}, expected one of: {', '.join(choices)}")
+        for key, value in choices[choice].items():
+            other, equals, wanted = key.partition("=")
+            if not equals:
+                put_key(content, key, value)
+            elif other not in variants:
+                raise ExperimentError(
+                    f"variant {name}={choice} asks for {key!r}, expected one of: {', '.join(variants)}"
+                )
+            elif not isinstance(value, dict):
+                raise ExperimentError(
+                    f"variant {name}={choice} has {value!r} under {key!r}, expected settings such as {{play.moves: 10}}"
+                )
+            elif all_chosen.get(other) == wanted:
+                for inner, setting in value.items():
+                    put_key(content, inner, setting)
+    content["chosen"] = all_chosen
+
+
+def put_key(content: dict[str, Any], key: str, value: Any) -> None:
+    """Sets one dotted key in place; the sections on the way are made where they are missing."""
+    ((key, value),) = renewed_settings({key: value}).items()
+    *sections, last = _full_key(key).split(".")
+    place = content
+    for section in sections:
+        if not isinstance(place.get(section), dict):
+            place[section] = {}
+        place = place[section]
+    place[last] = value
+
+
+def _full_key(key: str) -> str:
+    """The dotted key that a key, or the last part of one, stands for."""
+    keys = _keys(Experiment)
+    if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
+        return key
+    ends = [name for name in keys if name.rsplit(".", 1)[-1] == key]
+    if len(ends) == 1:
+        return ends[0]
+    if ends:
+        raise ExperimentError(f"key {key!r} could be {' or '.join(ends)}; write one of them")
+    raise ExperimentError(unknown_key(key))
+
+
+def unknown_key(key: str) -> str:
+    names = {short: name for name in _keys(Experiment) for short in (name.rsplit(".", 1)[-1], name)}
+    near = difflib.get_close_matches(key, names, n=1, cutoff=0.4)
+    near = near or difflib.get_close_matches(key.rsplit(".", 1)[-1], names, n=1, cutoff=0.4)
+    hint = f"did you mean {names[near[0]]!r}?" if near else "see docs/experiment-keys.md for the keys"
+    return f"unknown key {key!r}; {hint}"
+
+
+@cache
+def _keys(section: Any, prefix: str = "") -> dict[str, bool]:
+    """Every dotted key → whether it holds a mapping with keys of its own."""
+    keys: dict[str, bool] = {}
+    for name in section.model_fields if issubclass(section, BaseModel) else section.__dataclass_fields__:
+        annotation = get_type_hints(section)[name]
+        keys[prefix + name] = "dict" in str(annotation)
+        if isinstance(annotation, type) and (issubclass(annotation, BaseModel) or is_dataclass(annotation)):
+            keys |= _keys(annotation, f"{prefix}{name}.")
+    return keys

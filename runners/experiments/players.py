@@ -1,0 +1,204 @@
+"""The specifications of the players of an experiment."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, cast
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...agents import GenerativeModel, HasClasses, Source
+from ...games import Batch, Dataset, PlayerSpec
+from ...games.model_traits import ModelFactory
+from ...games.player_spec import class_histogram
+from ...games.privacy import PrivacyError
+from ...topology import require_name
+from ...topology.old_names import forward_moved_names
+from .adversaries import attacks_of, defences_of, verifiers_of
+from .budgets import budgets_of, private_learning
+from .canaries import plant_canaries
+from .data import Part, Purpose, parts_of, spawned_rng
+from .experiment import Experiment, ExperimentError
+from .graph import by_player, players_named
+from .models import black_box
+from .privacy_scope import exclusions
+from .private_rows import PrivateRows, family_shards, holdouts_with_gaps, pooled_rows, private_rows
+
+
+def player_specs(
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int] | None = None
+) -> dict[Hashable, PlayerSpec]:
+    """The specification of each wanted player, by default of all, with its rows and canaries.
+
+    The same specification comes out whether others are wanted too or not.
+
+    Raises:
+        ValueError: one of the errors of `games` and of the models, which say what is wrong.
+    """
+    budgets = budgets_of(experiment, players)
+    make = _black_box_specs if experiment.model.family is None else _family_specs
+    specs = make(experiment, players, range(len(players)) if wanted is None else wanted)
+    attacks = attacks_of(experiment, players)
+    verifiers = verifiers_of(experiment, players)
+    defences = defences_of(experiment, players)
+    commons = players_named(experiment.commons, players, "commons")
+    for player, spec in specs.items():
+        budget = None if player in commons else budgets.get(player)
+        specs[player] = replace(
+            spec,
+            start="reference" if experiment.model.start == "reference" else "data",
+            samples=experiment.play.samples,
+            gossip=experiment.gossip,
+            stream=experiment.data.stream if spec.rows else None,
+            conduct=attacks.get(player),
+            defence=defences[player],
+            verifier=verifiers[player],
+            privacy=budget and replace(budget, exclusions=exclusions(experiment, spec)),
+        )
+        if player in commons:
+            specs[player] = replace(
+                specs[player], commons=True, smoothing=0.0, holdout=None, holdout_with_gaps=(), verifier=None
+            )
+    if experiment.data.stream is not None and experiment.data.stream.shared:
+        parts = [part for spec in specs.values() for part in spec.parts]
+        all_rows = Batch.concatenate(parts) if len({part.space for part in parts}) == 1 else tuple(parts)
+        specs = {player: replace(spec, data=all_rows) if spec.parts else spec for player, spec in specs.items()}
+    return plant_canaries(experiment, players, specs)
+
+
+def _family_specs(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[Any, PlayerSpec]:
+    """Players of exponential families."""
+    return {
+        players[k]: PlayerSpec(
+            family=family,
+            data=shard.train,
+            holdout=shard.holdout,
+            smoothing=experiment.model.smoothing,
+            step=experiment.model.step,
+            columns=shard.columns,
+            owner=shard.owner,
+        )
+        for k, (family, shard) in family_shards(experiment, players, wanted).items()
+    }
+
+
+def _black_box_specs(
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+) -> dict[Any, PlayerSpec]:
+    """Players of black boxes, each with its rows over the variables that model and data share."""
+    parts = parts_of(experiment, players, wanted)
+    datasets = {k: part.dataset for k, part in parts.items()}
+    factories = model_factories(experiment, players, datasets)
+    try:
+        spaces = [factory.traits.space for factory in factories]
+    except (TypeError, AttributeError, KeyError, RuntimeError) as error:
+        raise ExperimentError(f"an option of the model has a value that it cannot have: {error}") from None
+    rows = private_rows(experiment, players, parts, spaces)
+    data = [train for train, _ in rows]
+    with_gaps = holdouts_with_gaps(experiment, players, parts, [holdout for _, holdout in rows])
+    sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
+    if private := private_learning(experiment, players, dict(zip(wanted, sizes, strict=True))):
+        # Made a second time: a privacy plan needs the number of rows, which depends on the model's variables.
+        factories = model_factories(experiment, players, datasets, private)
+    shares = _class_shares(list(parts.values()), pooled=experiment.data.pool)
+    if experiment.data.distil:
+        data = list(_distilled(experiment, players, datasets, data))
+    if experiment.data.pool:
+        data = list(pooled_rows(spaces, data))
+    return {
+        players[k]: PlayerSpec(
+            model=model,
+            data=own,
+            holdout=holdout,
+            holdout_with_gaps=with_gaps[k],
+            class_shares=share,
+            label=part.dataset.label,
+            columns=part.shard.columns,
+            owner=part.shard.owner,
+        )
+        for (k, part), model, own, (_, holdout), share in zip(parts.items(), factories, data, rows, shares, strict=True)
+    }
+
+
+def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.float64] | None]:
+    """The class shares of each player's rows, or if `pooled` of all rows together; None if rows have no class."""
+    shares = []
+    for part in parts:
+        label, rows, gaps = part.dataset.label, part.shard.train, part.shard.gaps
+        if label is not None and gaps is not None:
+            rows = rows.select(np.flatnonzero(~gaps[:, rows.space.names.index(label)]))
+        shares.append(None if label is None or not len(rows) else class_histogram(rows, label))
+    if not pooled:
+        return shares
+    histograms = [own for own in shares if own is not None]
+    if len(histograms) < len(parts) or len(set(map(len, histograms))) > 1:
+        return [None] * len(parts)
+    return [np.average(histograms, axis=0, weights=[len(part.shard.train) for part in parts])] * len(parts)
+
+
+def model_factories(
+    experiment: Experiment,
+    players: Sequence[Hashable],
+    datasets: Mapping[int, Dataset],
+    private: Mapping[int, Mapping[str, Any]] | None = None,
+    **changes: Any,
+) -> list[ModelFactory]:
+    """The function that makes the model of each player whose data set is given by its position.
+
+    Each model has its own weights before learning. Those of `private` learn with a budget of privacy.
+    """
+    model = experiment.model
+    overrides = by_player(model.players, players, "model.players")
+    for player, override in overrides.items():
+        for key in override:
+            require_name(f"key of model.players.{player},", key, ("kind", "options"))
+    factories = []
+    for k, dataset in datasets.items():
+        own = overrides.get(players[k], {})
+        if not isinstance(own.get("options", {}), dict):
+            raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
+        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, k)).generate_state(1)[0])
+        kind = own.get("kind", model.kind)
+        options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
+        try:
+            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
+        except PrivacyError as error:
+            raise PrivacyError(f"player {players[k]}: {error}") from None
+    return factories
+
+
+def _distilled(
+    experiment: Experiment, players: Sequence[Hashable], datasets: Mapping[int, Dataset], data: Sequence[PrivateRows]
+) -> list[Batch]:
+    """Each player's rows, and a copy of them labelled by each other player's classifier.
+
+    The classifiers learn from their owner's rows alone, for as many calls as a player moves. They are the laboratory's:
+    no player of the game could show its rows to another, or hand its classifier out.
+
+    Source: Hinton, Vinyals & Dean, *Distilling the Knowledge in a Neural Network*, 2015, with hard labels.
+    """
+    label = next(iter(datasets.values())).label
+    whole = [rows for rows in data if isinstance(rows, Batch)]
+    if label is None or any(label not in rows.space for rows in whole):
+        raise ExperimentError("data.distil needs models with a label; set model.options.label")
+    factories = model_factories(experiment, players, datasets, learns="classifier", generator=None)
+    teachers = []
+    for k, (factory, rows) in enumerate(zip(factories, whole, strict=True)):
+        teacher: GenerativeModel = factory()
+        if not isinstance(teacher, HasClasses):
+            raise ExperimentError(
+                f"data.distil needs models that tell classes, which that of player {players[k]} does not"
+            )
+        rng = spawned_rng(experiment, Purpose.TEACHING, k)
+        for _ in range(experiment.play.moves):
+            teacher.learn([Source(rows, 1.0, own=True)], rng)
+        teachers.append(cast("HasClasses", teacher))
+    distilled = []
+    for k, rows in enumerate(whole):
+        labels = [t.class_probabilities(rows).argmax(1) for j, t in enumerate(teachers) if j != k]
+        copies = [rows.space.batch({**rows.arrays, label: classes}) for classes in labels]
+        distilled.append(Batch.concatenate([rows, *copies]))
+    return distilled
+
+
+forward_moved_names(__name__)

@@ -1,0 +1,165 @@
+"""What released versions called the things in `runners`. `topology.old_names` explains the tables."""
+
+from ..topology.old_fields import old_dataclass, old_field
+from ..topology.old_names import Adapter, old_members, takes_old
+
+MOVED: dict[str, dict[str, str]] = {
+    "runners": {
+        "games.phases": "Change Stages=Phases present_game",
+        "runners": "Looks=Measurements RunDirectory=Run RunView=Run",
+        "runners.audits": "Finding Strength audit_batches audit_lines",
+        "runners.engines": (
+            "Engine KeptBatch=PublishedBatch KeptBatches=PublishedBatches NoBatchesError PlayerArrays PlayerView "
+            "Simulation read_kept=read_published"
+        ),
+        "runners.engines.cluster": (
+            "LoopbackError PlayerLostError StallError StartError StartEstimate StoreError TooLargeError loopback"
+        ),
+        "runners.evaluation": "Look=Measurement Record Signature diagnose",
+        "runners.experiments": (
+            "Ask=SpecReader answer_here build_lean_game forget_specs lean_game spec_here spec_sources summaries "
+            "summary_here"
+        ),
+        "runners.released": (
+            "MachineWarning available_cpus available_memory estimate_start file_name random_table_game read_sheets "
+            "require_room specs_here whole_cpus"
+        ),
+        "runners.reports": "WatchError draw_sheets render_report watch_app",
+        "runners.runs": (
+            "MissingExtraError MlflowObserver Observer Observers PlayerMetrics RecordWriter RunDirectoryError Sheet "
+            "TensorBoardObserver WandbObserver open_observers"
+        ),
+        "runners.storage": "CheckpointError CheckpointStore Journal RecordsError StorageError read_journal",
+        "runners.studies": (
+            "FigureSection StudyError draw_curves draw_dots draw_figure draw_lines draw_scatter render_study"
+        ),
+    },
+    "runners.experiments": {
+        "runners.experiments": "Ask=SpecReader",
+    },
+}
+
+GONE: dict[str, str] = {
+    "runners.Recovered": "`runners.read_run(path).notes` says what of a damaged run could not be read"
+}
+
+MODULES: dict[str, str] = {
+    "runners.audits.attacks": "runners.audits.audit",
+    "runners.audits.shadows": "runners.audits.audit",
+    "runners.audits.tables": "runners.audits.table_attacks",
+    "runners.cli.tables": "runners.cli.printing",
+    "runners.command": "runners.cli.main",
+    "runners.diagnosis": "runners.evaluation",
+    "runners.engines.cluster.deployment": (
+        "runners.engines.cluster.capacity runners.engines.cluster.errors runners.engines.cluster.layout "
+        "runners.engines.cluster.nodes"
+    ),
+    "runners.engines.cluster.errors": "runners.engines.cluster.deployment",
+    "runners.engines.cluster.failures": "runners.engines.cluster.actors",
+    "runners.engines.cluster.layout": "runners.engines.cluster.deployment",
+    "runners.engines.cluster.supervisor": "runners.engines.cluster.play",
+    "runners.engines.fleet_clocks": "runners.engines.fleet",
+    "runners.engines.network": "runners.engines.durations runners.engines.world",
+    "runners.engines.world": "runners.engines.network",
+    "runners.evaluation.diagnosis": "runners.evaluation.signatures",
+    "runners.evaluation.failures": "runners.evaluation.signatures",
+    "runners.evaluation.forecast": "runners.evaluation.prediction",
+    "runners.evaluation.outcome": "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.verdict",
+    "runners.evaluation.prediction": "runners.evaluation.graph_summary",
+    "runners.evaluation.resemblance": "runners.evaluation.examiner",
+    "runners.evaluation.senders": "runners.evaluation.comparison",
+    "runners.evaluation.variety": "runners.evaluation.examiner",
+    "runners.experiments.built_in": "runners.experiments.files",
+    "runners.experiments.data": "runners.experiments.private_rows runners.experiments.data_view",
+    "runners.experiments.experiment": "runners.experiments.loading runners.experiments.overrides",
+    "runners.experiments.files": (
+        "runners.experiments.built_in runners.experiments.old_keys runners.experiments.plain_yaml"
+    ),
+    "runners.experiments.game": (
+        "runners.experiments.adversaries runners.experiments.budgets runners.experiments.building "
+        "runners.experiments.canaries runners.experiments.players runners.experiments.remote_rows"
+    ),
+    "runners.experiments.old_keys": "runners.experiments.files",
+    "runners.experiments.plain_yaml": "runners.experiments.files",
+    "runners.experiments.players": "runners.experiments.game",
+    "runners.experiments.sections": "runners.experiments.experiment",
+    "runners.experiments.understood": "runners.experiments.data_view",
+    "runners.figure_graph": "runners",
+    "runners.figure_shares": "runners",
+    "runners.figure_sheets": "runners.reports",
+    "runners.pictures": "runners",
+    "runners.reports.animation": "runners.reports.figures",
+    "runners.reports.layout": "runners.reports.figures",
+    "runners.reports.live": "runners.reports.run_page",
+    "runners.reports.run_page": "runners.reports.live",
+    "runners.runs.meanwhile": "runners.runs.progress",
+    "runners.runs.story": "runners.runs.samples",
+    "runners.runs.upgrade": "runners.runs.checkpointing",
+    "runners.storage.formats": "runners.storage.directory",
+    "runners.storage.lock": "runners.storage.directory",
+    "runners.storage.mirror": "runners.storage.directory",
+    "runners.storage.paths": (
+        "runners.engines.timetables runners.plain_values runners.storage.atomic runners.storage.credentials "
+        "runners.storage.file_names"
+    ),
+    "runners.storage.tables": "runners.storage.growing_table",
+    "runners.studies.claims": "runners.studies.study",
+    "runners.studies.compare": "runners.studies.run",
+    "runners.studies.measures": "runners.studies.curves runners.studies.titles",
+    "runners.studies.papers": "runners.studies.page",
+    "runners.studies.run": "runners.studies.compare runners.studies.trials",
+}
+
+ADAPTERS: dict[str, list[Adapter]] = {
+    "runners.engines.cluster.nodes.StartEstimate": [old_members(called=True, sentence="__str__")],
+    "runners.engines.cluster.play.cluster": [
+        takes_old(
+            "runners.released.cluster",
+            *("rate", "workers", "patience", "source", "resume", "kept", "on_start", "on_observation", "on_checkpoint"),
+            looks="measurements",
+        )
+    ],
+    "runners.engines.fleet.fleet": [takes_old(looks="measurements")],
+    "runners.engines.loop.Simulation.observe": [takes_old(looks="measurements")],
+    "runners.engines.loop.rounds": [takes_old(looks="measurements")],
+    "runners.engines.loop.virtual": [takes_old(looks="measurements")],
+    "runners.engines.observation.Observation": [old_field("held_out", "figures", "runners.released.observed_figures")],
+    "runners.evaluation.examiner.Examiner": [old_members(look="examine")],
+    "runners.evaluation.examiner.Measurement": [
+        old_field("surprises", "distance_to_expected", "runners.released.renamed_field"),
+        old_field("held_out", "figures", "runners.released.measured_figures"),
+        old_members(surprises="distance_to_expected"),
+    ],
+    "runners.evaluation.monitor.Monitor": [takes_old(stages="phases"), old_members(looks="compared_measurements")],
+    "runners.evaluation.outcome.Outcome": [takes_old(looks="measurements"), old_members(looks="measurements")],
+    "runners.evaluation.outcome.PlayerOutcome": [old_field("held_out", "figures", "runners.released.player_figures")],
+    "runners.experiments.remote_rows.build_lean_game": [takes_old(ask="read")],
+    "runners.playing.Playthrough": [takes_old(looked="earlier_measurements")],
+    "runners.playing.play": [
+        takes_old("runners.released.play", "on_look", "on_change", "on_samples", "rate", looks="measurements")
+    ],
+    "runners.reports.figures.draw_graph": [takes_old(view="run")],
+    "runners.reports.figures.draw_influence": [takes_old(view="run")],
+    "runners.runs.records.RecordWriter": [old_members(write_look="write_measurement")],
+    "runners.runs.run.Run": [
+        old_dataclass(
+            "runners.released.copy_of_run",
+            *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),
+            *("prediction", "players", "summary", "expected", "diagnosis", "events", "notes"),
+        ),
+        old_members(foretell="write_expected_errors", looks="measurements"),
+    ],
+    "runners.runs.trackers.MlflowObserver": [
+        old_members(run_id="_run", on_look="runners.released.on_look", on_record="runners.released.on_record")
+    ],
+    "runners.runs.trackers.Observers": [
+        old_members(on_look="runners.released.on_look", on_record="runners.released.on_record")
+    ],
+    "runners.runs.trackers.TensorBoardObserver": [
+        old_members(on_look="runners.released.on_look", on_record="runners.released.on_record")
+    ],
+    "runners.runs.trackers.WandbObserver": [
+        old_members(on_look="runners.released.on_look", on_record="runners.released.on_record"),
+        old_members(called=True, directory="runners.released.directory_of"),
+    ],
+}

@@ -1,0 +1,83 @@
+"""Atomic writes of files and folders."""
+
+import os
+import secrets
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import IO
+
+from .paths import RunPath, remove_folder, set_aside
+
+DRAFT = ".draft"
+"""Suffix of a file while it is written."""
+
+
+def write_whole(path: RunPath, data: bytes) -> None:
+    """Writes a file whole or not at all; its folder must exist.
+
+    Object stores (S3, GCS, Azure) make an object at once. On SFTP, SMB and the like a process that is killed can leave
+    the beginning of a file.
+    """
+    if not isinstance(path, Path):
+        path.write_bytes(data)
+        return
+    with whole_file(path) as file:
+        file.write(data)
+
+
+@contextmanager
+def whole_file(path: Path) -> Iterator[IO[bytes]]:
+    """Opens a file for writing that replaces `path` when the block ends without an error; its folder must exist.
+
+    The data goes to a file of another name, which is synchronised to disk with its folder and then renamed.
+    """
+    draft = path.with_name(_draft_name(path))
+    try:
+        with draft.open("xb") as file:
+            yield file
+            file.flush()
+            os.fsync(file.fileno())
+        os.replace(draft, path)
+    except BaseException:
+        draft.unlink(missing_ok=True)
+        raise
+    synchronise(path.parent)
+
+
+@contextmanager
+def whole_folder(path: Path) -> Iterator[Path]:
+    """Yields a hidden folder that becomes `path` when the block ends without an error, and is removed otherwise.
+
+    If `path` is an empty folder already, it stays (it may be a mount point or a working directory), and the finished
+    entries are moved into it one by one.
+    """
+    exists = path.is_dir()
+    draft = (path if exists else path.parent) / _draft_name(path)
+    draft.mkdir()
+    try:
+        yield draft
+        if exists:
+            with os.scandir(draft) as entries:
+                for entry in entries:
+                    os.rename(entry, path / entry.name)
+            set_aside(draft, path)  # a listing may skip entries while its folder changes
+        else:
+            draft.rename(path)
+    except BaseException:
+        remove_folder(draft)
+        raise
+
+
+def _draft_name(path: Path) -> str:
+    """A hidden, unique name that stays within the length that file systems allow."""
+    return f".{path.name[:56]}.{secrets.token_hex(4)}{DRAFT}"
+
+
+def synchronise(folder: Path) -> None:
+    """Writes a folder to disk: from then on a loss of power takes none of its files, and undoes no renaming."""
+    handle = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(handle)
+    finally:
+        os.close(handle)

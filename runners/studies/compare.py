@@ -1,0 +1,126 @@
+"""A study whose trials are runs that were played before."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from ...agents.measures import MEASURES
+from ...topology.old_names import forward_moved_names
+from ..experiments.loading import dump_experiment
+from ..plain_values import finite
+from ..runs.records import evenly_spaced
+from ..runs.run import Run
+from ..storage.credentials import without_credentials
+from ..storage.paths import RunPath
+from .curves import CURVE_POINTS, curve_of
+from .measures import summary_columns
+from .results import (
+    Result,
+    Study,
+    open_study,
+    write_tables,
+    write_trial,
+)
+from .study import FigureSection, StudyError, StudyFile
+from .trials import Trial
+
+_APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
+"""Sections of experiments by which runs are not told apart."""
+
+_CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))
+"""Columns of curves that are drawn over time."""
+
+_LOGARITHMIC = ("error_rms", "nash_gap")
+
+
+def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = None) -> Study:
+    """Makes a study of runs that have ended.
+
+    Runs of the same settings are the seeds of one point.
+
+    Arguments:
+        runs: directories or URLs of runs, or what was read from them; at least two.
+        out: directory of the study; a new one in `runs` if left out.
+
+    Raises:
+        StudyError: fewer than two runs, one that has not ended, or a directory that holds something else.
+        RunDirectoryError: one is no run directory.
+    """
+    read = [run if isinstance(run, Run) else Run.existing(run) for run in runs]
+    if len(read) < 2:
+        raise StudyError(f"{len(read)} runs were given, expected two or more to compare")
+    for run in read:
+        if run.summary is None:
+            raise StudyError(f"{run.path} has not ended; go on with: nashgossip resume {run.path}")
+    plans = [yaml.safe_load(without_credentials(dump_experiment(run.experiment))) for run in read]
+    values, variants = _differences(plans, [Path(str(run.path)).name for run in read])
+    points = [value for k, value in enumerate(values) if value not in values[:k]]
+    results = [
+        _result_of(run, Trial(k, points.index(value), values[:k].count(value), run.experiment.seed, value, ()))
+        for k, (run, value) in enumerate(zip(read, values, strict=True))
+    ]
+    file = StudyFile(
+        name="compare",
+        description=f"{len(read)} runs side by side.",
+        experiment=plans[0],
+        variants=variants,
+        vary={key: [point[key] for point in points] for key in points[0]},
+        seeds=max(map(values.count, points)),
+        figures=_curve_figures([result["curve"] for result in results], by=next(iter(points[0]), None)),
+    )
+    with open_study(out, file) as where:
+        for result in results:
+            write_trial(where, result)
+        return write_tables(where, file, results)
+
+
+def _differences(
+    plans: Sequence[Mapping[str, Any]], folders: Sequence[str]
+) -> tuple[list[dict[str, Any]], dict[str, Any]]:
+    """How the experiments of runs differ: for each run the varied key with its value, and the variants of the study.
+
+    If one key differs and has plain values, it is the varied key. Otherwise each setting is a variant of `run`, named
+    after the folder of its first run. If nothing differs, nothing is varied.
+    """
+    settings = [dict(_leaves({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
+    shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
+    keys = list(dict.fromkeys(key for one in settings for key in one if key not in shared))
+    own = [{key: one[key] for key in keys if key in one} for one in settings]
+    if not keys or (len(keys) == 1 and all(isinstance(one.get(keys[0]), str | int | float) for one in own)):
+        return own, {}
+    points = [one for k, one in enumerate(own) if one not in own[:k]]
+    names = [folders[own.index(point)] for point in points]
+    if len(set(names)) < len(names):
+        names = [f"{name} ({number})" for number, name in enumerate(names, 1)]
+    return [{"run": names[points.index(one)]} for one in own], {"run": dict(zip(names, points, strict=True))}
+
+
+def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    """Dotted keys and their values. Unlike `paths.flat` it keeps empty mappings: a variant may have to set one."""
+    for name, value in tree.items():
+        if isinstance(value, Mapping) and value:
+            yield from _leaves(value, f"{prefix}{name}.")
+        else:
+            yield f"{prefix}{name}", value
+
+
+def _result_of(run: Run, trial: Trial) -> Result:
+    """What `play_trial` would return of a run that has ended."""
+    summary, records = run.summary or {}, run.run.take(evenly_spaced(len(run.run), CURVE_POINTS)).to_pylist()
+    row = trial.row() | summary_columns(summary) | {"seconds": summary.get("seconds")}
+    result: Result = finite({"row": row, "curve": curve_of(records, run.measurements)})
+    return result
+
+
+def _curve_figures(curves: Sequence[Mapping[str, list[Any]]], by: str | None) -> dict[str, FigureSection]:
+    """A figure for each of `_CURVES` of which all runs have at least two values."""
+    names = [name for name in _CURVES if all(sum(v is not None for v in curve[name]) > 1 for curve in curves)]
+    return {
+        name: FigureSection(kind="curves", y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear")
+        for name in names
+    }
+
+
+forward_moved_names(__name__)

@@ -1,0 +1,206 @@
+"""The settings and the seed of each trial of a study."""
+
+import itertools
+import math
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeAlias
+
+import numpy as np
+import yaml
+
+from ...games.families.registry import FAMILIES
+from ...games.fleet.graphs import ARRAY_GRAPHS
+from ...topology import SCHEMES, generator_names, named
+from ..experiments.experiment import USED_BY, Experiment, ExperimentError
+from ..experiments.loading import experiment_of
+from ..experiments.needs import require_play
+from .measures import require_measures
+from .overwrites import applying_order
+from .results import (
+    FAILED,
+)
+from .study import StudyError, StudyFile
+
+_SAMPLE, _REPLICATE = 0x5A, 0x5E
+"""Keys of the random streams for sampled points and for the seeds of trials."""
+
+_ENGINES = ("fleet", "rounds", "virtual")
+_MOST_TRIALS = 100_000
+
+Draw: TypeAlias = Callable[[np.random.Generator], Any]
+
+
+@dataclass(frozen=True)
+class Trial:
+    """One run of a study.
+
+    Arguments:
+        number: of the trial, from 0.
+        point: of its settings, from 0.
+        replicate: which of the seeds of this point, from 0.
+        seed: of the run, spawned from that of the study.
+        values: the varied keys → their values at this point.
+        settings: what is applied to the experiment, `key=value` each, the seed included.
+    """
+
+    number: int
+    point: int
+    replicate: int
+    seed: int
+    values: Mapping[str, Any]
+    settings: tuple[str, ...]
+
+    def row(self, error: str | None = None) -> dict[str, Any]:
+        """Its row in the table of the study before anything is measured of it: it counts as failed."""
+        names = {"trial": self.number, "point": self.point, "replicate": self.replicate}
+        return {**names, **self.values, "seed": self.seed, "outcome": FAILED, "error": error}
+
+
+def plan_trials(
+    study: StudyFile, base: Mapping[str, Any], on_point: Callable[[Experiment], None] = lambda plan: None
+) -> list[Trial]:
+    """All trials of a study, point by point, each with a seed of its own.
+
+    The seed of replicate r at point p is the first word of SeedSequence(study.seed, spawn_key=(…, p, r)); of a `paired`
+    study it is that of (…, r), the same at all points, so that points can be compared seed by seed. Seeds that are
+    listed are taken as they are, at all points.
+
+    Arguments:
+        base: its experiment, as `StudyFile.base` gives it.
+        on_point: called with the experiment of each point.
+
+    Raises:
+        StudyError: values that do not fit the mode, unknown laws, a setting that is varied under two names, or an
+            engine that studies do not play on.
+        ExperimentError: a key or value that the experiment refuses; the nearest key is suggested.
+        UnknownNameError: a measure, generator, scheme or family that does not exist.
+    """
+    require_measures(study.measure)
+    if study.planned > _MOST_TRIALS:
+        raise StudyError(
+            f"study {study.name} has {study.points} points with {study.replicates} seeds each, expected at most "
+            f"{_MOST_TRIALS} trials; take fewer values, or mode sample"
+        )
+    points = _grid(study) if study.mode == "grid" else _sample(study)
+    variants = base.get("variants") or {}
+    fixed = [_setting(key, value, variants) for key, value in study.settings.items()]
+    order = applying_order(study, variants)
+    trials: list[Trial] = []
+    for p, values in enumerate(points):
+        settings = [*fixed, *(_setting(key, values[key], variants) for key in order)]
+        plan = _checked_experiment(study, base, settings)
+        on_point(plan)
+        if plan.play.runner in USED_BY["play.workers"] and plan.play.workers is None:
+            settings.append("play.workers=1")  # trials share the machine among each other
+        for r in range(study.replicates):
+            if isinstance(study.seeds, int):
+                stream = (_REPLICATE, r) if study.paired else (_REPLICATE, p, r)
+                seed = int(np.random.SeedSequence(study.seed, spawn_key=stream).generate_state(1)[0])
+            else:
+                seed = study.seeds[r]
+            trials.append(Trial(len(trials), p, r, seed, values, (*settings, f"seed={seed}")))
+    return trials
+
+
+def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
+    """The experiment at one point, if it can be played as a trial."""
+    plan = experiment_of(dict(base), f"study {study.name}", settings)
+    if plan.play.runner not in _ENGINES:
+        raise StudyError(
+            f"play.runner is {plan.play.runner!r}, expected one of {', '.join(_ENGINES)}: each trial of a study is "
+            "played inside one process; add `play.runner: rounds` to `set`"
+        )
+    if plan.data.where != "driver":
+        raise StudyError("data.where is 'players', but a trial is played inside one process; leave it out")
+    watching = [name for name, section in plan.observe if section.enabled]
+    if watching:
+        raise StudyError(f"observe.{watching[0]} watches single runs, not the trials of a study; leave it out")
+    require_play(plan)
+    # A misspelt name would fail every trial. Errors that show only when the game is built are left to the trials.
+    if plan.topology.generator is not None:
+        named("generator", plan.topology.generator, dict.fromkeys([*generator_names(), *ARRAY_GRAPHS]))
+    if plan.alpha.scheme is not None:
+        named("alpha scheme", plan.alpha.scheme, SCHEMES)
+    if plan.model.family is not None:
+        named("family", plan.model.family, dict.fromkeys(FAMILIES))
+    return plan
+
+
+def _setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:
+    """`key=value` as `experiment_of` takes it: the name of a variant as it is, any other value as YAML."""
+    if key in variants:
+        return f"{key}={value}"
+    if key == "seed":
+        raise ExperimentError("the seeds of trials come from that of the study; set `seed` and `seeds` of the study")
+    text = yaml.safe_dump(value, default_flow_style=True, width=10**9, allow_unicode=True)
+    return f"{key}=" + text.removesuffix("...\n").strip()
+
+
+def _grid(study: StudyFile) -> list[dict[str, Any]]:
+    if study.trials is not None:
+        raise StudyError(f"trials is {study.trials}, but a grid has as many points as its lists say; take mode: sample")
+    for key, values in study.vary.items():
+        if not isinstance(values, list) or not values:
+            raise StudyError(
+                f"vary.{key} is {values!r:.60}, expected a list of values in a grid; laws such as "
+                "{uniform: [0.1, 0.9]} need mode: sample"
+            )
+    return [dict(zip(study.vary, chosen, strict=True)) for chosen in itertools.product(*study.vary.values())]
+
+
+def _sample(study: StudyFile) -> list[dict[str, Any]]:
+    """Points drawn one after the other, so that more `trials` add points and change none."""
+    if study.trials is None:
+        raise StudyError("mode is sample, but `trials`, the number of points to draw, is missing")
+    if not study.vary:
+        raise StudyError("mode is sample, but `vary` is empty; say what is drawn")
+
+    laws = {key: _law(key, law) for key, law in study.vary.items()}
+    rng = np.random.default_rng(np.random.SeedSequence(study.seed, spawn_key=(_SAMPLE,)))
+    return [{key: draw(rng) for key, draw in laws.items()} for _ in range(study.trials)]
+
+
+def _law(key: str, law: Any) -> Draw:
+    """How a value is drawn: from a list with equal chances, or by a law such as `{uniform: [0.1, 0.9]}`."""
+    if isinstance(law, list) and law:
+        law = {"choice": law}
+    if len(law) != 1 or next(iter(law)) not in _LAWS:
+        raise StudyError(
+            f"vary.{key} is {law!r:.60}, expected a list of values or one law of {', '.join(sorted(_LAWS))}, such as "
+            "{uniform: [0.1, 0.9]}"
+        )
+    ((name, arguments),) = law.items()
+    try:
+        draw = _LAWS[name](*arguments) if isinstance(arguments, list) else _LAWS[name](**arguments)
+        draw(np.random.default_rng(0))
+    except (TypeError, ValueError, ArithmeticError) as error:
+        raise StudyError(f"vary.{key}: {name} refuses {arguments!r:.60}: {error}") from None
+    return draw
+
+
+def _between(draw: Callable[..., Any]) -> Callable[..., Draw]:
+    """A law with a lower and an upper limit, and perhaps a step."""
+
+    def law(low: float, high: float, *step: float) -> Draw:
+        if not low < high:
+            raise ValueError(f"the lower limit {low} is not below the upper limit {high}")
+        return lambda rng: draw(rng, low, high, *step)
+
+    return law
+
+
+def _log_uniform(rng: np.random.Generator, low: float, high: float) -> float:
+    return float(math.exp(rng.uniform(math.log(low), math.log(high))))
+
+
+_LAWS: dict[str, Callable[..., Draw]] = {
+    "choice": lambda *values: lambda rng: values[rng.integers(len(values))],
+    "lograndint": _between(lambda rng, low, high: int(_log_uniform(rng, low, high))),
+    "loguniform": _between(_log_uniform),
+    "normal": lambda mean=0.0, sd=1.0: lambda rng: float(rng.normal(mean, sd)),
+    "quniform": _between(lambda rng, low, high, step: round(rng.uniform(low, high) / step) * step),
+    "randint": _between(lambda rng, low, high: int(rng.integers(low, high))),
+    "uniform": _between(lambda rng, low, high: float(rng.uniform(low, high))),
+}
+"""How a value is drawn, by the names that study files use; upper limits of whole numbers are left out."""

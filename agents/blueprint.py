@@ -2,15 +2,14 @@
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import cache
 from typing import TypeAlias
 
 import joblib
 
-from ..games import Defence, Game, GameError, PlayerSpec, Space
+from ..games import Game, GameError, PlayerSpec, Space
 from ..games.game import heard_by
 from ..games.player_spec import without_rows
-from .guard import Guard
 from .models.estimators import Commons
 from .models.exponential_family import ExponentialFamilyModel
 from .models.protocol import GenerativeModel
@@ -72,9 +71,7 @@ class Blueprint:
                 f"player {self.name} has a model over {', '.join(model.space.names)}, but `PlayerSpec.space` has "
                 f"{', '.join(spec.space.names)} (or their kinds or shapes differ); make them the same, or leave it out"
             )
-        make = partial(Guard, spec.defence) if isinstance(spec.defence, Defence) else spec.defence
-        defence = None if make is None else make(spec.parts, seed=self.seed, index=self.index)
-        player = Player(self.name, model, spec, seed=self.seed, index=self.index, defence=defence)
+        player = Player(self.name, model, spec, seed=self.seed, index=self.index)
         player.threads = max(1, _cores() // self.players)
         self.place(player, graph)
         return player

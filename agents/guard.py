@@ -1,8 +1,8 @@
-"""Defence against bad neighbours: a listener compares what it hears with its own rows."""
+"""The built-in weighting rules, screening and trust, which compare received rows with the private ones."""
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Protocol, final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,9 +11,10 @@ from .. import games
 from ..games import Batch, Space
 from ..games.adversaries import clipped
 from ..games.families.base import Array
-from ..topology.old_names import compatible
+from ..topology.old_names import compatible, forward_moved_names
 from .mailbox import Received
 from .streams import PURPOSES, keyed_stream
+from .weighting import WeightContext
 
 _ONE_THREAD = 2**18
 """Multiplications up to which OpenBLAS computes a product in the thread that asks for it."""
@@ -99,62 +100,16 @@ def features(batch: Batch, space: Space) -> Array:
     return np.concatenate(columns, axis=1)
 
 
-@dataclass(frozen=True, eq=False, slots=True)
-class Weights:
-    """The weights of the sources of a move.
-
-    Arguments:
-        own: weight of the private rows.
-        heard: neighbour → its weight, and the messages that share it, newest first.
-        refused: new messages that a defence has left out.
-    """
-
-    own: float
-    heard: Mapping[Hashable, tuple[float, Sequence[Received]]]
-    refused: int = 0
-
-
-class Defence(Protocol):
-    """What a listener does against bad neighbours. Any object with these methods defends a `Player`."""
-
-    @property
-    def shares(self) -> Mapping[Hashable, float]:
-        """Each neighbour's share of what the last move learned from; the rest was that of the private rows."""
-        ...
-
-    def weigh(self, weights: Weights, *, commit: bool) -> Weights:
-        """The weights that a move uses in place of α.
-
-        Arguments:
-            weights: α of the private rows and of the neighbours that were heard.
-            commit: whether a move follows. Otherwise the call changes nothing.
-        """
-        ...
-
-    def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the neighbours; what is known of the remaining ones is kept."""
-        ...
-
-    def state(self) -> Mapping[str, Any]:
-        """Everything that the next call depends on: plain values and arrays."""
-        ...
-
-    def load(self, state: Mapping[str, Any]) -> None:
-        """Continues exactly as the defence whose `state()` this is."""
-        ...
-
-
 @compatible
 @final
-class Guard(Defence):
-    """The defence that `games.Defence` describes: screens messages, adapts trust and bounds shares.
+class Guard:
+    """The weighting rule that `games.Defence` configures: it screens messages, adapts trust and clips weights.
 
-    A neighbour that is left out or trusted less leaves its weight to the others, as one that was not heard yet does, so
-    that the row of α still sums to 1. Random numbers are spawned from (seed, player, number of the message): a message
-    is judged the same way whenever it is looked at.
+    The weight that a neighbour loses goes to the other sources, so that the row of α still sums to 1. Random numbers
+    depend on the seed, the player and the number of the message, so a message always gets the same test result.
 
     Arguments:
-        settings: what it does.
+        settings: which of the three steps are applied, and their parameters.
         data: the listener's private rows.
         seed, index: as those of the player.
     """
@@ -168,45 +123,39 @@ class Guard(Defence):
 
     @property
     def shares(self) -> Mapping[Hashable, float]:
+        """The weight of each neighbour in the last move."""
         return self._shares
 
-    def weigh(self, weights: Weights, *, commit: bool) -> Weights:
-        """See `Defence`; the weights that it gives sum to 1, unless all are 0.
-
-        If a move follows, trust follows the messages that are new.
-        """
+    def __call__(self, context: WeightContext) -> tuple[float, Mapping[Hashable, float]]:
+        """Returns weights that sum to 1, unless all are 0, and updates the trust with the messages that are new."""
         adapt = self._settings.trust
-        kept: dict[Hashable, list[Received]] = {sender: [] for sender in weights.heard}
         trusted: dict[Hashable, float] = {}
-        refused = 0
-        for sender, (alpha, received) in weights.heard.items():
-            record = self._records[sender]
+        for sender, received in context.messages.items():
+            record, kept = self._records[sender], False
             if self._settings.compares:
                 record.tests = {one.sequence: record.tests.get(one.sequence) or self._compare(one) for one in received}
-            trust, judged = record.trust, record.judged
             for message in reversed(received):  # oldest first, as trust is a moving average
-                test, new = record.tests.get(message.sequence), message.sequence > judged
-                judged = max(judged, message.sequence)
+                test, new = record.tests.get(message.sequence), message.sequence > record.judged
+                record.judged = max(record.judged, message.sequence)
                 if adapt and test and new:
-                    trust = float((1 - adapt.rate) * trust + adapt.rate * np.exp(-test.coefficient / adapt.scale))
+                    similarity = np.exp(-test.coefficient / adapt.scale)
+                    record.trust = float((1 - adapt.rate) * record.trust + adapt.rate * similarity)
                 if self._is_screened_out(test):
-                    refused += new
+                    context.reject(sender, message, counted=new)
                 else:
-                    kept[sender].insert(0, message)
-            trusted[sender] = alpha * trust if kept[sender] else 0.0
-            if commit:
-                record.trust, record.judged = trust, judged
-        own, shares = self._normalized(weights.own if self._data else 0.0, trusted)
-        if commit:
-            self._shares = {sender: shares.get(sender, 0.0) for sender in self._records}
-        return Weights(own, {sender: (share, kept[sender]) for sender, share in shares.items() if share > 0}, refused)
+                    kept = True
+            trusted[sender] = context.alpha[sender] * record.trust if kept else 0.0
+        own, shares = self._normalized(context.own if self._data else 0.0, trusted)
+        self._shares = {sender: shares.get(sender, 0.0) for sender in self._records}
+        return own, shares
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
+        """Sets the neighbours, and keeps the trust in those that remain."""
         self._records = {sender: self._records.get(sender, _Record()) for sender in neighbours}
         self._shares = {sender: self._shares.get(sender, 0.0) for sender in self._records}
 
     def state(self) -> dict[str, Any]:
-        """See `Defence`; neighbours by position."""
+        """Returns the state for a checkpoint. Neighbours are stored by position."""
         records = self._records.values()
         return {
             "trust": [record.trust for record in records],
@@ -216,6 +165,7 @@ class Guard(Defence):
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
+        """Restores a `state()`."""
         self._shares = dict(zip(self._records, map(float, state["shares"]), strict=True))
         saved = state["trust"], state["judged"], state.get("found") or [[]] * len(self._records)
         for record, trust, judged, tests in zip(self._records.values(), *saved, strict=True):
@@ -273,3 +223,6 @@ class _Record:
     trust: float = 1.0
     judged: int = -1  # highest sequence number that a move has judged
     tests: dict[int, EnergyTest] = field(default_factory=dict)  # by sequence number, as long as the message is held
+
+
+forward_moved_names(__name__)

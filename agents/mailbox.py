@@ -171,6 +171,10 @@ class Mailbox:
                     self._received |= dict.fromkeys(self._former & held.keys(), ())
             return held
 
+    def ages(self, move: int) -> dict[Hashable, int]:
+        """Returns the age of the newest message held from each sender, in moves of the receiver since it arrived."""
+        return {sender: move - received[0].arrived for sender, received in list(self._received.items()) if received}
+
     def staleness(self, move: int) -> float:
         """Mean age of the newest messages held, in the receiver's moves; 0 if there is none."""
         ages = [move - received[0].arrived for received in list(self._received.values()) if received]

@@ -1,77 +1,96 @@
 """The metrics that are recorded for each player."""
 
-from collections.abc import Callable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from ..games import Batch
 from ..topology.old_names import forward_moved_names
-from .models.protocol import (
-    Request,
-)
+from .metrics import MetricContext, PlayerMetric
+from .models.protocol import ModelError, Request
 from .player import Player
-from .scores import mean_log_density, model_failures
+from .plugins import is_number
+from .scores import mean_log_density
 
 
 @dataclass(frozen=True)
 class Measure:
-    """A figure that each player is asked for at measurements.
-
-    Each entry of `MEASURES` has a column in the table `measurements` and in `players.json`, a panel and a column in
-    reports, and a name in trackers, and studies can ask for it.
+    """A built-in player metric, with the labels that tables and plots show for it.
 
     Arguments:
-        name: of its column.
-        meaning: what it is, in a few words.
-        read: how a player answers; None where it does not apply. It changes nothing about how the player plays on.
-        unit: of its value; empty for a plain number.
+        name: the name of its column.
+        meaning: a description in a few words.
+        read: the metric.
+        unit: the unit of its value; empty for a plain number.
     """
 
     name: str
     meaning: str
-    read: Callable[[Player], float | None]
+    read: PlayerMetric
     unit: str = ""
 
     @property
     def title(self) -> str:
-        """Its meaning with the unit."""
+        """The description with the unit."""
         return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
 
 
-def held_out(player: Player) -> float | None:
-    """Mean log-density of the private holdout under the player's model, in nats a row.
+def held_out_density(context: MetricContext) -> float | None:
+    """Returns the mean log-density of the held-out rows under the player's model, in nats per row.
 
-    A row with gaps is scored on the variables that it holds. The result is None without holdout, for a model that has
-    no log-density (on the boundary there is none either), and while the model knows nothing.
+    A row with gaps is scored on the variables that it holds. The result is None if there are no held-out rows, or if
+    the model has no log-density, which includes a family on its boundary.
 
     Raises:
         ModelError: the model failed.
     """
-    parts = player.spec.holdout_parts
-    if not player.ready or not parts:
-        return None
-    with model_failures(player, "log_density"):
-        means = [mean_log_density(player.model, part) for part in parts]
+    parts = context.holdout
+    try:
+        means = [mean_log_density(context.model, part) for part in parts]
+    except Exception as error:
+        raise ModelError.of(context.player, context.move, "log_density", error) from error
     total = sum(map(len, parts))
     shares = [mean * (len(part) / total) for mean, part in zip(means, parts, strict=True) if mean is not None]
-    return sum(shares) if len(shares) == len(parts) else None
+    return sum(shares) if parts and len(shares) == len(parts) else None
 
 
-MEASURES: Final = (Measure("held_out", "held-out log-density", held_out, "nats a row"),)
-"""The figures, in the order of their columns."""
+MEASURES: Final = (Measure("held_out", "held-out log-density", held_out_density, "nats a row"),)
+"""The built-in metrics, in the order of their columns."""
 
 
 def figures(player: Player) -> dict[str, float | None]:
-    """The answers of one player to all of `MEASURES`, by name.
+    """Returns the built-in metrics and the player's own, by name. All are None until its model has been trained.
 
     Raises:
         ModelError: the model failed.
+        PluginError: a metric raised an exception or returned an invalid value.
     """
-    return {measure.name: measure.read(player) for measure in MEASURES}
+    if not player.ready:
+        return dict.fromkeys([*(one.name for one in MEASURES), *player.metrics])
+    values = {one.name: one.read(_context(player)) for one in MEASURES}
+    for name, metric in player.metrics.items():
+        value = metric.call(player.name, player.moves, _context(player))
+        if value is not None and not is_number(value):
+            cause = f"it returned {value!r:.60}, expected a number other than NaN, or None"
+            raise metric.error(player.name, player.moves, cause)
+        values[name] = None if value is None else float(value)
+    return values
+
+
+def own_metrics(values: Iterable[Mapping[str, object]]) -> list[str]:
+    """Returns the names in results of `figures` that are not built in, in the order of their first occurrence."""
+    built_in = {one.name for one in MEASURES}
+    return list(dict.fromkeys(name for one in values for name in one if name not in built_in))
+
+
+def held_out(player: Player) -> float | None:
+    """Returns the `held_out_density` of a player; None until its model has been trained."""
+    return held_out_density(_context(player)) if player.ready else None
 
 
 def measure(player: Player, n: int) -> Batch | None:
-    """n rows that the player's model generates, from a stream of their own; None while it knows nothing.
+    """Generates n rows for evaluation without affecting play; None until the model has been trained.
 
     Raises:
         ModelError: the model failed.
@@ -80,6 +99,11 @@ def measure(player: Player, n: int) -> Batch | None:
         return None
     rows: Batch = Request(player.name, player.moves, player.model, "generate", n, player.streams["measure"]).answer()
     return rows
+
+
+def _context(player: Player) -> MetricContext:
+    stream = partial(player.stream_at_move, "metrics")
+    return MetricContext(player.name, player.moves, player.model, player.data, player.spec.holdout_parts, stream)
 
 
 forward_moved_names(__name__)

@@ -5,22 +5,24 @@ from collections import Counter, deque
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import final
+from typing import Any, cast, final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ..games import Batch, BatchError, PlayerSpec, Space
+from ..games import Batch, BatchError, Defence, PlayerSpec, Space
 from ..games.former_edges import weights_with_former
 from ..games.player_spec import MAX_ROWS, Stream
 from ..topology.old_names import compatible
 from .deferred_calls import call_model, flush, run_batched
-from .guard import Defence, Weights
+from .guard import Guard
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.protocol import GenerativeModel, ModelError, Request, Source, State
+from .plugins import Plugin
 from .sender import Move, Speaker
 from .streams import PURPOSES, keyed_stream, stream
+from .weighting import RuleWeighting, Weighting, Weights
 
 _MOST_LOGGED = 10_000
 """Most moves that the log holds between two observations."""
@@ -59,7 +61,7 @@ class Player:
         spec: what the player brings besides: its private rows, its gossip, the length of its messages, its attack.
         seed: seed of the run.
         index: position of the player in the graph's order; `seed` and `index` decide its random streams.
-        defence: changes the weights of the sources; None for α as it is.
+        weighting: replaces the `rule` or the `defence` of the specification.
 
     Attributes:
         moves: moves made.
@@ -79,9 +81,9 @@ class Player:
         *,
         seed: int,
         index: int,
-        defence: Defence | None = None,
+        weighting: Weighting | None = None,
     ) -> None:
-        self.name, self.model, self.spec, self.defence = name, model, spec, defence
+        self.name, self.model, self.spec = name, model, spec
         self.data = spec.parts
         self.self_weight = 1.0
         self.graph = 0
@@ -103,6 +105,8 @@ class Player:
         self.streams = {purpose: stream(seed, index, purpose) for purpose in purposes}
         self._place = seed, index
         self.speaker = Speaker(name, model.space, spec, self.mailbox, self.streams)
+        self.weighting = self._weighting(weighting)
+        self.metrics = {key: Plugin("player metric", cast("Any", metric)) for key, metric in spec.metrics.items()}
 
     def open(self) -> Move:
         """Learns from the private rows alone, then generates for the listeners.
@@ -170,11 +174,11 @@ class Player:
             former_own = min(self._former[j].self_weight for j in heard if j in self._former)
             own, factor = map(float, weights_with_former(own, former_own, sum(a for a, _ in weighted.values())))
             weighted = {j: (alpha * factor, received) for j, (alpha, received) in weighted.items()}
-        if self.defence is not None:
-            defended = self.defence.weigh(Weights(own, weighted), commit=commit)
-            own, weighted = defended.own, defended.heard
-            if commit and defended.refused:
-                self.rejected["screened"] += defended.refused
+        if self.weighting is not None:
+            chosen = self.weighting.weigh(Weights(own, weighted), commit=commit)
+            own, weighted = chosen.own, chosen.heard
+            if commit and chosen.refused:
+                self.rejected["screened"] += chosen.refused
         elif self.spec.gossip.weights == "rows":
             own = float(self.spec.rows if self.spec.stream is None else self.spec.stream.rows) * (own > 0)
             weighted = {j: (float(sum(len(one.batch) for one in received)), received) for j, received in heard.items()}
@@ -255,8 +259,10 @@ class Player:
 
     def state(self) -> State:
         """Everything that the next move depends on."""
+        metrics = {key: metric.state(self.name, self.moves) for key, metric in self.metrics.items()}
         return {
-            **({} if self.defence is None else {"guard": self.defence.state()}),
+            **({} if self.weighting is None else {"guard": self.weighting.state()}),
+            **({"metrics": metrics} if metrics else {}),
             **self.speaker.state(),
             "model": self.model.state(),
             "mailbox": self.mailbox.state(),
@@ -278,8 +284,10 @@ class Player:
         self.moves = operator.index(state["moves"])
         self.ready = bool(state["ready"])
         self.rejected = Counter({str(reason): operator.index(count) for reason, count in state["rejected"].items()})
-        if self.defence is not None:
-            self.defence.load(state["guard"])
+        if self.weighting is not None:
+            self.weighting.load(state["guard"])
+        for key, metric in self.metrics.items():
+            metric.load(state["metrics"][key], self.name, self.moves)
         self.speaker.load(state)
         self._accept(former)
 
@@ -287,8 +295,23 @@ class Player:
         """Accepts messages from the neighbours and from these former ones."""
         self._former, self._senders = former, {**self.neighbours, **former}
         self.mailbox.resize(self.neighbours, former)
-        if self.defence is not None:
-            self.defence.resize(self._senders)
+        if self.weighting is not None:
+            self.weighting.resize(self._senders)
+
+    def _weighting(self, given: Any) -> Weighting | None:
+        """Returns the weighting that was given, or creates that of the specification."""
+        seed, index = self._place
+        if given is None and isinstance(settings := self.spec.weighting, Defence):
+            given = Guard(settings, self.data, seed=seed, index=index)
+        elif given is None and callable(self.spec.defence):
+            given = self.spec.defence(self.data, seed=seed, index=index)
+        if isinstance(given, Guard):
+            rule = Plugin("weighting rule", given, shared=False)
+        elif given is None and callable(self.spec.rule):
+            rule = Plugin("weighting rule", self.spec.rule)
+        else:
+            return cast("Weighting | None", given)
+        return RuleWeighting(rule, self.name, partial(getattr, self, "moves"), self.data, self.model, self._place)
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
         """What a move learns from of each neighbour, newest first: the rows that the verifier has let pass."""
@@ -350,6 +373,10 @@ class Player:
     @logged.setter
     def logged(self, rows: NDArray[np.int32]) -> None:
         self.log = deque(map(tuple, np.asarray(rows).tolist()), _MOST_LOGGED)
+
+    def stream_at_move(self, purpose: str) -> np.random.Generator:
+        """Returns a new random generator that depends only on the seed, the player, the purpose and the move."""
+        return keyed_stream(*self._place, PURPOSES.index(purpose), self.moves)
 
     def _generate(self, n: int) -> Batch:
         rng = self.streams["generate"]

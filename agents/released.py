@@ -9,9 +9,11 @@ from ..games import Batch, Gossip, PlayerSpec, Privacy, Space
 from ..games.adversaries import Attack
 from ..games.player_spec import MAX_ROWS
 from ..games.privacy import PrivacySpent
-from .guard import Defence, Guard
+from .guard import Guard
 from .models.protocol import GenerativeModel, State, accountant_of
 from .player import Neighbour, Player
+from .plugins import Plugin
+from .weighting import RuleWeighting, Weighting, Weights
 
 # --- privacy ---------------------------------------------------------------------------------------------------------
 
@@ -127,7 +129,7 @@ def player(
     max_rows: int = MAX_ROWS,
     clone: Callable[[], GenerativeModel] | None = None,
     way: Attack | None = None,
-    guard: Defence | None = None,
+    guard: Weighting | None = None,
 ) -> None:
     """Give `Player` a `PlayerSpec`, and then its place in the graph by `connect`.
 
@@ -143,7 +145,7 @@ def player(
         conduct=way,
         space=model.space,
     )
-    init(name, model, spec, seed=seed, index=index, defence=guard)
+    init(name, model, spec, seed=seed, index=index, weighting=guard)
     instance: Player = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
     instance.max_rows = max_rows
     instance.connect(self_weight, neighbours, listeners)
@@ -162,6 +164,17 @@ def guard(
     init(settings, data, seed=seed, index=index)
     instance: Guard = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
     instance.resize(neighbours)
+
+
+def weigh(guard: Guard, weights: Weights, *, commit: bool) -> Weights:
+    """Call the guard with a `WeightContext`, since it is a weighting rule."""
+    weighting = RuleWeighting(Plugin("weighting rule", guard, shared=False), None, int, guard._data)
+    weighting.resize(guard.shares)
+    return weighting.weigh(weights, commit=commit)
+
+
+Defence = Weighting
+"""The protocol that `agents.guard` had under this name."""
 
 
 def judge(call: Callable[..., Any], *arguments: Any, folder: object = None, **options: Any) -> Any:

@@ -1,12 +1,13 @@
 """What released versions called the things in `agents`. `topology.old_names` explains the tables."""
 
-from ..topology.old_names import Adapter, old_members, takes_old
+from ..topology.old_names import Adapter, old_attribute, old_members, takes_old
 
 MOVED: dict[str, dict[str, str]] = {
     "agents": {
         "agents": "Seat=Blueprint seats=blueprints",
         "agents.actors": "Failure HostPlan Report",
-        "agents.guard": "Guard Weighed=Weights",
+        "agents.guard": "Guard",
+        "agents.weighting": "Weighed=Weights",
         "agents.mailbox": "Letter=Received Mailbox",
         "agents.models": (
             "IdentifierError LanguageIdentifier LanguageShares Ledger=GradientAccountant PrivacyPlan allocate "
@@ -36,6 +37,7 @@ MOVED: dict[str, dict[str, str]] = {
 GONE: dict[str, str] = {}
 
 MODULES: dict[str, str] = {
+    "agents.guard": "agents.weighting agents.released",
     "agents.actors.host": "agents.actors.side_thread agents.actors.transport",
     "agents.actors.transport": "agents.actors.host",
     "agents.evaluation": "agents.measures",
@@ -54,7 +56,10 @@ MODULES: dict[str, str] = {
 ADAPTERS: dict[str, list[Adapter]] = {
     "agents.actors.plan.HostPlan": [old_members(wiring="graph_index", wirings="blueprints_by_graph")],
     "agents.actors.plan.Report": [old_members(wiring="graph_index")],
-    "agents.guard.Guard": [takes_old("agents.released.guard", "neighbours", defence="settings")],
+    "agents.guard.Guard": [
+        takes_old("agents.released.guard", "neighbours", defence="settings"),
+        old_members(weigh="agents.released.weigh"),
+    ],
     "agents.mailbox.Mailbox": [takes_old(keep="memory")],
     "agents.models.accounting.GradientAccountant": [takes_old(privacy="budget"), old_members(spending="state")],
     "agents.models.accounting.GradientAccountant.keep": [takes_old(spending="state")],
@@ -80,7 +85,9 @@ ADAPTERS: dict[str, list[Adapter]] = {
             "agents.released.player",
             *("data", "holdout", "self_weight", "neighbours", "listeners", "samples"),
             *("start", "gossip", "max_rows", "clone", "way", "guard"),
+            defence="weighting",
         ),
+        old_attribute("defence", "weighting"),
         old_members(
             estimate_regret="agents.regret.estimate_regret",
             held_out="agents.measures.held_out",

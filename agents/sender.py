@@ -3,17 +3,17 @@
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from operator import index
-from typing import Any, final
+from typing import Any, Literal, final
 
 import numpy as np
 
 from ..games import Batch, PlayerSpec, Space, SpaceError
 from ..games.adversaries import Occasion, Speech
-from ..games.gossip import ORDERS
-from ..topology import named
+from ..games.peer_sampling import ByPosition, PeerContext, load_sampler
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.protocol import ModelError
+from .plugins import Plugin
 
 
 @dataclass(frozen=True, eq=False, slots=True)
@@ -58,7 +58,10 @@ class Speaker:
     ) -> None:
         self._name, self._space, self._mailbox, self._streams = name, space, mailbox, streams
         self._samples, self._gossip, self._attack = spec.samples, spec.gossip, spec.conduct
-        self._order = named("gossip order", spec.gossip.order, ORDERS)
+        self._sampler: Plugin | None = None  # the default without a fan-out takes all peers, and is not called
+        if spec.gossip.fan_out is not None or spec.gossip.order != "random":
+            self._sampler = Plugin("peer sampler", load_sampler(spec.gossip.order))
+        self._move = 0
         self._listeners: Mapping[Hashable, Space] = {}
         self._may_ask: Mapping[Hashable, Space] = {}  # the listeners, and former ones
         self._turns = {"listeners": 0, "neighbours": 0}
@@ -85,7 +88,7 @@ class Speaker:
             neighbours: players listened to, in order; with an echo the player itself is among them.
             generate: makes n rows by the model; None while that knows nothing.
         """
-        gossip = self._gossip
+        gossip, self._move = self._gossip, number
         due = number == 0 if gossip.every is None else number % gossip.every == 0
         if not due:
             return Move(number, {})
@@ -129,7 +132,9 @@ class Speaker:
 
     def state(self) -> dict[str, Any]:
         """What the next message depends on besides the streams; `first` only if an attack may come back to it."""
+        sampler = {} if self._sampler is None else self._sampler.state(self._name, self._move)
         return {
+            **({} if isinstance(sampler, dict) and not sampler else {"sampler": sampler}),
             **({} if self._first is None else {"first": {n: a.copy() for n, a in self._first.arrays.items()}}),
             "sequence": self.sequence,
             "turns": dict(self._turns),
@@ -140,6 +145,9 @@ class Speaker:
         self.sequence = index(state["sequence"])
         self._turns = {side: index(state["turns"][side]) for side in self._turns}
         self._first = self._space.batch(state["first"]) if "first" in state else None
+        self._move = state.get("moves", 0)
+        if self._sampler is not None:
+            self._sampler.load(state.get("sampler", {}), self._name, self._move)
 
     def _speak(self, number: int, generate: Callable[[int], Batch]) -> Speech | None:
         """Generates and numbers the next publication; None if the player's attack is to say nothing."""
@@ -175,11 +183,34 @@ class Speaker:
             messages[listener] = by_space[id(space)]
         return messages
 
-    def _choose(self, side: str, others: tuple[Hashable, ...]) -> tuple[Hashable, ...]:
-        """All of `others`, or as many as the fan-out says, in the gossip's order."""
-        count = self._gossip.fan_out
-        if count is None or count >= len(others):
-            return others
-        positions = self._order(len(others), count, self._turns[side], self._streams["gossip"])
-        self._turns[side] = (self._turns[side] + count) % len(others)
-        return tuple(others[k] for k in positions)
+    def _choose(self, side: str, peers: tuple[Hashable, ...]) -> tuple[Hashable, ...]:
+        """Lets the peer sampler choose among the `listeners` or the `neighbours`, and validates its choice."""
+        sampler, name, move = self._sampler, self._name, self._move
+        if sampler is None or not peers:
+            return peers
+        count, turn = min(self._gossip.fan_out or len(peers), len(peers)), self._turns[side]
+        action: Literal["send", "ask"] = "send" if side == "listeners" else "ask"
+        context = PeerContext(name, move, action, peers, count, turn, self._streams["gossip"], self._mailbox.ages)
+        result = sampler.call(name, move, context)
+        if count < len(peers):
+            self._turns[side] = (turn + count) % len(peers)
+
+        # Names are looked up, because a NumPy integer is equal to the node that it stands for but is another type.
+        known = {peer: peer for peer in peers}
+
+        def is_peer(value: Any) -> bool:
+            try:
+                return value in known
+            except TypeError:
+                return False
+
+        single = is_peer(result) or isinstance(result, str) or not np.iterable(result)
+        names = [result] if single else list(result)
+        for one in names:
+            if not is_peer(one):
+                listed = ", ".join(map(repr, peers[:10]))
+                raise sampler.error(name, move, f"it returned {one!r:.60}, which is not among the peers ({listed})")
+        chosen = tuple(dict.fromkeys(known[one] for one in names))
+        if len(chosen) > count and not isinstance(sampler.function, ByPosition):
+            raise sampler.error(name, move, f"it returned {len(chosen)} peers, expected at most the fan-out of {count}")
+        return chosen

@@ -8,13 +8,13 @@ from numpy.typing import NDArray
 
 PURPOSES = (
     *("learn", "generate", "pace", "measure", "gossip", "network"),
-    *("inspect", "conduct", "screen", "memory", "rows"),
+    *("inspect", "conduct", "screen", "memory", "rows", "weights", "metrics"),
 )
 """What random numbers are drawn for. Each purpose has a stream of its own, so that none disturbs another.
 
 `network` is the stream of the simulated network; the others are the player's. Only a player with an attack uses
 `conduct`, only a listener that compares what it hears uses `screen`, only one that keeps a budget of rows `memory`, and
-only one with a stream of new private rows `rows`.
+only one with a stream of new private rows `rows`. Weighting rules use `weights`, and player metrics `metrics`.
 """
 
 

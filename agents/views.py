@@ -93,7 +93,7 @@ def shares(player: Player) -> Mapping[Hashable, float] | None:
 
     The rest was the share of the private rows.
     """
-    return None if player.defence is None else dict(player.defence.shares)
+    return None if player.weighting is None else dict(player.weighting.shares)
 
 
 def privacy_spent(player: Player) -> PrivacySpent | None:

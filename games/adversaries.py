@@ -267,6 +267,10 @@ class Trust:
             raise DefenceError(f"scale of trust is {self.scale}, expected above 0 and finite")
 
 
+RULES = {"screen": Screen, "trust": Trust}
+"""The settings of the built-in weighting rules, by name."""
+
+
 @dataclass(frozen=True)
 class Defence:
     """What a listener does with what it hears, in this order; None leaves a step out.

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from .. import topology
-from .adversaries import FreeRider, Poisoner
+from .adversaries import Defence, FreeRider, Poisoner
 from .errors import GameError
 from .families.base import Array, BoundaryError, ExponentialFamily
 from .gossip import Gossip, Memory
@@ -197,7 +197,7 @@ class Game:
 
     def _check_gossip(self, player: Hashable) -> None:
         gossip = self.specs[player].gossip
-        if gossip.weights == "rows" and self.specs[player].defence is not None:
+        if gossip.weights == "rows" and self.specs[player].weighting is not None:
             raise GameError(
                 f"every row counts alike for player {player}, but its defence weighs messages; leave gossip weights or "
                 "the defence out"
@@ -247,6 +247,21 @@ class Game:
                 f"player {listener} compares what it hears with its own rows, but what player {sender} sends "
                 f"({', '.join(space.names)}) is not among them; leave `screen` and `trust` out of its defence"
             )
+
+
+def weights_change(game: Game) -> bool:
+    """Returns whether the weights of a player depend on the course of play. Clipping alone does not count."""
+    weightings = (spec.weighting for spec in game.specs.values())
+    return any(one is not None and (not isinstance(one, Defence) or one.compares) for one in weightings)
+
+
+def lacks_fixed_equilibrium(game: Game) -> bool:
+    """Returns whether a weighting rule makes the equilibrium of the graph's weights irrelevant to a game.
+
+    With attackers that equilibrium remains the reference, since the distance from it measures the damage.
+    """
+    specs = game.specs.values()
+    return any(spec.rule is not None for spec in specs) and all(spec.conduct is None for spec in specs)
 
 
 def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> dict[str, int]:

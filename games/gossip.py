@@ -1,30 +1,13 @@
 """The gossip policy of a player."""
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import Literal, TypeAlias
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal
 
-import numpy as np
-
-from ..topology import named
-from ..topology.old_names import compatible
+from ..topology.old_names import compatible, forward_moved_names
+from ..topology.plugins import check_reference
+from .peer_sampling import ORDERS
 from .space import require_count
-
-Order: TypeAlias = Callable[[int, int, int, np.random.Generator], Sequence[int]]
-"""(n, count, turn, rng) → which `count` of n players have their turn, by position. `turn` counts, modulo n, how many
-had theirs before."""
-
-
-def _at_random(n: int, count: int, turn: int, rng: np.random.Generator) -> Sequence[int]:
-    return sorted(rng.choice(n, size=count, replace=False))
-
-
-def _in_turn(n: int, count: int, turn: int, rng: np.random.Generator) -> Sequence[int]:
-    return [(turn + k) % n for k in range(count)]
-
-
-ORDERS: dict[str, Order] = {"random": _at_random, "round-robin": _in_turn}
-"""Gossip orders by name."""
 
 
 @dataclass(frozen=True)
@@ -79,7 +62,8 @@ class Gossip:
         style: `push`: tell listeners after a move; `pull`: ask neighbours after a move, which send a fresh batch;
             `push-pull`: both.
         fan_out: listeners told, and neighbours asked, each time; None for all of them.
-        order: how these are chosen: `random` (without replacement), `round-robin`, or `my_module:order`, see `ORDERS`.
+        order: the peer sampler that chooses them: `random` (without replacement), `round-robin`, or your own function
+            or object, which gets a `PeerContext`. Your own sampler is also called if there is no fan-out.
         every: tells and asks after every `every`-th move only; None for once, before the first move.
         fresh: whether every listener gets a batch of its own instead of one batch for all.
         memory: what is kept of each neighbour: `replace` (its newest message alone), `accumulate` (everything), a
@@ -97,7 +81,7 @@ class Gossip:
 
     style: Literal["push", "pull", "push-pull"] = "push"
     fan_out: int | None = None
-    order: str = "random"
+    order: str | Mapping[str, Any] | Callable[..., Any] = field(default="random", hash=False)
     every: int | None = 1
     fresh: bool = False
     memory: Memory | int | str | None = None
@@ -111,7 +95,7 @@ class Gossip:
             raise ValueError(f"gossip echo is {self.echo!r}, expected a share from 0 to 1")
         if self.style not in ("push", "pull", "push-pull"):
             raise ValueError(f"gossip style is {self.style!r}, expected push, pull or push-pull")
-        named("gossip order", self.order, ORDERS)
+        check_reference("gossip order", self.order, ORDERS)
         for name, value in {"fan_out": self.fan_out, "every": self.every}.items():
             if value is not None:
                 require_count(f"gossip {name} is", value)
@@ -132,3 +116,6 @@ class Gossip:
     def pulls(self) -> bool:
         """Whether neighbours are asked."""
         return self.style != "push"
+
+
+forward_moved_names(__name__)

@@ -8,7 +8,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology.old_names import compatible, forward_moved_names, warn_old
-from .adversaries import Attack, Defence, Verifier
+from ..topology.plugins import Reference, load_plugin
+from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .data.columns import Column
 from .errors import GameError
 from .families.base import Array, ExponentialFamily
@@ -69,8 +70,8 @@ class PlayerSpec:
             only a player with rows can be built and play.
         conduct: its attack: what it sends instead of its model's rows; None for an honest player. Predictions
             take every player for honest, except `predict_poisoned`.
-        defence: what it does against bad neighbours; None for nothing. A defence of one's own is a function
-            `(parts, seed=…, index=…)` that makes an `agents.guard.Defence` for the private rows `parts`.
+        defence: a combination of screening, trust and clipping, in place of a `rule`. It may also be a function
+            `(parts, seed=…, index=…)` that creates an `agents.weighting.Weighting` for the private rows `parts`.
         verifier: drops rows of what it hears before it learns from them; None for nothing.
         privacy: budget of differential privacy of its private rows; None for no privacy. Of a family, theory goes by
             the statistics that are released.
@@ -86,6 +87,9 @@ class PlayerSpec:
         holdout_with_gaps: where rows of `data` lack variables, all held-out rows, in batches like those of `data`.
             Their gaps must arise in the same way as those of `data`, because audits compare the two. If it is empty,
             audits test complete rows only.
+        rule: the weighting rule, which chooses the player's weights anew at each move: `screen`, `trust`, or your own
+            function or object, which gets an `agents.WeightContext`. With None the weights are those of the graph.
+        metrics: name → a function or object that gets an `agents.MetricContext` at measurements and returns a number.
     """
 
     family: ExponentialFamily | None = None
@@ -110,6 +114,8 @@ class PlayerSpec:
     owner: str | None = None
     stream: Stream | None = None
     holdout_with_gaps: tuple[Batch, ...] = ()
+    rule: Callable[..., Any] | Screen | Trust | Reference | None = None
+    metrics: Mapping[str, Callable[..., float | None] | Reference] = field(default_factory=dict)
 
     def __repr__(self) -> str:
         traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None  # builds none
@@ -125,6 +131,12 @@ class PlayerSpec:
             object.__setattr__(self, "verifier", None)
         if self.model is not None and not isinstance(self.model, ModelFactory):
             object.__setattr__(self, "model", ModelFactory(self.model))
+        if self.rule is not None and self.defence is not None:
+            raise GameError("a player has a weighting rule and a defence, which both set its weights; leave one out")
+        if self.rule is not None and not isinstance(self.rule, Screen | Trust):
+            object.__setattr__(self, "rule", load_plugin("weighting rule", self.rule, RULES))
+        if self.metrics or not isinstance(self.metrics, dict):
+            object.__setattr__(self, "metrics", _loaded_metrics(self.metrics))
         has_budget = self.privacy is not None and self.privacy.finite
         if self.commons:  # it has no secrets, forgets nothing by default, and takes whole steps
             if has_budget:
@@ -191,8 +203,22 @@ class PlayerSpec:
         return self.traits.table
 
     @property
+    def weighting(self) -> Any:
+        """The `rule` or the `defence`, with the built-in rules as a `Defence`; None if the player has neither."""
+        if isinstance(self.rule, Screen):
+            return Defence(screen=self.rule)
+        if isinstance(self.rule, Trust):
+            return Defence(trust=self.rule)
+        return self.defence if self.rule is None else self.rule
+
+    @property
     def compares(self) -> bool:
-        """Whether the defence reads private rows. A custom one does, unless its attribute `compares` is False."""
+        """Whether the weights depend on private rows. A custom defence does, unless its attribute `compares` is False.
+
+        A custom rule does not count, because it has no access to the rows of a player with a privacy budget.
+        """
+        if self.rule is not None:
+            return isinstance(self.rule, Screen | Trust)
         return self.defence is not None and bool(getattr(self.defence, "compares", True))
 
     @property
@@ -248,6 +274,14 @@ class PlayerSpec:
         if self.family is not None and (self.start == "reference" or not self.rows):
             return self.family.reference
         return None
+
+
+def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:
+    if not isinstance(metrics, Mapping) or not all(isinstance(name, str) and name.isidentifier() for name in metrics):
+        raise GameError(
+            f"metrics are {metrics!r:.80}, expected a mapping from names of letters, digits and _ to functions"
+        )
+    return {name: load_plugin("player metric", metric) for name, metric in metrics.items()}
 
 
 @dataclass(frozen=True, eq=False)

@@ -1,9 +1,9 @@
 """Functions of released versions that have no successor of their shape: changing graphs, and the noise of tables."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice, pairwise
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -64,6 +64,10 @@ class Schedule(today.Schedule):
             for name, value in plain.items():
                 object.__setattr__(self, name, value)
         super().__post_init__()
+
+
+Order: TypeAlias = Callable[[int, int, int, np.random.Generator], Sequence[int]]
+"""The signature that orders of gossip had; see `peer_sampling.ByPosition`."""
 
 
 def instant(schedule: today.Schedule) -> bool:

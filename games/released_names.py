@@ -43,6 +43,7 @@ MOVED: dict[str, dict[str, str]] = {
 GONE: dict[str, str] = {}
 
 MODULES: dict[str, str] = {
+    "games.gossip": "games.peer_sampling games.released",
     "games.collapse": "games.theory",
     "games.data.bundled": "games.data",
     "games.data.cells": "games.data.columns",

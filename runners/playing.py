@@ -12,6 +12,7 @@ from ..topology.old_names import compatible
 from .engines.fleet import fleet
 from .engines.loop import rounds, virtual
 from .engines.observation import Engine, Measurements, Observation
+from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
 from .evaluation.examiner import Examiner, Measurement
 from .evaluation.monitor import Record
@@ -146,6 +147,7 @@ class Playthrough:
             raise ValueError(
                 f"runner {runner!r} needs one object for each player; a game of arrays is played by runner 'fleet'"
             )
+        metric_names(game)
         self._game, self._runner, self._seed, self._moves = game, runner, seed, moves
         self._examiner = examiner or (Examiner(game) if isinstance(game, Game) else None)
         self._monitor = monitor_of(runner, game, options, self._examiner)

@@ -226,6 +226,16 @@ def old_members(*, called: bool = False, **members: str) -> Callable[[T], T]:
     return decorate
 
 
+def old_attribute(name: str, now: str) -> Callable[[T], T]:
+    """Lets programs read and assign an attribute under its old name."""
+
+    def decorate(cls: T) -> T:
+        setattr(cls, name, property(attrgetter(now), lambda owner, value: setattr(owner, now, value)))
+        return cls
+
+    return decorate
+
+
 class _OldMember:
     """See `old_members`. Unlike a property, it remains the descriptor itself when it is read from the class."""
 

@@ -9,6 +9,7 @@ from typing import Any, cast, final
 
 from ..models.protocol import ModelError
 from ..player import Player
+from ..plugins import PluginError
 from ..views import privacy_spent
 from .host import Host
 from .plan import Failure, HostPlan
@@ -177,7 +178,7 @@ class ModelFailures:
 
     def skip_or_raise(self, player: Hashable, error: ModelError) -> None:
         """For a model that failed while it was measured: sets its player aside if the policy is `skip`, else raises."""
-        if self._plan.policy != "skip":
+        if self._plan.policy != "skip" or isinstance(error, PluginError):
             raise error
         self.handle(player, error)
 
@@ -187,7 +188,7 @@ class ModelFailures:
         Raises:
             ModelError: the error itself, in rounds whose policy is not `skip`: the same rows would raise it again.
         """
-        failure, policy = Failure.of(error), self._plan.policy
+        failure, policy = Failure.of(error), "fail" if isinstance(error, PluginError) else self._plan.policy
         self._plan.tell(
             "failed", player, level="error", move=error.move, cause=error.cause, trace=failure.trace, policy=policy
         )

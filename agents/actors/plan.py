@@ -10,6 +10,7 @@ from ...topology.old_names import compatible
 from ..blueprint import Blueprint
 from ..messages import Message
 from ..models.protocol import ModelError
+from ..plugins import PluginError
 from ..views import PlayerView
 
 
@@ -144,12 +145,14 @@ class Failure:
         move: the number of the move.
         cause: what it raised.
         trace: the traceback, as text.
+        plugin: the plug-in that failed; None if it was the model.
     """
 
     player: str
     move: int
     cause: str
     trace: str
+    plugin: str | None = None
 
     @staticmethod
     def of(error: ModelError) -> "Failure":
@@ -158,12 +161,14 @@ class Failure:
         # without columns, for which Python 3.11 would parse the source: its parser fails where two threads use it
         frames = [(f.f_code.co_filename, n, f.f_code.co_name, None) for f, n in traceback.walk_tb(origin.__traceback__)]
         trace = traceback.format_list(frames) + traceback.format_exception_only(origin)
-        return Failure(error.player, error.move, error.cause, "Traceback:\n" + "".join(trace))
+        plugin = error.plugin if isinstance(error, PluginError) else None
+        return Failure(error.player, error.move, error.cause, "Traceback:\n" + "".join(trace), plugin)
 
     @property
     def error(self) -> ModelError:
         """The error to raise, with the traceback as a note."""
-        error = ModelError(self.player, self.move, self.cause)
+        where = self.player, self.move, self.cause
+        error = ModelError(*where) if self.plugin is None else PluginError(*where, self.plugin)
         error.add_note(self.trace)
         return error
 

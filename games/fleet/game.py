@@ -184,6 +184,8 @@ def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFa
             reason = "is a black box, whose messages cannot be left unmade"
         elif spec.conduct is not None or spec.defence is not None or spec.verifier is not None or spec.commons:
             reason = "has a conduct, a defence or a verifier, or is a commons, and these need rows"
+        elif spec.rule is not None or spec.metrics:
+            reason = "has a weighting rule or a metric of its own, and these need an object for each player"
         elif spec.private is not None:
             reason = "has a budget of privacy, which arrays do not account for"
         elif first is not None and not first.same_as(spec.family):

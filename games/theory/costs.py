@@ -151,7 +151,7 @@ def _effective_weights(game: Game, listening: Array, own: Array) -> tuple[Array,
         raise NoClosedFormError("a player without data hears nobody: it stays where it starts")
     listening, own = listening / total[:, None], own / total
     for i, player in enumerate(game.players):
-        defence = game.specs[player].defence
+        defence = game.specs[player].weighting
         if defence is None:
             continue
         if not isinstance(defence, Defence) or defence.compares:

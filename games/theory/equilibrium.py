@@ -11,7 +11,7 @@ from ...topology import UnanchoredError, self_weights, solve_listening, validate
 from ...topology.matrices import left_eigenvector
 from ..adversaries import Near, Verifier
 from ..families.base import Array, ExponentialFamily
-from ..game import Game, drawing_noise, learned_weights, own_rows, unreached_players
+from ..game import Game, drawing_noise, lacks_fixed_equilibrium, learned_weights, own_rows, unreached_players
 from ..gossip import Memory
 from ..player_spec import PlayerSpec
 
@@ -98,6 +98,7 @@ class ClosedForm:
             NoClosedFormError: players without a family, with different ones, or not reached by any real data; or a
                 verifier whose score is not known before play.
         """
+        require_fixed_weights(game)
         if not game.anchored:
             try:
                 validate(game.graph)
@@ -188,6 +189,14 @@ class ClosedForm:
     def errors(self, mu: Array) -> Array:
         """Root mean square over the statistics of μ_i − μ*_i: `[N]`."""
         return row_rms(mu - self.equilibrium)
+
+
+def require_fixed_weights(game: Game) -> None:
+    """Raises `NoClosedFormError` if the game has no reference equilibrium; see `lacks_fixed_equilibrium`."""
+    if lacks_fixed_equilibrium(game):
+        raise NoClosedFormError(
+            "a weighting rule changes the weights during play, so the equilibrium of the graph's weights does not apply"
+        )
 
 
 def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) -> tuple[Array, Array]:

@@ -11,7 +11,7 @@ from ..families.base import Array
 from ..families.discrete import Cells, TableSizeError, completed
 from ..game import Game
 from ..step_size import StepSize
-from .equilibrium import ClosedForm, NoClosedFormError
+from .equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights
 
 _MOST_LINEARISED = 1500
 """Cells of all players together, up to which the map is made linear."""
@@ -293,6 +293,7 @@ def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
     Raises:
         NoClosedFormError: the game has none.
     """
+    require_fixed_weights(game)
     if game.tables and any(game.specs[p].verifier is not None for p in game.players):
         raise NoClosedFormError("a verifier drops rows of tables: their map is not known")
     return TableClosedForm.of(game) if game.tables else ClosedForm.of(game)

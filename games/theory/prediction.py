@@ -434,7 +434,7 @@ def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | No
     closed_form, schedule = ClosedForm.of(game), schedule or Schedule("rounds")
     specs = [game.specs[player] for player in game.players]
     plain = all(s.step.horizon is None and s.gossip.keeps == Memory.of("replace") and not s.commons for s in specs)
-    steady = all(s.gossip.weights == "alpha" and s.stream is None and s.defence is None for s in specs)
+    steady = all(s.gossip.weights == "alpha" and s.stream is None and s.weighting is None for s in specs)
     if len(specs) > _MOST_SENDERS or not (plain and steady) or not schedule.prompt or closed_form.verifiers:
         return None
     w = closed_form.listening  # dense, of so few players

@@ -205,7 +205,7 @@ class _Moves:
         self, game: Game, graphs: "Sequence[nx.DiGraph[Any]]", log: MoveLog, absent: Sequence[Container[Hashable]] = ()
     ) -> None:
         specs = [game.specs[player] for player in game.players]
-        if any(spec.defence is not None for spec in specs):
+        if any(spec.weighting is not None for spec in specs):
             raise ReplayError("players with a defence weight messages by what they say, which no schedule tells")
         if any(spec.verifier is not None for spec in specs):
             raise ReplayError("players with a verifier choose rows by what they say, which no schedule tells")

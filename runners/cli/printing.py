@@ -10,13 +10,13 @@ from rich.filesize import decimal
 from rich.table import Table
 from rich.text import Text
 
-from ...agents.measures import MEASURES
+from ...agents.measures import MEASURES, own_metrics
 from ...games.phases import Change
 from ...games.theory import NoClosedFormError, expected_regrets
 from ...topology import UnanchoredError, effective_sources, influence, self_weights
 from ...topology.graph import first_names, names_of
 from ..engines.observation import LazySequence
-from ..evaluation.columns import PLAYER_COLUMNS
+from ..evaluation.columns import player_columns
 from ..evaluation.costs import privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import Outcome, PlayerOutcome
 from ..experiments.data_view import DataView, rows_line, shorten
@@ -143,8 +143,9 @@ def player_table(outcome: Outcome, width: int) -> Group:
     shares, share_legend, room = _fitting_shares(players, room)
     figures: dict[str, list[str]] = {}
     meanings = []
-    columns = {column.name: column for column in PLAYER_COLUMNS}
-    for name, (head, meaning) in _HEADS.items():
+    columns = {column.name: column for column in player_columns(players)}
+    own = {name: (name, "your own metric") for name in own_metrics(player.figures for player in players)}
+    for name, (head, meaning) in (own | _HEADS).items():
         values = [columns[name].read(player) for player in players]
         if all(value is None for value in values):
             continue

@@ -1,12 +1,16 @@
 """Latencies and compute times in virtual time."""
 
+import inspect
 import math
+from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Literal
+from typing import Any, Protocol, TypeAlias, final
 
 import numpy as np
 
+from ...agents.plugins import Plugin, is_number
+from ...topology.plugins import load_plugin
 from .timetables import read_times
 
 _NEEDS = {"constant": (), "exponential": (), "lognormal": ("sigma",), "pareto": ("shape",), "trace": ("trace",)}
@@ -14,17 +18,38 @@ _NEEDS = {"constant": (), "exponential": (), "lognormal": ("sigma",), "pareto": 
 _LONGEST_TRACE = 100_000
 
 
+class DurationFunction(Protocol):
+    """Gives the latency of a message, or the compute time of a move.
+
+    If the function also has a parameter `rng`, it gets the sender's random generator. If it has a parameter `turn`, it
+    gets the number of earlier calls for the same edge or player.
+    """
+
+    def __call__(self, sender: Hashable, receiver: Hashable, time: float, /) -> float:
+        """Returns a finite time, which is at least 0 for a latency and above 0 for a compute time.
+
+        Arguments:
+            sender: the player that sends a message or a request, or that begins a move.
+            receiver: the player that will receive it. For a compute time this is the sender.
+            time: the present virtual time, in the same unit as the result.
+        """
+        ...
+
+
 @dataclass(frozen=True)
 class Duration:
-    """A law of times: `constant`, `exponential`, `lognormal`, `pareto` (stragglers), or a `trace` that is repeated.
+    """The distribution of a latency or of a compute time.
 
     Arguments:
-        kind: the law.
-        mean: its mean, in units of virtual time; of a trace, its own mean counts.
+        kind: `constant`, `exponential`, `lognormal`, `pareto` (stragglers), a `trace` that is repeated, or your own
+            `DurationFunction`, as a callable or as `my_module:Name`.
+        mean: the mean, in units of virtual time. A trace has its own mean. For your own compute time it is the nominal
+            length of a move, in which the length of the run is counted.
         sigma: standard deviation of the logarithm, for `lognormal`.
         shape: tail exponent above 1, for `pareto`; the smaller, the heavier the tail.
         trace: times to go through one after the other, for `trace`.
         file: a text file that holds the trace instead, one time a line, at most 100,000.
+        options: keyword arguments of your own function or class.
 
     Raises:
         ValueError: a negative or infinite time, a missing or wrong parameter, or a file that cannot be read.
@@ -33,12 +58,13 @@ class Duration:
     2.0
     """
 
-    kind: Literal["constant", "exponential", "lognormal", "pareto", "trace"] = "constant"
+    kind: str | Callable[..., float] = field(default="constant", hash=False)
     mean: float = 1.0
     sigma: float | None = None
     shape: float | None = None
     trace: tuple[float, ...] | None = None
     file: Path | None = field(default=None, compare=False)
+    options: dict[str, Any] = field(default_factory=dict, hash=False)
 
     def __post_init__(self) -> None:
         if self.file is not None and self.trace is None:
@@ -46,11 +72,11 @@ class Duration:
             if len(times) > _LONGEST_TRACE:
                 raise ValueError(f"{self.file} holds {len(times)} times, expected at most {_LONGEST_TRACE}; cut it")
             object.__setattr__(self, "trace", times)
-        if self.kind not in _NEEDS:
-            raise ValueError(f"duration kind is {self.kind!r}, expected one of {', '.join(_NEEDS)}")
+        if isinstance(self.kind, str) and self.kind not in _NEEDS and ":" not in self.kind:
+            raise ValueError(f"duration kind is {self.kind!r}, expected one of {', '.join(_NEEDS)}, or my_module:Name")
         if not (math.isfinite(self.mean) and self.mean >= 0):
             raise ValueError(f"mean of a duration is {self.mean}, expected a finite time of at least 0")
-        for name in _NEEDS[self.kind]:
+        for name in () if self.is_custom else _NEEDS[str(self.kind)]:
             if getattr(self, name) is None:
                 raise ValueError(f"a {self.kind} duration needs {name}")
         if self.kind == "lognormal" and not (math.isfinite(self.sigma or 0.0) and (self.sigma or 0.0) >= 0):
@@ -59,6 +85,32 @@ class Duration:
             raise ValueError(f"shape of a Pareto duration is {self.shape}, expected above 1, where the mean is finite")
         if self.trace is not None and not (self.trace and all(math.isfinite(t) and t >= 0 for t in self.trace)):
             raise ValueError("a trace of durations needs at least one time, and no negative or infinite ones")
+
+    @staticmethod
+    def of(given: "DurationLike") -> "Duration":
+        """Returns the duration for a number, which is a constant time, or for a function."""
+        if isinstance(given, Duration):
+            return given
+        return Duration(given) if callable(given) or isinstance(given, str) else Duration(mean=float(given))
+
+    @property
+    def is_custom(self) -> bool:
+        """Whether a user's function gives the times."""
+        return not isinstance(self.kind, str) or self.kind not in _NEEDS
+
+    def load(self, role: str) -> Callable[..., float]:
+        """Returns the `DurationFunction`, which is the duration itself if it is built in.
+
+        Raises:
+            ValueError: see `topology.plugins.load_plugin`.
+        """
+        if isinstance(self.kind, str):
+            return load_plugin(role, {"kind": self.kind, "options": self.options}) if self.is_custom else self
+        return load_plugin(role, self.kind, options=self.options)
+
+    def __call__(self, sender: Hashable, receiver: Hashable, time: float, rng: np.random.Generator, turn: int) -> float:
+        """See `DurationFunction`."""
+        return self.draw(rng, turn)
 
     @property
     def average(self) -> float:
@@ -79,3 +131,36 @@ class Duration:
             return self.mean * (shape - 1) / shape * (1.0 + float(rng.pareto(shape)))
         trace = self.trace or (self.mean,)
         return trace[turn % len(trace)]
+
+
+DurationLike: TypeAlias = Duration | float | Callable[..., float]
+"""A distribution, a constant time, or a `DurationFunction`."""
+
+
+@final
+class CheckedDuration:
+    """Calls a user's `DurationFunction` with the arguments that it takes, and validates the result.
+
+    Arguments:
+        role: `latency` or `compute time`.
+        duration: has the function.
+        moves_of: returns the number of moves that a player has made, for errors.
+    """
+
+    def __init__(self, role: str, duration: Duration, moves_of: Callable[[Hashable], int]) -> None:
+        self.plugin, self._moves_of, self._computes = Plugin(role, duration.load(role)), moves_of, role != "latency"
+        parameters = inspect.signature(self.plugin.function).parameters
+        self._optional = [name for name in ("rng", "turn") if name in parameters]
+
+    def __call__(self, sender: Hashable, receiver: Hashable, time: float, rng: np.random.Generator, turn: int) -> float:
+        """See `DurationFunction`.
+
+        Raises:
+            PluginError: the function raised an exception or returned an invalid time.
+        """
+        move, given = self._moves_of(sender), {"rng": rng, "turn": turn}
+        takes = self.plugin.call(sender, move, sender, receiver, time, **{key: given[key] for key in self._optional})
+        if is_number(takes) and 0 <= takes < math.inf and not (self._computes and time + takes == time):
+            return float(takes)
+        expected = "a finite time above 0" if self._computes else f"a finite time of at least 0 to player {receiver}"
+        raise self.plugin.error(sender, move, f"it returned {takes!s:.60} at time {time:g}, expected {expected}")

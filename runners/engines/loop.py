@@ -13,6 +13,7 @@ import time as wall
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Any, get_args
 
 import numpy as np
@@ -70,7 +71,7 @@ class Simulation:
         self.began = wall.perf_counter()
         self.on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None
         self._game, self._seed, self._graphs, self._each, self._alone = game, seed, graphs, each, alone
-        self._world = World(self.players, edges, seed, network, graphs)
+        self._world = World(self.players, edges, seed, network, graphs, partial(_moves_of, self.players))
         # Some two moves of each player may wait: they learn, and generate for each listener at most.
         self._calls = DeferredCalls(most=4 * (len(self.players) + len(edges)))
         self._placements: dict[Hashable, Placement] = {}  # of the players present in the graph numbered `_placed`
@@ -281,6 +282,10 @@ class Simulation:
             ) from error
 
 
+def _moves_of(players: Mapping[Hashable, Player], name: Hashable) -> int:
+    return players[name].moves
+
+
 @compatible
 def virtual(
     game: Game,
@@ -388,6 +393,10 @@ def rounds(
     simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map, alone=averaging)
     simulation.on_delivery = on_delivery
     if averaging:
+        if any(spec.rule is not None for spec in game.specs.values()):
+            raise ValueError(
+                f"exchange is {exchange!r}, which ignores weighting rules; use exchange 'data', or no rule"
+            )
         parameters_of(simulation.players)  # refuses models that cannot be averaged before any player learns
         for player in simulation.players.values():
             player.speaker.connect({})  # no rows are sent

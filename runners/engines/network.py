@@ -10,15 +10,16 @@ from ...games import Game
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
 from ...topology.old_names import forward_moved_names
-from .durations import Duration
+from .durations import Duration, DurationLike
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, init=False)
 class Link:
     """What happens to messages on an edge.
 
     Arguments:
-        latency: time on the way, besides what bandwidth takes.
+        latency: the time in transit, in addition to the transfer time: a number, a `Duration`, or a function of sender,
+            receiver and time.
         bandwidth: bytes per unit of time; None for no limit.
         loss: probability that a message is lost.
         duplication: probability that one arrives twice, each copy with a latency of its own.
@@ -34,7 +35,17 @@ class Link:
     duplication: float = 0.0
     ordered: bool = False
 
-    def __post_init__(self) -> None:
+    def __init__(
+        self,
+        latency: DurationLike = 0.0,
+        bandwidth: float | None = None,
+        loss: float = 0.0,
+        duplication: float = 0.0,
+        ordered: bool = False,
+    ) -> None:
+        vars(self).update(
+            latency=Duration.of(latency), bandwidth=bandwidth, loss=loss, duplication=duplication, ordered=ordered
+        )
         for name in ("loss", "duplication"):
             value = getattr(self, name)
             if not 0 <= value <= 1:
@@ -88,12 +99,13 @@ class Partition:
         return any((sender in group) != (listener in group) for group in self.groups)
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, init=False)
 class Network:
     """The world of a run in virtual time. The default is perfect: moves of length 1, and nothing else takes time.
 
     Arguments:
-        compute: time from one move of a player to its next; `exponential` makes a Poisson clock.
+        compute: the time from one move of a player to its next: a number, a `Duration`, or a function of sender,
+            receiver and time, which gets the player as both. An `exponential` duration makes a Poisson clock.
         speed: player → factor that divides its compute times; 1 for the others.
         link: what happens on an edge.
         links: (sender, listener) → another link for that edge.
@@ -116,7 +128,19 @@ class Network:
     events: tuple[tuple[float, Any, str], ...] = ()
     partitions: tuple[Partition, ...] = ()
 
-    def __post_init__(self) -> None:
+    def __init__(
+        self,
+        compute: DurationLike = 1.0,
+        speed: Mapping[Any, float] | None = None,
+        link: Link | None = None,
+        links: Mapping[tuple[Any, Any], Link] | None = None,
+        churn: Churn | None = None,
+        link_churn: Churn | None = None,
+        events: tuple[tuple[float, Any, str], ...] = (),
+        partitions: tuple[Partition, ...] = (),
+    ) -> None:
+        vars(self).update(compute=Duration.of(compute), speed=speed or {}, link=link or Link(), links=links or {})
+        vars(self).update(churn=churn, link_churn=link_churn, events=events, partitions=partitions)
         if not self.compute.average > 0:
             raise ValueError("compute times of moves are 0, expected a mean above 0")
         for player, factor in self.speed.items():
@@ -127,6 +151,13 @@ class Network:
                 raise ValueError(f"an event of player {player} is at time {time}, expected a finite time of at least 0")
             if what not in ("down", "up", "join", "leave"):
                 raise ValueError(f"player {player} has event {what!r}, expected down, up, join or leave")
+
+    def durations(self) -> list[tuple[str, Duration]]:
+        """Returns the compute time and the latencies, each after its role."""
+        return [
+            ("compute time", self.compute),
+            *(("latency", one.latency) for one in (self.link, *self.links.values())),
+        ]
 
     def require_players(self, players: list[Hashable], edges: set[tuple[Hashable, Hashable]]) -> None:
         """Checks that all players and edges named are in the game.

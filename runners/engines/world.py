@@ -2,7 +2,7 @@
 
 import heapq
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from operator import itemgetter
 from typing import Any, TypeAlias, final
@@ -11,6 +11,7 @@ from ...agents import Message
 from ...agents.streams import stream
 from ...topology import GraphSequence
 from ...topology.old_names import forward_moved_names
+from .durations import CheckedDuration
 from .network import Link, Network
 
 CHANGE, MOVE, OBSERVE, REQUEST, DELIVER = range(5)
@@ -46,6 +47,7 @@ class World:
         seed: of the run.
         network: how long things take, and what goes wrong.
         graphs: graphs that take over from each other, or None.
+        moves_of: returns the number of moves that a player has made, for the errors of a user's durations.
     """
 
     def __init__(
@@ -55,12 +57,17 @@ class World:
         seed: int,
         network: Network,
         graphs: GraphSequence | None = None,
+        moves_of: Callable[[Hashable], int] = lambda player: 0,
     ) -> None:
         self.time = self.graph_at = 0.0
         self.counts = Counter[str]()
         self._network, self._graphs, self._unit = network, graphs, network.compute.average
         self._order = order = {player: position for position, player in enumerate(players)}
         self._edges = sorted(edges, key=lambda edge: (order[edge[0]], order[edge[1]]))
+        # Links that have the same custom duration object share one instance of it, and so one state.
+        custom = {(role, id(one)): one for role, one in network.durations() if one.is_custom}
+        self._custom = {key: CheckedDuration(key[0], one, moves_of) for key, one in custom.items()}
+        self._compute = self._custom.get(("compute time", id(network.compute)), network.compute)
         self._pace = cache(lambda player: stream(seed, order[player], "pace"))  # made when first needed
         self._wire = cache(lambda player: stream(seed, order[player], "network"))
         self._moments: list[tuple[float, int]] = []  # a heap of the keys of `_events`
@@ -138,9 +145,12 @@ class World:
             self.counts["lost"] += 1
             return []
         arrivals = []
+        latency = self._custom.get(("latency", id(link.latency)), link.latency) if self._custom else link.latency
         for _ in range(2 if link.duplication and rng.random() < link.duplication else 1):
             turn = self._link_turn[edge]
-            takes = link.latency.draw(rng, turn) + (size / link.bandwidth if link.bandwidth else 0.0)
+            takes = latency(*edge, self.time * self._unit, rng, turn) + (
+                size / link.bandwidth if link.bandwidth else 0.0
+            )
             self._link_turn[edge] = turn + 1
             at = self.time + takes / self._unit
             if link.ordered:
@@ -178,7 +188,9 @@ class World:
             self._begin_move(player)
 
     def _begin_move(self, player: Hashable) -> None:
-        takes = self._network.compute.draw(self._pace(player), self._turn[player]) / self._unit
+        takes = (
+            self._compute(player, player, self.time * self._unit, self._pace(player), self._turn[player]) / self._unit
+        )
         self._turn[player] += 1
         at = self.time + takes / self._network.speed.get(player, 1.0)
         self._at(at, MOVE).append((player, self._epoch[player]))
@@ -265,6 +277,11 @@ class World:
             "turn": [self._turn[player] for player in order],
             "link_turn": [[order[a], order[b], count] for (a, b), count in self._link_turn.items()],
             "last_arrival": [[order[a], order[b], at] for (a, b), at in self._last_arrival.items()],
+            **(
+                {"durations": [one.plugin.state("any", int(self.time)) for one in self._custom.values()]}
+                if self._custom
+                else {}
+            ),
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
@@ -292,6 +309,8 @@ class World:
         self._turn = Counter(dict(zip(names, state["turn"], strict=True)))
         self._link_turn = Counter({(names[a], names[b]): count for a, b, count in state["link_turn"]})
         self._last_arrival = {(names[a], names[b]): at for a, b, at in state["last_arrival"]}
+        for one, saved in zip(self._custom.values(), state.get("durations", ()), strict=True):
+            one.plugin.load(saved, "any", int(self.time))
 
 
 forward_moved_names(__name__)

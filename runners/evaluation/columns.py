@@ -1,15 +1,18 @@
 """The catalogue of the metrics of a run and of its players."""
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, fields
 from functools import partial
 from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.measures import MEASURES
+from ...agents.measures import MEASURES, own_metrics
+from ...agents.scores import Scores
+from ...games import FleetGame, Game
 from ..engines.observation import LazySequence, total_moves
+from .examiner import Variety
 
 if TYPE_CHECKING:
     from .outcome import Outcome, PlayerOutcome
@@ -23,9 +26,15 @@ Count: TypeAlias = int | None
 """As `Number`, the kind of a figure that is None where it does not apply."""
 
 
+def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOutcome]"]:
+    """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
+    names = own_metrics(player.figures for player in players)
+    return [*PLAYER_COLUMNS, *(Column(name, Number, name, _measure(name)) for name in names)]
+
+
 def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
     """The figures of players as `players.json` holds them; names of owners and classes only if there are any."""
-    columns = [column for column in PLAYER_COLUMNS if column.written]
+    columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
     for name in ("owner", "own_class_names", "shares_by_class", "predicted_by_class"):
         if all(row[name] is None for row in rows):
@@ -188,6 +197,13 @@ def _over_players(name: str, meaning: str) -> Iterator[Column["Outcome"]]:
     yield Column(f"{name}.mean", Number, f"mean {meaning}", partial(read, np.mean))
 
 
+def _metric_means(outcome: "Outcome") -> dict[str, Number] | None:
+    """Returns the mean of each of the user's metrics over the players that have a value; None without such metrics."""
+    figures = [player.figures for player in examined_players(outcome)]
+    known = {name: [value for one in figures if (value := one.get(name)) is not None] for name in own_metrics(figures)}
+    return {name: sum(values) / len(values) if values else None for name, values in known.items()} or None
+
+
 def _gap_estimate(outcome: "Outcome") -> tuple[Number, Number, Number]:
     """The largest estimate of a regret, its standard error, and the mean estimate."""
     estimates = [p.regret_estimate for p in examined_players(outcome) if p.regret_estimate is not None]
@@ -236,6 +252,7 @@ RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
         "players whose private rows were copied, and those that were not checked",
         lambda o: o.copying and o.copying.as_json(),
     ),
+    Column("metrics", dict[str, Number] | None, "mean of each of the user's player metrics", _metric_means),
     Column("class_names", list[str] | None, "names of the classes, by number", lambda o: [*o.class_names] or None),
     Column("changes", list[Any], "who came and went", lambda o: [change.figures() for change in o.changes]),
     Column(
@@ -253,5 +270,21 @@ RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
 )
 """The figures of a run, in the order of `summary.json`."""
 
-OPTIONAL_COLUMNS = ("class_names", "copied_rows", "privacy.not_covered", "honest_error")
+OPTIONAL_COLUMNS = ("metrics", "class_names", "copied_rows", "privacy.not_covered", "honest_error")
 """Keys and sections that a summary has only where they apply."""
+
+
+def metric_names(game: Game | FleetGame) -> list[str]:
+    """Returns the names of the user's player metrics in a game.
+
+    Raises:
+        ValueError: one of them is the name of a built-in column.
+    """
+    specs = game.specs.values() if isinstance(game, Game) else ()
+    names = list(dict.fromkeys(name for spec in specs for name in spec.metrics))
+    taken = {"time", "seconds", "trial", "shares", "regret_error", "error_rms", "nash_gap", "messages", "bytes"}
+    taken |= {column.name for column in PLAYER_COLUMNS} | {one.name for one in (*fields(Scores), *fields(Variety))}
+    for name in names:
+        if name in taken:
+            raise ValueError(f"the player metric {name!r} has the name of a built-in column; call it my_{name}, say")
+    return names

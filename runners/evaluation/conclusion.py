@@ -76,6 +76,7 @@ def conclude(
         graph=None if isinstance(game, FleetGame) else (game if phases is None else phases.games[-1]).graph,
         privacy_caveats=privacy_caveats(game) if isinstance(game, Game) else (),
         copying=copying,
+        _shares=monitor.shares,
     )
 
 

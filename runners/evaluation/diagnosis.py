@@ -44,6 +44,7 @@ class Diagnosis:
         stationary: whether the players had stopped changing, be it at the equilibrium or not.
         objections: what speaks against convergence besides the trend of the error; they are among the reasons too.
         by_class_shares: whether only the class shares of generated rows were tested, as of black boxes.
+        changing_weights: whether the weights changed during play, so that the run was compared with no equilibrium.
     """
 
     outcome: str
@@ -54,6 +55,7 @@ class Diagnosis:
     stationary: bool = False
     objections: tuple[str, ...] = ()
     by_class_shares: bool = False
+    changing_weights: bool = False
 
 
 def diagnose(

@@ -17,6 +17,7 @@ from ...games import Batch, FleetGame, Game, GameError, Space
 from ...games.data.columns import Column
 from ...games.data.texts import decode_texts
 from ...games.data.words import Alphabet
+from ...games.game import lacks_fixed_equilibrium
 from ...games.player_spec import class_histogram, class_shares_among, label_of
 from ...games.space import is_text
 from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
@@ -224,6 +225,8 @@ class Examiner:
 
         NaN for players without a prediction: see `games.theory.predicted_mixtures`.
         """
+        if lacks_fixed_equilibrium(self.game):
+            return None
         if self.label is None and self.references is None:  # nothing tells the class of what travels
             return None
         if self.label is None and any(self.game.specs[p].class_shares is None for p in self.game.players):

@@ -5,7 +5,6 @@ import logging
 import tempfile
 import weakref
 from bisect import bisect_right
-from collections import deque
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress
@@ -19,6 +18,7 @@ from ...agents.views import PlayerView
 from ...games import FleetGame, Game, Prediction, predict
 from ...games.fleet.closed_form import FleetClosedForm
 from ...games.fleet.prediction import FleetSchedule, predict_fleet
+from ...games.game import weights_change
 from ...games.phases import Phases
 from ...games.theory.costs import honest_players
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
@@ -32,6 +32,7 @@ from ...topology.old_names import compatible
 from ..engines.observation import LazySequence, Observation, PlayerArrays
 from .comparison import RunningMean, SenderScores, is_certain, measured_slope, score_senders
 from .examiner import Examiner, Measurement
+from .shares import SharesTrace
 
 
 @dataclass(frozen=True, eq=False)
@@ -322,6 +323,12 @@ class Monitor:
         self.honest = None
         if isinstance(game, Game) and not (honest := honest_players(game.specs, game.players)).all():
             self.honest = honest
+        # A `defence` against attackers is judged by its distance from the equilibrium of the honest game.
+        self.changing_weights = (
+            isinstance(game, Game)
+            and weights_change(game)
+            and (self.honest is None or any(spec.rule is not None for spec in game.specs.values()))
+        )
         self.shares = SharesTrace(self.players)
         self.log = MoveLog(0 if self._game is None else len(self.players))
         self._late_means = RunningMean()
@@ -546,59 +553,15 @@ class Monitor:
         heard = views.heard if isinstance(views, PlayerArrays) else [view.heard for view in views]
         for k, rows in enumerate(heard or [None]):
             self.log.add(k, rows)
-        self.trace.append(record, means=self.closed_form is None or isinstance(views, PlayerArrays))
+        self.trace.append(
+            record, means=self.closed_form is None or self.changing_weights or isinstance(views, PlayerArrays)
+        )
         return record
 
 
 def _moves(records: Iterable[Record]) -> NDArray[np.int64]:
     """The moves that each player had made at each record, `[T, N]`."""
     return np.stack([PlayerArrays.of(record.players).moves for record in records])
-
-
-_NUMBERS_KEPT = 200_000
-
-
-@final
-class SharesTrace:
-    """The shares that defences gave to senders in the newest records, at most 200,000 numbers."""
-
-    def __init__(self, players: Sequence[Hashable]) -> None:
-        self._players = players
-        self._kept: deque[tuple[float, dict[tuple[int, Hashable], float]]] = deque()
-        self._numbers = 0
-
-    def add(self, time: float, views: Sequence[PlayerView]) -> None:
-        """Adds the shares of one record, if any player has a defence."""
-        if not isinstance(views, list):  # arrays of a fleet, which has no defences
-            return
-        shares = {(i, j): share for i, v in enumerate(views) for j, share in (v.shares or {}).items()}
-        if not shares:
-            return
-        self._kept.append((time, shares))
-        self._numbers += len(shares)
-        while self._numbers > _NUMBERS_KEPT and len(self._kept) > 1:
-            self._numbers -= len(self._kept.popleft()[1])
-
-    def mean(self, since: float, listening: NDArray[np.float64]) -> NDArray[np.float64] | None:
-        """The mean row of α that each listener learned from since a time: `[N, N]`; None if no player has a defence.
-
-        Arguments:
-            since: records before it are left out.
-            listening: `[N, N]`, the rows of those without a defence, α_ii on the diagonal.
-        """
-        kept = [shares for time, shares in self._kept if time >= since]
-        if not kept:
-            return None
-        place = {player: k for k, player in enumerate(self._players)}
-        mean = np.array(listening, np.float64)
-        defended = sorted({i for shares in kept for i, _ in shares})
-        mean[defended] = 0.0
-        for shares in kept:
-            for (i, sender), share in shares.items():
-                mean[i, place[sender]] += share / len(kept)
-        for i in defended:
-            mean[i, i] = 1.0 - mean[i].sum()
-        return mean
 
 
 def examine_present(examiner: Examiner, observed: Observation, phases: Phases | None) -> Measurement:

@@ -1,7 +1,7 @@
 """The result of a run, and of each of its players."""
 
 import base64
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from html import escape
 from typing import TYPE_CHECKING, Any
@@ -16,6 +16,7 @@ from ...games import Batch, Prediction
 from ...games.phases import Change
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
+from ...topology import require_name
 from ...topology.old_names import compatible, forward_moved_names
 from ..plain_values import finite
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
@@ -24,6 +25,7 @@ from .costs import honesty_sentence
 from .diagnosis import Diagnosis
 from .examiner import Examiner, Measurement, Quality, References, Variety
 from .monitor import Record
+from .shares import Share, weights_frame
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -197,6 +199,7 @@ class Outcome:
     graph: "nx.DiGraph[Any] | None" = None
     privacy_caveats: tuple[str, ...] = ()
     copying: Copying | None = None
+    _shares: Iterable[Share] = field(default=(), repr=False)
 
     def __repr__(self) -> str:
         return f"<Outcome of {len(self.players):,} players on {self.runner}, seed {self.seed}: {self.headline}>"
@@ -215,6 +218,10 @@ class Outcome:
                 return f"{sentence[0].upper()}{sentence[1:]}."
         if self.outcome == "budget reached" and self.diagnosis.objections:
             return f"Convergence is not confirmed: {self.diagnosis.objections[0]}."
+        if self.diagnosis.changing_weights:
+            still = self.diagnosis.stationary and self.outcome in ("converged", "budget reached")
+            ended = "the models stopped changing" if still else _ENDS[self.outcome]
+            return f"{ended[0].upper()}{ended[1:]}. The weights changed during play, so no fixed equilibrium applies."
         verdicts = {comparison.verdict for comparison in self.diagnosis.comparisons}
         theory = "; theory and measurement differ" if "disagrees" in verdicts else ""
         if verdicts == {"agrees"} and not self.diagnosis.objections:
@@ -250,10 +257,21 @@ class Outcome:
         figures = {column.name: column.read(self) for column in columns}
         return {name: value for name, value in figures.items() if value is not None or name not in OPTIONAL_COLUMNS}
 
-    def frame(self) -> Any:
-        """A pandas frame with a row a player, the columns of `players.json`; those without any value come last."""
+    def frame(self, name: str = "outcome") -> Any:
+        """Returns a table as a pandas frame.
+
+        Arguments:
+            name: `outcome` has a row for each player with the columns of `players.json`, the empty ones last.
+                `weights` has the columns `time`, `player`, `source` and `weight` for the players with a weighting rule.
+                Of a long run it holds the newest 200,000 weights; a run directory holds all of them.
+
+        Raises:
+            UnknownNameError: no table has this name.
+        """
         import pandas as pd
 
+        if require_name("frame", name, ("outcome", "weights")) == "weights":
+            return weights_frame(self._shares)
         frame = pd.DataFrame(outcome_rows(self.players))
         return frame[sorted(frame, key=lambda name: bool(frame[name].isna().all()))]
 

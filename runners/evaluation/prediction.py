@@ -124,6 +124,7 @@ def simulate_run(
             spec,
             model=partial(_Mute, spec, rows or spec.samples),
             privacy=None,
+            metrics={},
             samples=rows or spec.samples,
             gossip=replace(spec.gossip, **gossip),
         )

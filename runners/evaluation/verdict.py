@@ -33,7 +33,11 @@ def diagnose_run(
     """
     if isinstance(game, FleetGame):
         return diagnose(game, monitor.trace, prediction)
-    if (phases := monitor.phases) is not None:
+    phases = monitor.phases
+    if monitor.changing_weights:
+        final, since = (game, 0.0) if phases is None else (phases.games[-1], phases.starts[-1])
+        diagnosis = _of_changing_weights(final, monitor, prediction)
+    elif phases is not None:
         final, since = phases.games[-1], phases.starts[-1]
         diagnosis = _of_last_players(monitor, phases, prediction)
     elif monitor.graphs is not None:
@@ -52,6 +56,19 @@ def diagnose_run(
     first, last = monitor.trace[middle], monitor.trace[-1]
     unused = unused_edges(game, monitor.log, first, last, graphs, absent, final, significance=SIGNIFICANCE)
     return with_objections(diagnosis, unused)
+
+
+def _of_changing_weights(final: Game, monitor: Monitor, prediction: Prediction) -> Diagnosis:
+    """Tests only whether the models have stopped changing, since no equilibrium of fixed weights applies."""
+    trace, begun = (monitor.trace, 0.0) if monitor.phases is None else final_phase(monitor.trace, monitor.phases)
+    without_errors = LazySequence(
+        len(trace), lambda k: replace(trace[k], regrets=None, errors=None, amplitude=None, totals=None)
+    )
+    diagnosis = diagnose(
+        final, without_errors, Prediction(prediction.schedule, prediction.spectral_radius), before=begun
+    )
+    reason = "the weights changed during play, so the run is not compared with the equilibrium of the graph's weights"
+    return replace(diagnosis, reasons=(*diagnosis.reasons, reason), changing_weights=True)
 
 
 def _of_one_graph(

@@ -7,11 +7,13 @@ from typing import Any, Literal
 from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
 from ...games import Gossip
+from ...games.adversaries import RULES as WEIGHTING_RULES
 from ...games.data.schema import Schema
 from ...games.player_spec import MAX_ROWS, Stream
 from ...games.step_size import StepSize
 from ...topology import RULES
 from ...topology.old_names import forward_moved_names
+from ...topology.plugins import check_reference
 from ..engines.averaging import Exchange
 from ..engines.cluster.deployment import Resources
 from ..engines.durations import Duration
@@ -64,12 +66,21 @@ class AlphaSection(Section):
 
     `anchored: false` admits games in which real data does not reach everyone: they drift and collapse.
     Without a scheme the α of the graph file or of `edges` hold, if there are any; else they are uniform.
+    `rule` is a weighting rule that changes them during play: `screen`, `trust` or `my_module:Name`.
     """
 
     scheme: str | None = None
     self_weight: float | dict[str, float] = 0.3
     edges: list[tuple[str, str, float]] | None = None
     anchored: bool = True
+    rule: str | dict[str, Any] | None = None
+
+    @field_validator("rule")
+    @classmethod
+    def _check_rule(cls, value: Any) -> Any:
+        if value is not None:
+            check_reference("weighting rule", value, WEIGHTING_RULES)
+        return value
 
 
 class SplitSection(Section):
@@ -181,6 +192,13 @@ class ModelSection(Section):
         return self
 
 
+def _duration(value: Any) -> Any:
+    """Expands the short forms of a duration: a number is a constant time, and a text is a kind."""
+    if isinstance(value, str):
+        return {"kind": value}
+    return {"mean": value} if isinstance(value, int | float) and not isinstance(value, bool) else value
+
+
 class EdgeSection(Section):
     """Another link for one edge; what is left out is as for the others."""
 
@@ -191,6 +209,8 @@ class EdgeSection(Section):
     loss: float | None = None
     duplication: float | None = None
     ordered: bool | None = None
+
+    _short = field_validator("latency", mode="before")(_duration)
 
 
 class PartitionSection(Section):
@@ -217,6 +237,8 @@ class NetworkSection(Section):
     events: list[tuple[float, str, str]] = []
     events_file: Path | None = None
     partitions: list[PartitionSection] = []
+
+    _short = field_validator("compute", "latency", mode="before")(_duration)
 
 
 class ChangesSection(Section):
@@ -308,6 +330,7 @@ class PlaySection(Section):
     """The engine and its settings; `every` counts rounds, or seconds in asynchronous play.
 
     `exchange` is what players give each other: `data`, or for comparison `parameters` or `fedavg`.
+    `metrics` maps names to player metrics of your own, each `my_module:Name`.
     """
 
     runner: str = "rounds"
@@ -324,6 +347,14 @@ class PlaySection(Section):
     regret_steps: int = Field(0, ge=0)
     checkpoint_seconds: float = Field(10.0, gt=0)
     precision: Literal["float32", "float64"] = "float32"
+    metrics: dict[str, str | dict[str, Any]] = {}
+
+    @field_validator("metrics")
+    @classmethod
+    def _check_metrics(cls, value: dict[str, Any]) -> Any:
+        for reference in value.values():
+            check_reference("player metric", reference)
+        return value
 
 
 class AuditSection(Section):

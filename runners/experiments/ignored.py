@@ -9,6 +9,7 @@ from typing import Any, TypeAlias
 
 from ...games import FleetGame, Game, Gossip
 from ...games.fleet.graphs import ARRAY_GRAPHS
+from ...games.peer_sampling import ByPosition, load_sampler
 from ...topology.generators import is_deterministic
 from ..engines.durations import Duration
 from ..engines.fleet import MOST_MEASURED
@@ -214,7 +215,12 @@ _RULES = (
         "use a class-conditional family",
     ),
     # gossip and network
-    _Rule("gossip.order", lambda e: e.gossip.fan_out is None, "all neighbours are chosen", "set gossip.fan_out"),
+    _Rule(
+        "gossip.order",
+        lambda e: e.gossip.fan_out is None and e.gossip.order == "round-robin",
+        "all neighbours are chosen",
+        "set gossip.fan_out",
+    ),
     _Rule(
         "gossip.fresh",
         lambda e: e.gossip.style == "pull",
@@ -233,7 +239,20 @@ _RULES = (
     ),
     # 0 is the default mean of a latency
     _Rule("mean", lambda d: d.kind == "trace" and d.mean, "a trace has its own mean", "scale the trace", Duration),
-    _Rule("kind", lambda d: d.kind != "trace" and not d.mean, "{at}mean is 0", "set {at}mean", Duration),
+    _Rule("options", lambda d: not d.is_custom, "{at}kind is {s.kind!r}", "set {at}kind=my_module:Name", Duration),
+    _Rule(
+        "network.latency.mean",
+        lambda e: e.network.latency.is_custom and e.network.latency.mean,
+        "your function sets the latency",
+        "pass it in network.latency.options",
+    ),
+    _Rule(
+        "kind",
+        lambda d: d.kind != "trace" and not d.is_custom and not d.mean,
+        "{at}mean is 0",
+        "set {at}mean",
+        Duration,
+    ),
     _Rule(
         "network.ordered",
         _keeps_order,
@@ -336,6 +355,12 @@ _GAME_RULES = (
         lambda e, game: _fleet(e) and len(game.players) > MOST_MEASURED,
         f"runner 'fleet' generates no rows for more than {MOST_MEASURED:,} players",
         _OTHER_RUNNER,
+    ),
+    _Rule(
+        "gossip.order",
+        lambda e, game: e.gossip.fan_out is None and isinstance(load_sampler(e.gossip.order), ByPosition),
+        "all neighbours are chosen",
+        "set gossip.fan_out",
     ),
     _replaced_for_all("defence", "kind options screen trust clip rows"),
     _replaced_for_all("verifier", "kind options keep least"),

@@ -4,19 +4,24 @@ import copy
 import json
 import re
 import shlex
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 from pydantic import ValidationError
 
+from ...games.adversaries import Screen, Trust
 from ...games.data.table import TABLE_SUFFIXES
 from ...topology import UnknownNameError
 from ...topology.ignored import warn_ignored
+from ...topology.plugins import reference_to
+from ..engines.durations import Duration
 from ..storage.directory import format_of, has_consent, require_readable
 from ..storage.paths import RunPath, run_path
 from .built_in import built_in_list, built_in_names, built_in_text
-from .experiment import USED_BY, ClusterSection, Experiment, ExperimentError, ObserveSection
+from .experiment import USED_BY, ClusterSection, Experiment, ExperimentError, ObserveSection, given
 from .old_keys import is_whole_of_format_1, renewed
 from .overrides import override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
@@ -95,6 +100,29 @@ def experiment_of(
         return Experiment.model_validate(applied)
     except ValidationError as error:
         raise ExperimentError(f"{source}: " + "; ".join(_explain(e) for e in error.errors()[:5])) from None
+
+
+def plain_content(value: Any) -> Any:
+    """Returns a copy of a dictionary of settings with the types that a YAML file would give.
+
+    Plug-ins become references by name, so that the experiment can be stored and resumed.
+
+    Raises:
+        ValueError: a plug-in cannot be stored; see `topology.plugins.reference_to`.
+    """
+    if isinstance(value, Duration):
+        value = value.kind if callable(value.kind) else {**given(value), "kind": value.kind}
+    if isinstance(value, Screen | Trust):
+        return {"kind": type(value).__name__.lower(), "options": asdict(value)}
+    if isinstance(value, Mapping):
+        return {key: plain_content(inner) for key, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return [plain_content(inner) for inner in value]
+    if isinstance(value, np.ndarray | np.generic):
+        return value.tolist()
+    if isinstance(value, Path):
+        return str(value)
+    return plain_content(reference_to(value)) if callable(value) else value
 
 
 def dump_experiment(experiment: Experiment) -> str:

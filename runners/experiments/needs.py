@@ -171,8 +171,17 @@ _GAME = (
     ),
     _Clash("topology.arguments topology.seed", lambda e: e.topology.file, _ignored("topology.file")),
     _Clash("topology.directed", lambda e: e.topology.generator and not _arrays(e), _ignored("topology.generator")),
+    _Clash(
+        "alpha.rule",
+        lambda e: given(e.defence),
+        "alpha.rule and defence both set the weights of the players; leave one of them out",
+    ),
     _Clash("privacy", _arrays, _ignored("a graph of arrays")),
-    _Clash("commons conduct defence verifier", _arrays, _ignored("generator {e.topology.generator}")),
+    _Clash(
+        "commons conduct defence verifier alpha.rule play.metrics",
+        _arrays,
+        _ignored("generator {e.topology.generator}"),
+    ),
     _Clash(
         "model.start",
         lambda e: e.model.start == "common" and not _arrays(e),
@@ -279,7 +288,7 @@ _PLAY = (
         "graph",
     ),
     _Clash(
-        "commons conduct defence gossip verifier",
+        "commons conduct defence gossip verifier alpha.rule",
         lambda e: e.play.exchange != "data",
         _ignored("play.exchange={e.play.exchange}"),
     ),

@@ -13,6 +13,12 @@ from .experiment import Experiment, ExperimentError, Section
 from .old_keys import renewed_settings
 from .plain_yaml import YamlError, read_yaml
 
+_SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics"}
+"""Short keys that were unambiguous in a released version, and keep their meaning."""
+
+_REFERENCES = ("rule", "order", "latency", "compute")
+"""Keys whose value `NAME` is short for `{kind: NAME}`, to which a setting may add options."""
+
 
 def override(content: dict[str, Any], setting: str) -> None:
     """Applies `key=value` in place; the key is dotted (`play.moves`), or its last part where only one key ends so.
@@ -92,7 +98,12 @@ def put_key(content: dict[str, Any], key: str, value: Any) -> None:
     *sections, last = _full_key(key).split(".")
     place = content
     for section in sections:
-        if not isinstance(place.get(section), dict):
+        present = place.get(section)
+        if isinstance(present, str) and (section in _REFERENCES or sections[:2] == ["play", "metrics"]):
+            place[section] = {"kind": present}
+        elif isinstance(present, int | float) and section in ("latency", "compute"):
+            place[section] = {"mean": present}
+        elif not isinstance(present, dict):
             place[section] = {}
         place = place[section]
     place[last] = value
@@ -103,6 +114,8 @@ def _full_key(key: str) -> str:
     keys = _keys(Experiment)
     if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
         return key
+    if key in _SHORT_KEYS:
+        return _SHORT_KEYS[key]
     ends = [name for name in keys if name.rsplit(".", 1)[-1] == key]
     if len(ends) == 1:
         return ends[0]
@@ -125,7 +138,7 @@ def _keys(section: Any, prefix: str = "") -> dict[str, bool]:
     keys: dict[str, bool] = {}
     for name in section.model_fields if issubclass(section, BaseModel) else section.__dataclass_fields__:
         annotation = get_type_hints(section)[name]
-        keys[prefix + name] = "dict" in str(annotation)
+        keys[prefix + name] = "dict" in str(annotation) or "Mapping" in str(annotation)
         if isinstance(annotation, type) and (issubclass(annotation, BaseModel) or is_dataclass(annotation)):
             keys |= _keys(annotation, f"{prefix}{name}.")
     return keys

@@ -10,10 +10,12 @@ from numpy.typing import NDArray
 from ...agents import GenerativeModel, HasClasses, Source
 from ...games import Batch, Dataset, PlayerSpec
 from ...games.model_traits import ModelFactory
+from ...games.peer_sampling import ORDERS
 from ...games.player_spec import class_histogram
 from ...games.privacy import PrivacyError
 from ...topology import require_name
 from ...topology.old_names import forward_moved_names
+from ...topology.plugins import load_plugin
 from .adversaries import attacks_of, defences_of, verifiers_of
 from .budgets import budgets_of, private_learning
 from .canaries import plant_canaries
@@ -42,13 +44,18 @@ def player_specs(
     verifiers = verifiers_of(experiment, players)
     defences = defences_of(experiment, players)
     commons = players_named(experiment.commons, players, "commons")
+    gossip = experiment.gossip
+    if not (isinstance(gossip.order, str) and gossip.order in ORDERS):  # loaded here, so that errors come before play
+        gossip = replace(gossip, order=load_plugin("gossip order", gossip.order, ORDERS))
     for player, spec in specs.items():
         budget = None if player in commons else budgets.get(player)
         specs[player] = replace(
             spec,
             start="reference" if experiment.model.start == "reference" else "data",
             samples=experiment.play.samples,
-            gossip=experiment.gossip,
+            gossip=gossip,
+            rule=experiment.alpha.rule,
+            metrics=experiment.play.metrics,
             stream=experiment.data.stream if spec.rows else None,
             conduct=attacks.get(player),
             defence=defences[player],

@@ -19,6 +19,7 @@ from ..engines.fleet import require_listeners
 from ..engines.network import Link, Network, Partition, edges_of
 from ..engines.observation import Measurements, require_whole
 from ..engines.timetables import read_times
+from ..evaluation.columns import metric_names
 from ..evaluation.examiner import Examiner, References
 from ..playing import ENGINES, Playthrough
 from .building import build_game
@@ -98,6 +99,7 @@ def prepare(
             )
         game = build_lean_game(plan, read)
     game = game or build_game(plan)
+    metric_names(game)
     options = _engine_options(plan, game)
     ignored = warnings_of(review_for_game(plan, game)) | static
     for key, message in ignored.items():
@@ -152,6 +154,8 @@ def _engine_options(plan: Experiment, game: Game | FleetGame) -> dict[str, Any]:
         network = build_network(plan, game.players)
         changes = build_changes(plan, game, settings.moves * network.compute.average)
         network.require_players(game.players, edges_of(game, changes))
+        for role, duration in network.durations():
+            duration.load(role)
         return {"every": settings.every or 1.0, "network": network, "graphs": changes}
     if settings.runner != "ray":
         return {} if settings.every is None else {"every": settings.every}  # an engine of the user's own

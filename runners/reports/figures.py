@@ -15,7 +15,7 @@ from PIL import Image, ImageDraw, ImageFont
 from scipy.linalg import eigh
 from scipy.sparse import csgraph, csr_array, load_npz
 
-from ...agents.measures import MEASURES
+from ...agents.measures import MEASURES, own_metrics
 from ...agents.regret import RegretEstimate
 from ...games import Game
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
@@ -119,7 +119,9 @@ def draw_measurements(run: Outcome | Run) -> Picture | None:
     measurements = run.measurements
     if len(measurements) <= _FEWEST_MEASUREMENTS:
         return None
-    series = [(title, unit, [(m.time, read(m)) for m in measurements]) for title, unit, read in _MEASURED]
+    own: list[tuple[str, str, Callable[[Measurement], Sequence[Any]]]]
+    own = [(name, name, methodcaller("figure", name)) for name in own_metrics(measurements[-1].figures)]
+    series = [(title, unit, [(m.time, read(m)) for m in measurements]) for title, unit, read in (*own, *_MEASURED)]
     # A figure that is 0 throughout says nothing.
     series = [one for one in series if any(value not in (None, 0) for _, values in one[2] for value in values)]
     if not series:

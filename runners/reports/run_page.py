@@ -209,11 +209,12 @@ def players_table(view: Run) -> PageTable:
         rows = last.select(["player", "moves", "regret", "error", "staleness"]).to_pylist()
         shown = [{**row, "floor": floors.get(row["player"])} for row in rows]
         title, count = "How each player is at the last record", len(view.names)
-    names = [name for name in _COLUMNS if any(p.get(name) is not None for p in shown)]
+    columns = _COLUMNS | {name: name for name in view.experiment.play.metrics}
+    names = [name for name in columns if any(p.get(name) is not None for p in shown)]
     classes = next((list(shares) for p in shown if (shares := p.get("shares_by_class"))), [])
     classes = classes if len(classes) <= _MOST_CLASSES else []
     place = names.index("own_class_names") + 1 if classes else 0  # the shares stand behind the player's own classes
-    heads, cells = [_COLUMNS[name] for name in names], [[_cell(p.get(name)) for name in names] for p in shown]
+    heads, cells = [columns[name] for name in names], [[_cell(p.get(name)) for name in names] for p in shown]
     heads[place:place] = [f"share of {name}" for name in classes]
     for row, player in zip(cells, shown, strict=True):
         row[place:place] = _share_cells(player, classes)

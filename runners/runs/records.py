@@ -129,6 +129,7 @@ class RecordWriter:
         timed: whether wall-clock seconds are recorded. Without, a run in virtual time always leaves the same records.
         hostile: whether some players are not honest: the run then has the column `honest_error_rms`.
         private: whether some players have a budget of privacy: players then have the columns `epsilon` and `delta`.
+        metrics: the names of the user's player metrics, which become columns of `measurements`.
 
     Attributes:
         dropped: rows of players that `resume` removed, because their record was not written to its end.
@@ -148,6 +149,7 @@ class RecordWriter:
         timed: bool = True,
         hostile: bool = False,
         private: bool = False,
+        metrics: Sequence[str] = (),
     ) -> None:
         if resume and rows is not None:
             raise ValueError("rows and resume were both given, expected one; rows go back, resume keeps all there is")
@@ -164,6 +166,8 @@ class RecordWriter:
             schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
         if private:
             schemas["players"] = pa.schema([*PLAYER_SCHEMA, *((name, pa.float64()) for name in self._spent)])
+        self._figures = (*FIGURES, *metrics)
+        schemas["measurements"] = pa.schema([*MEASUREMENT_SCHEMA, *((name, pa.float64()) for name in metrics)])
         self._tables = {
             name: GrowingTable(directory, name, schema, (rows or {}).get(name, 0)) for name, schema in schemas.items()
         }
@@ -209,7 +213,7 @@ class RecordWriter:
                 "total_variation": list(measurement.total_variations),
                 "regret_estimate": [None if r is None else r.gain for r in measurement.regrets],
                 "regret_error": [None if r is None else r.error for r in measurement.regrets],
-                **{name: list(measurement.figure(name)) for name in FIGURES},
+                **{name: list(measurement.figure(name)) for name in self._figures},
                 **{name: [None if s is None else getattr(s, name) for s in measurement.scores] for name in SCORES},
                 **{name: [v and getattr(v, name) for v in varieties] for name in VARIETY},
             }
@@ -431,6 +435,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
 def read_measurements(directory: RunPath) -> Iterator[Measurement]:
     """The measurements of a run that was interrupted, one after the other."""
     table, _ = read_table(directory, "measurements", MEASUREMENT_SCHEMA)
+    own = [] if table is None else [name for name in table.column_names if name not in MEASUREMENT_SCHEMA.names]
     for time, group in itertools.groupby([] if table is None else table.to_pylist(), key=lambda row: row["time"]):
         rows = list(group)
         scores = [{name: row[name] for name in SCORES} for row in rows]
@@ -444,7 +449,7 @@ def read_measurements(directory: RunPath) -> Iterator[Measurement]:
                 None if row["regret_estimate"] is None else RegretEstimate(row["regret_estimate"], row["regret_error"])
                 for row in rows
             ),
-            figures=tuple({name: row[name] for name in FIGURES} for row in rows),
+            figures=tuple({name: row[name] for name in (*FIGURES, *own)} for row in rows),
             scores=tuple(None if all(value is None for value in one.values()) else Scores(**one) for one in scores),
             varieties=tuple(None if row["diversity"] is None else _stored_variety(row) for row in rows),
         )

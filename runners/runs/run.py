@@ -27,6 +27,7 @@ from ...topology.old_names import compatible
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, outcome_rows
 from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblance_of
 from ..evaluation.outcome import Outcome, short_html
+from ..evaluation.shares import weights_frame
 from ..experiments.experiment import Experiment
 from ..experiments.loading import load_experiment
 from ..plain_values import finite, flat
@@ -43,6 +44,7 @@ from .records import (
     EXPECTED_SCHEMA,
     MOST_PLAYERS,
     RUN_SCHEMA,
+    SHARE_SCHEMA,
     WholeRows,
     distances_to_expected,
     expected_errors,
@@ -542,6 +544,7 @@ class Run:
 
         Arguments:
             name: `run`, `players` (a row a record and player) or `outcome` (a row a player, once the run has ended).
+                `weights` has the columns `time`, `player`, `source` and `weight` for the players with a weighting rule.
 
         Raises:
             ValueError: no such table, or the run has not ended.
@@ -550,8 +553,11 @@ class Run:
 
         if name in ("run", "players"):
             return (self.run if name == "run" else self.player_rows).to_pandas()
+        if name == "weights":
+            shares = read_table(self._require_directory() / "records", "shares", SHARE_SCHEMA)[0]
+            return weights_frame(() if shares is None else zip(*shares.to_pydict().values(), strict=True))
         if name != "outcome":
-            raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome")
+            raise ValueError(f"frame is {name!r}, expected one of: run, players, outcome, weights")
         if self.players is None:
             raise ValueError(f"the run in {self.path} has not ended, so that it has no outcome; take frame 'players'")
         return pd.DataFrame(self.players)

@@ -6,12 +6,11 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-import yaml
-
 from ...games import FleetGame, Game, Prediction
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
+from ..evaluation.columns import metric_names
 from ..evaluation.costs import has_hostile, has_private
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
@@ -19,7 +18,7 @@ from ..evaluation.prediction import simulate_run
 from ..experiments.data_view import data_lines, data_notes
 from ..experiments.experiment import Experiment
 from ..experiments.graph import bare_graph, graph_notes
-from ..experiments.loading import dump_experiment, load_experiment, parse_experiment
+from ..experiments.loading import dump_experiment, experiment_of, load_experiment, plain_content
 from ..experiments.prepare import Prepared, prepare, reading
 from ..playing import Playthrough
 from ..storage.atomic import write_whole
@@ -50,6 +49,7 @@ def run_experiment(
 
     Arguments:
         source: a built-in experiment by name, the path of a YAML file, the same as a dictionary, or an `Experiment`.
+            In a dictionary, a function, a class or a dataclass instance may stand in place of `my_module:Name`.
         settings: `key=value` each.
         out: the run directory; a new one in `runs` if left out.
         progress: whether a terminal or a notebook shows how far the run is.
@@ -59,9 +59,9 @@ def run_experiment(
         ModelError: a model failed.
     """
     if isinstance(source, Experiment):
-        plan = parse_experiment(dump_experiment(source), source.name, list(settings))
+        plan = experiment_of(source.model_dump(mode="json"), source.name, settings)
     elif isinstance(source, Mapping):
-        plan = parse_experiment(yaml.safe_dump({"name": "experiment", **source}), "the dictionary", list(settings))
+        plan = experiment_of(plain_content({"name": "experiment", **source}), "the dictionary", settings)
     else:
         plan = load_experiment(source, list(settings))
     with reading(plan) as read:
@@ -153,6 +153,7 @@ class Session:
                 timed=plan.play.runner in ("rounds", "fleet", "ray"),  # records of virtual time repeat to the byte
                 hostile=has_hostile(game),
                 private=has_private(game),
+                metrics=metric_names(game),
                 **(self._resume or {}),
             )
             stack.enter_context(writer)

@@ -16,7 +16,7 @@ from typing import Any, Protocol, Self, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.measures import MEASURES, Measure
+from ...agents.measures import MEASURES, Measure, own_metrics
 from ...games.theory.equilibrium import ClosedForm
 from ...topology.old_names import compatible, released, warn_old
 from ..engines.observation import total_moves, total_rejected
@@ -166,6 +166,7 @@ def step_figures(step: Step, players: Sequence[Hashable], most: int) -> dict[str
             "measurement/total_variation": measurement.total_variations,
             "measurement/regret_estimate_nats": [None if r is None else r.gain for r in measurement.regrets],
             **{f"measurement/{_with_unit(m)}": measurement.figure(m.name) for m in MEASURES},
+            **{f"measurement/{name}": measurement.figure(name) for name in own_metrics(measurement.figures)},
             "measurement/accuracy": measurement.accuracies,
         }
         present = {name: [v for v in values if v is not None] for name, values in by_player.items()}

@@ -1,6 +1,6 @@
-"""A laboratory for networks of generative models that learn from each other's synthetic data.
+"""A simulator for networks of generative models that learn from each other's synthetic data.
 
-This file is `nashgossip` itself: what a first program needs, without the name of a folder.
+This file is the package `nashgossip` itself. It exports the names that most programs need.
 
 >>> from nashgossip import Game, PlayerSpec, attach_alpha, generate_graph, play
 """
@@ -9,19 +9,20 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from nashgossip.games import Game, PlayerSpec, load_dataset
+    from nashgossip.games import Game, Gaussian, PlayerSpec, load_dataset
     from nashgossip.runners import load_experiment, play, read_run, read_study, run_experiment, study
     from nashgossip.topology import attach_alpha, generate_graph, read_graph
 
 _PLACES = {
-    "games": ("Game", "PlayerSpec", "load_dataset"),
+    "games": ("Game", "Gaussian", "PlayerSpec", "load_dataset"),
     "runners": ("load_experiment", "play", "read_run", "read_study", "run_experiment", "study"),
     "topology": ("attach_alpha", "generate_graph", "read_graph"),
 }
-"""Folder → what is taken from it."""
+"""Subpackage → the names that are imported from it on first use."""
 
 __all__ = [
     "Game",
+    "Gaussian",
     "PlayerSpec",
     "attach_alpha",
     "generate_graph",

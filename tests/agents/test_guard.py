@@ -7,11 +7,12 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, Message, Player
-from nashgossip.agents.guard import Guard, Weights
+from nashgossip.agents.guard import Guard
 from nashgossip.agents.mailbox import Received
 from nashgossip.agents.player import Neighbour
 from nashgossip.agents.regret import estimate_regret
 from nashgossip.agents.views import mean_parameters, shares
+from nashgossip.agents.weighting import Weights
 from nashgossip.games import Batch, Categorical, Defence, Game, Gaussian, PlayerSpec, Space, Variable
 from nashgossip.games.adversaries import Screen, Trust
 from nashgossip.runners import play
@@ -30,7 +31,7 @@ def listener(defence: Defence | None, *, self_weight: float = 0.3) -> Player:
     """p, which hears a and b."""
     guard = None if defence is None else Guard(defence, [OWN], seed=0, index=0)
     spec = PlayerSpec(FAMILY, data=OWN, samples=5)
-    made = Player("p", ExponentialFamilyModel(FAMILY), spec, seed=0, index=0, defence=guard)
+    made = Player("p", ExponentialFamilyModel(FAMILY), spec, seed=0, index=0, weighting=guard)
     made.connect(self_weight, {name: Neighbour(alpha, FAMILY.space) for name, alpha in ALPHA.items()}, {})
     return made
 
@@ -178,7 +179,7 @@ def test_a_defence_of_ones_own_is_handed_in() -> None:
 
         def load(self, state: Any) -> None: ...
 
-    one = Player("p", ExponentialFamilyModel(FAMILY), PlayerSpec(FAMILY, data=OWN), seed=0, index=0, defence=Deaf())
+    one = Player("p", ExponentialFamilyModel(FAMILY), PlayerSpec(FAMILY, data=OWN), seed=0, index=0, weighting=Deaf())
     one.connect(0.6, {"a": Neighbour(0.4, FAMILY.space)}, {})
     hear(one, 1, a=5.0)
     one.move()

@@ -9,7 +9,7 @@ import yaml
 
 from nashgossip.games import Memory
 from nashgossip.runners import build_game
-from nashgossip.runners.experiments import files
+from nashgossip.runners.experiments import old_keys
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.loading import dump_experiment, experiment_of, load_experiment
 from nashgossip.runners.experiments.prepare import build_changes, prepare
@@ -20,7 +20,7 @@ from nashgossip.topology import attach_alpha, write_graph
 
 @pytest.fixture(autouse=True)
 def said_anew():
-    files._tell.cache_clear()
+    old_keys._tell.cache_clear()
 
 
 def read(key, value):

@@ -1,6 +1,7 @@
 """The actors of a run: how they are started, called together and ended, and what happens if one dies or stalls."""
 
 import contextlib
+import copy
 import math
 import re
 import time
@@ -344,7 +345,7 @@ class ActorPool:
         except RayTaskError as error:
             cause = error.cause
             if isinstance(cause, ModelError):
-                failure = ModelError(cause.player, cause.move, cause.cause)
+                failure = copy.copy(cause)
                 failure.add_note(str(error))
                 raise failure from error
             if self.layout.synchronous and isinstance(cause, _SET_BACK) and not isinstance(cause, RayTaskError):

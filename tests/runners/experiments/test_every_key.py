@@ -72,6 +72,7 @@ def durations(key):
         f"{key}.shape": ("1.1", f"{key}={{kind: pareto, shape: 5}}"),
         f"{key}.trace": ("[0.1, 3]", f"{key}={{kind: trace, trace: [1]}}"),
         f"{key}.file": ("times.txt", f"{key}={{kind: trace, file: one.txt}}"),
+        f"{key}.options": ("{takes: 2.5}", f"{key}={{kind: 'own_parts:duration'}}"),
     }
 
 
@@ -92,6 +93,8 @@ PROBES = {
     "alpha.self_weight": ("0.6",),
     "alpha.edges": (str([[j, i, int(i == j)] for j in range(4) for i in range(4) if {i, j} not in ({0, 3}, {1, 3})]),),
     "alpha.anchored": ("false", "alpha.self_weight=0"),
+    "alpha.rule": ("trust",),
+    "play.metrics": ("{rows: 'own_parts:metric'}",),
     "data.source": ("zipf", "data={source: random-tables}", "model={kind: empirical}"),
     "data.options": ("{drop: [y]}", *FAMILY),
     "data.file": ("more.csv", *FAMILY),
@@ -270,6 +273,12 @@ from nashgossip.agents import NaiveBayesModel
 
 def model(space, **options):
     return NaiveBayesModel(space, label="c")
+
+def duration(sender, receiver, time, takes=0.5):
+    return takes
+
+def metric(context):
+    return context.move
 
 class Defence:
     shares = {}

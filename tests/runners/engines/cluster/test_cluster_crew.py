@@ -18,7 +18,7 @@ from nashgossip.games import Game
 from nashgossip.runners import Deployment, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import PlayerLostError, StartError, StoreError
-from nashgossip.runners.engines.cluster import deployment as cluster_limits
+from nashgossip.runners.engines.cluster import capacity as cluster_limits
 from nashgossip.runners.engines.cluster.actors import ActorPool, FailurePolicy, Lost, Silent, ready_of
 from nashgossip.runners.engines.cluster.deployment import PACKING
 from nashgossip.runners.engines.cluster.layout import Layout

@@ -1,0 +1,67 @@
+"""Converts the state of a plug-in to a tree that a checkpoint can hold, and back, without pickle.
+
+Checkpoints hold arrays, scalars, lists and dictionaries with string keys. Other containers, such as a dictionary whose
+keys are players, are stored as a tagged list.
+"""
+
+from collections import Counter, OrderedDict, deque
+from typing import Any
+
+import numpy as np
+
+_TAG = "$type"
+
+_SEQUENCES: dict[str, Any] = {kind.__name__: kind for kind in (tuple, set, frozenset)}
+
+_MAPPINGS: dict[str, Any] = {kind.__name__: kind for kind in (dict, Counter, OrderedDict)}
+
+_BIT_GENERATORS = ("PCG64", "PCG64DXSM", "MT19937", "Philox", "SFC64")
+
+
+def encode(value: Any) -> Any:
+    """Returns a tree that shares no mutable object with the value.
+
+    Raises:
+        TypeError: the value contains an object of another type.
+
+    >>> decode(encode({(0, 1): deque([1.5], maxlen=2), "seen": {3}}))
+    {(0, 1): deque([1.5], maxlen=2), 'seen': {3}}
+    """
+    kind = type(value)
+    if value is None or kind in (bool, int, float, str):
+        return value
+    if isinstance(value, np.ndarray | np.generic) and value.dtype.kind in "biuf" and value.dtype.itemsize <= 8:
+        return np.array(value) if isinstance(value, np.ndarray) else {_TAG: "scalar", "items": np.array([value])}
+    if isinstance(value, np.str_):
+        return str(value)
+    if kind is list:
+        return [encode(item) for item in value]
+    if kind is dict and all(type(key) is str and not key.startswith("$") for key in value):
+        return {key: encode(item) for key, item in value.items()}
+    if kind in _MAPPINGS.values():
+        return {_TAG: kind.__name__, "items": [[encode(key), encode(item)] for key, item in value.items()]}
+    if kind in _SEQUENCES.values() or kind is deque:
+        return {_TAG: kind.__name__, "items": [encode(item) for item in value], "limit": getattr(value, "maxlen", None)}
+    if kind is np.random.Generator and type(value.bit_generator).__name__ in _BIT_GENERATORS:
+        return {_TAG: "generator", "items": encode(value.bit_generator.state)}
+    raise TypeError(f"a checkpoint cannot hold a {kind.__name__}")
+
+
+def decode(tree: Any) -> Any:
+    """Inverts `encode`."""
+    if isinstance(tree, list):
+        return [decode(item) for item in tree]
+    if not isinstance(tree, dict):
+        return np.array(tree) if isinstance(tree, np.ndarray) else tree
+    if _TAG not in tree:
+        return {key: decode(item) for key, item in tree.items()}
+    tag, items = tree[_TAG], decode(tree["items"])
+    if tag == "scalar":
+        return items[0]
+    if tag == "deque":
+        return deque(items, tree["limit"])
+    if tag == "generator":
+        bits = getattr(np.random, _BIT_GENERATORS[_BIT_GENERATORS.index(items["bit_generator"])])()
+        bits.state = items
+        return np.random.Generator(bits)
+    return _SEQUENCES[tag](items) if tag in _SEQUENCES else _MAPPINGS[tag](dict(items))

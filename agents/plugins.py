@@ -1,0 +1,179 @@
+"""Runs a plug-in during play: gives it a state of its own, checkpoints that state, and reports its failures."""
+
+import copy
+import hashlib
+import pickle
+import traceback
+import warnings
+from collections import defaultdict
+from collections.abc import Callable, Hashable
+from functools import partial
+from numbers import Real
+from pathlib import Path
+from typing import Any, final
+
+import numpy as np
+
+from ..topology.plugins import plugin_name
+from .models.protocol import ModelError
+from .plugin_state import decode, encode
+
+
+class PluginError(ModelError):
+    """A plug-in raised an exception or returned an invalid value.
+
+    Unlike other `ModelError`s, it always ends the run: restarting or skipping a player would hide the defect.
+    """
+
+    def __init__(self, player: str, move: int, cause: str, plugin: str) -> None:
+        RuntimeError.__init__(self, f"the {plugin} failed for player {player} at move {move}: {cause}")
+        self.player, self.move, self.cause, self.plugin = player, move, cause, plugin
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return PluginError, (self.player, self.move, self.cause, self.plugin)
+
+
+@final
+class Plugin:
+    """One instance of a plug-in.
+
+    The state of an object is what its methods `state()` and `load(state)` exchange. Without these methods it is the
+    attributes of the object. A function has no state.
+
+    Arguments:
+        role: the extension point, such as "weighting rule".
+        function: the plug-in.
+        shared: whether other players use the same object. This instance then works on a deep copy.
+
+    Raises:
+        ValueError: the object cannot be copied, or has a method `state` without a method `load`.
+    """
+
+    def __init__(self, role: str, function: Callable[..., Any], *, shared: bool = True) -> None:
+        self.name = f"{role} {plugin_name(function)}"
+        try:
+            self.function = copy.deepcopy(function) if shared else function
+        except Exception as error:
+            raise ValueError(
+                f"the {self.name} cannot be copied ({type(error).__name__}: {error}); open files and other such "
+                "resources in __call__, not in __init__"
+            ) from error
+        owner = self.owner
+        self._explicit = callable(getattr(owner, "state", None))
+        if self._explicit and not callable(getattr(owner, "load", None)):
+            raise ValueError(f"the {self.name} has a method state() but no load(state); define both, or neither")
+        self._constants = {} if self._explicit else self._attributes()[1]
+
+    @property
+    def owner(self) -> Any:
+        """The object that holds the state: the plug-in itself, or the object whose method it is."""
+        function = self.function
+        while isinstance(function, partial):
+            function = function.func
+        return getattr(function, "__self__", function)
+
+    def call(self, player: Hashable, move: int, *arguments: Any, **options: Any) -> Any:
+        """Calls the plug-in on behalf of a player. A generator that it returns is exhausted.
+
+        Raises:
+            PluginError: the plug-in raised an exception.
+        """
+        try:
+            result = self.function(*arguments, **options)
+            return list(result) if hasattr(result, "__next__") else result
+        except ModelError:  # a deferred call of a model failed when the plug-in read its rows
+            raise
+        except Exception as error:
+            raise self.error(player, move, f"it raised {describe_exception(error)}") from error
+
+    def notify(self, method: str, player: Hashable, move: int, *arguments: Any) -> None:
+        """Calls an optional method of the plug-in, if it has that method.
+
+        Raises:
+            PluginError: the method raised an exception.
+        """
+        try:
+            if hasattr(self.owner, method):
+                getattr(self.owner, method)(*arguments)
+        except Exception as error:
+            raise self.error(player, move, f"its method {method} raised {describe_exception(error)}") from error
+
+    def error(self, player: Hashable, move: int, cause: str) -> PluginError:
+        """Returns the error that names the plug-in, the player and the move."""
+        return PluginError(str(player), move, cause, self.name)
+
+    def state(self, player: Hashable, move: int) -> Any:
+        """Returns the state as a tree for a checkpoint, which is empty if there is none.
+
+        Raises:
+            PluginError: the method `state()` raised an exception, or returned what a checkpoint cannot hold.
+        """
+        if self._explicit:
+            try:
+                return encode(self.owner.state())
+            except Exception as error:
+                raise self.error(player, move, f"its state cannot be saved: {describe_exception(error)}") from error
+        saved, others = self._attributes()
+        for name in sorted(name for name, digest in others.items() if self._constants.get(name) != digest):
+            warnings.warn(
+                f"the attribute {name!r} of the {self.name} has changed, but a checkpoint cannot hold it, so a resumed "
+                "run would differ; define the methods state() and load(state)",
+                stacklevel=1,
+            )
+        return saved
+
+    def load(self, tree: Any, player: Hashable, move: int) -> None:
+        """Restores a `state()`.
+
+        Raises:
+            PluginError: the method `load(state)` raised an exception.
+        """
+        owner = self.owner
+        if self._explicit:
+            try:
+                owner.load(decode(tree))
+            except Exception as error:
+                raise self.error(player, move, f"its state cannot be loaded: {describe_exception(error)}") from error
+            return
+        for name in self._attributes()[0].keys() - tree.keys():
+            object.__delattr__(owner, name)
+        for name, value in decode(tree).items():
+            if isinstance(present := getattr(owner, name, None), defaultdict):
+                value = defaultdict(present.default_factory, value)
+            object.__setattr__(owner, name, value)
+
+    def _attributes(self) -> tuple[dict[str, Any], dict[str, bytes]]:
+        """Returns the attributes that a checkpoint can hold, encoded, and a hash of each of the others."""
+        owner, saved, others = self.owner, {}, {}
+        stored: Any = None if hasattr(owner, "__qualname__") else object.__getstate__(owner)
+        for part in stored if isinstance(stored, tuple) else (stored,):  # a tuple if the class has slots
+            for name, value in (part or {}).items():
+                try:
+                    saved[name] = encode(dict(value) if isinstance(value, defaultdict) else value)
+                except TypeError:
+                    others[name] = _digest(value)
+        return saved, others
+
+
+def is_number(value: Any) -> bool:
+    """Returns whether a plug-in has returned a real number other than NaN. Infinities count as numbers."""
+    if isinstance(value, np.ndarray | np.bool_) and value.ndim == 0:
+        value = value.item()
+    return isinstance(value, Real) and value == value
+
+
+def describe_exception(error: Exception) -> str:
+    """Returns the type and the text of an exception, and the line of the plug-in at which it was raised."""
+    frames = [(frame.f_globals.get("__name__", ""), frame, n) for frame, n in traceback.walk_tb(error.__traceback__)]
+    package = __name__.partition(".")[0]
+    outside = [(name, frame, line) for name, frame, line in frames if name.partition(".")[0] != package]
+    own = [(frame, line) for name, frame, line in outside if name == outside[0][0]]
+    where = f" ({Path(own[-1][0].f_code.co_filename).name}, line {own[-1][1]})" if own else ""
+    return f"{type(error).__name__}: {error}{where}"
+
+
+def _digest(value: Any) -> bytes:
+    try:
+        return hashlib.sha256(pickle.dumps(value)).digest()
+    except Exception:  # a lambda, for example; only its replacement can be detected
+        return str(id(value)).encode()

@@ -1,0 +1,102 @@
+"""Peer sampling: the choice of the peers to which a player sends a message, or which it asks for one."""
+
+import inspect
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any, Literal, Protocol, final
+
+import numpy as np
+
+from ..topology.plugins import load_plugin
+
+
+@dataclass(eq=False)
+class PeerContext:
+    """What a peer sampler knows when it chooses.
+
+    Arguments:
+        player: the name of the player that chooses.
+        move: the number of moves that it has made; 0 for its first message.
+        action: `send` if the peers will get a message (push), or `ask` if they will be asked for one (pull).
+        peers: the names of the candidates, in the order of the graph. There is at least one.
+        count: the largest number of peers that may be chosen, which is the fan-out if there is one.
+        turn: a position in `peers` that advances by `count` after each choice, for round-robin schemes.
+        rng: the player's random generator for this purpose. Its state is checkpointed.
+    """
+
+    player: Hashable
+    move: int
+    action: Literal["send", "ask"]
+    peers: tuple[Hashable, ...]
+    count: int
+    turn: int
+    rng: np.random.Generator
+    _ages: Callable[[int], Mapping[Hashable, int]] = field(default=lambda move: {}, repr=False)
+
+    @cached_property
+    def ages(self) -> dict[Hashable, float]:
+        """The age of the newest message from each peer, in moves of this player since it arrived.
+
+        The age is infinite if the player holds no message from that peer.
+        """
+        held = self._ages(self.move)
+        return {peer: held.get(peer, float("inf")) for peer in self.peers}
+
+
+class PeerSampler(Protocol):
+    """Chooses peers. Any function of a `PeerContext` is a peer sampler."""
+
+    def __call__(self, context: PeerContext, /) -> Iterable[Hashable] | Hashable:
+        """Returns the name of one of `context.peers`, or at most `context.count` names."""
+        ...
+
+
+def at_random(context: PeerContext) -> Sequence[Hashable]:
+    """Samples peers uniformly without replacement."""
+    peers = context.peers
+    if context.count == len(peers):
+        return peers
+    return [peers[k] for k in sorted(context.rng.choice(len(peers), size=context.count, replace=False))]
+
+
+def round_robin(context: PeerContext) -> Sequence[Hashable]:
+    """Takes the peers in turn."""
+    peers = context.peers
+    if context.count == len(peers):
+        return peers
+    return [peers[(context.turn + k) % len(peers)] for k in range(context.count)]
+
+
+ORDERS: dict[str, Callable[..., Any]] = {"random": at_random, "round-robin": round_robin}
+"""The built-in peer samplers by name."""
+
+
+def load_sampler(given: Any) -> PeerSampler:
+    """Returns the peer sampler that a value of `Gossip.order` stands for; see `topology.plugins.load_plugin`."""
+    sampler = load_plugin("gossip order", given, ORDERS)
+    if sampler in (at_random, round_robin):
+        return sampler
+    try:
+        inspect.signature(sampler).bind(None)
+    except TypeError:
+        try:
+            inspect.signature(sampler).bind(*[None] * 4)
+        except TypeError:
+            return sampler  # its first call reports the wrong signature
+        return ByPosition(sampler)
+    return sampler
+
+
+@final
+class ByPosition:
+    """Adapts an order with the released signature `(n, count, turn, rng)`, which returns positions of peers."""
+
+    def __init__(self, order: Callable[[int, int, int, np.random.Generator], Sequence[int]]) -> None:
+        self.__wrapped__ = order
+
+    def __call__(self, context: PeerContext) -> Sequence[Hashable]:
+        peers = context.peers
+        if context.count == len(peers):
+            return peers
+        return [peers[k] for k in self.__wrapped__(len(peers), context.count, context.turn, context.rng)]

@@ -1,0 +1,78 @@
+"""The weights that weighting rules chose over the course of a run."""
+
+from collections import deque
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from typing import Any, TypeAlias, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...agents.views import PlayerView
+
+Share: TypeAlias = tuple[float, Hashable, Hashable, float]
+"""The time of a record, a player with a rule, one of its neighbours, and the weight of that neighbour."""
+
+_NUMBERS_KEPT = 200_000
+
+
+@final
+class SharesTrace:
+    """The weights of neighbours in the newest records, at most 200,000 numbers."""
+
+    def __init__(self, players: Sequence[Hashable]) -> None:
+        self._players = players
+        self._kept: deque[tuple[float, dict[tuple[int, Hashable], float]]] = deque()
+        self._numbers = 0
+
+    def add(self, time: float, views: Sequence[PlayerView]) -> None:
+        """Adds the weights of one record, if any player has a weighting rule."""
+        if not isinstance(views, list):  # arrays of a fleet, which has no defences
+            return
+        shares = {(i, j): share for i, v in enumerate(views) for j, share in (v.shares or {}).items()}
+        if not shares:
+            return
+        self._kept.append((time, shares))
+        self._numbers += len(shares)
+        while self._numbers > _NUMBERS_KEPT and len(self._kept) > 1:
+            self._numbers -= len(self._kept.popleft()[1])
+
+    def __iter__(self) -> Iterator[Share]:
+        for time, shares in self._kept:
+            yield from ((time, self._players[i], sender, share) for (i, sender), share in shares.items())
+
+    def mean(self, since: float, listening: NDArray[np.float64]) -> NDArray[np.float64] | None:
+        """Returns the mean row of α of each player since a time, `[N, N]`; None if no player has a rule.
+
+        Arguments:
+            since: records before it are left out.
+            listening: `[N, N]`, the rows of the players without a rule, α_ii on the diagonal.
+        """
+        kept = [shares for time, shares in self._kept if time >= since]
+        if not kept:
+            return None
+        place = {player: k for k, player in enumerate(self._players)}
+        mean = np.array(listening, np.float64)
+        defended = sorted({i for shares in kept for i, _ in shares})
+        mean[defended] = 0.0
+        for shares in kept:
+            for (i, sender), share in shares.items():
+                mean[i, place[sender]] += share / len(kept)
+        for i in defended:
+            mean[i, i] = 1.0 - mean[i].sum()
+        return mean
+
+
+def weights_frame(shares: Iterable[Share]) -> Any:
+    """Returns a pandas frame with the columns `time`, `player`, `source` and `weight`.
+
+    The row whose source is the player itself has the remaining weight, which includes that of an echo.
+    """
+    import pandas as pd
+
+    weights: dict[tuple[float, Hashable], dict[Hashable, float]] = {}
+    for time, player, sender, share in shares:
+        row = weights.setdefault((time, player), {player: 1.0})
+        if sender != player:
+            row[sender], row[player] = share, max(0.0, row[player] - share)
+    rows = [(time, player, *item) for (time, player), row in weights.items() for item in row.items()]
+    return pd.DataFrame(rows, columns=["time", "player", "source", "weight"])

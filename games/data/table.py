@@ -7,14 +7,27 @@ import os
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import chain, islice, pairwise
+from itertools import chain, islice
 from pathlib import Path
-from statistics import mode, multimode
+from statistics import mode
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from ...topology.delimited import (
+    CellKind,
+    cell_text,
+    column_kinds,
+    count_titles,
+    declared_separator,
+    extent,
+    find_separator,
+    has_header,
+    is_blank,
+    split_at_blanks,
+    usual_width,
+)
 from ...topology.encodings import encoding_of
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .dataset import Dataset, dataset_of, distinct, require_few_columns
@@ -197,11 +210,8 @@ _CHUNK = 1 << 16
 
 # --- delimited text ---------------------------------------------------------------------------------------------------
 
-_BLANK_SEPARATED = re.compile(r'"(?:[^"]|"")*"|\S+')
 _MARKED = r"^'([=+\-@\t\r])"
 """An apostrophe that keeps a spreadsheet from taking a text for a formula."""
-_DECIMAL_COMMA = re.compile(r"-?\d+(,\d+)?")
-_SEPARATORS = "\t;|,"
 _NONE = "\x1f"  # the separator of a file with one column
 
 
@@ -233,33 +243,19 @@ def _read_delimited(file: _File) -> Table:
 
 
 def _separator(file: _File, start: Sequence[str]) -> str:
-    """What stands between the cells: what cuts most lines into the same number of them."""
-    if start and (declared := re.fullmatch(r"\ufeff?\"?sep=(.)\"?\s*", start[0])):  # as Excel reads it
-        return declared[1]
-    best, best_share = _NONE, 0.0
-    for separator in _SEPARATORS:
-        widths = [len(row) for _, row in _split_lines(iter(start), separator) if any(row) and row[0][:1] != "#"]
-        width = max(multimode(widths), default=0)
-        bonus = 0.5 if separator == "\t" and file.suffix in (".tsv", ".tab") else 0
-        if width > 1 and (share := widths.count(width) / len(widths) + bonus) > best_share:
-            best, best_share = separator, share
-    if best == "," and all(_DECIMAL_COMMA.fullmatch(line.strip()) for line in start[1:]):
-        return _NONE
-    if best == _NONE and file.suffix in (".txt", ".dat", ".data"):
-        widths = [len(row) for _, row in _split_lines(iter(start), " ")]
-        if len(set(widths)) <= 2 and max(widths, default=0) > 1:
-            return " "
-    return best
+    """Returns the separator that the first line declares, or else the one that the first lines suggest."""
+    if start and (declared := declared_separator(start[0])):
+        return declared
+    prefer = "\t" if file.suffix in (".tsv", ".tab") else ""
+    return find_separator(start, ragged=False, prefer=prefer, blanks=file.suffix in (".txt", ".dat", ".data")) or _NONE
 
 
-def _split_lines(
-    stream: Iterator[str], separator: str, sample: Sequence[str] = (), strays: list[int] | None = None
-) -> Iterator[_Row]:
+def _split_lines(stream: Iterator[str], separator: str, sample: Sequence[str], strays: list[int]) -> Iterator[_Row]:
     if separator == " ":
         for number, line in enumerate(stream, 1):
-            yield number, [cell.strip('"') for cell in _BLANK_SEPARATED.findall(line)]
+            yield number, split_at_blanks(line)
     else:
-        yield from split_records(stream, separator, sample, [] if strays is None else strays)
+        yield from split_records(stream, separator, sample, strays)
 
 
 def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, NDArray[np.int64]]:
@@ -276,12 +272,12 @@ def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, N
         kept, last = [], chunk[-1]
         for line, row in chunk:
             if len(row) != width:
-                extent = _extent(row)
-                if not extent or row[0].startswith("```"):
+                used = extent(row)
+                if not used or row[0].startswith("```"):
                     continue
-                if extent > width:
+                if used > width:
                     raise DatasetCorrupt(
-                        f"line {line} of {file.name} has {extent} cells, more than {expected}; put cells that hold a "
+                        f"line {line} of {file.name} has {used} cells, more than {expected}; put cells that hold a "
                         "separator, such as 36,6, in quotes, or separate by semicolons"
                     )
                 if len(row) < width:
@@ -325,28 +321,29 @@ class _Layout:
 
 def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Sequence[str] = ()) -> _Layout:
     """The layout that the first rows of a file show: titles, then names, then units, each of which may be missing."""
-    rows = [(line, row) for line, row in sample if not all(map(_blank, row))]
+    rows = [(line, row) for line, row in sample if not all(map(is_blank, row))]
     if rows and separator and re.match(r"\ufeff?sep=", str(rows[0][1][0])):
         rows = rows[1:]
     if not rows:
         return _Layout([], [], [], [], {})
-    width = max(multimode(_extent(row) for _, row in rows))
+    width = usual_width(extent(row) for _, row in rows)
     if not file.wide:
         require_few_columns(file.name, width)
     notes, depth = [], max(_FEW_ROWS, _SAMPLE_CELLS // width)
-    while len(rows) > 1 and file.header is not False and _is_title([row for _, row in rows[:depth]], width):
-        line, row = rows.pop(0)
-        title = " ".join(str(cell) for cell in row if not _blank(cell))
+    titles = 0 if file.header is False else count_titles([row for _, row in rows], _kind, depth=depth)
+    for line, row in rows[:titles]:
+        title = " ".join(str(cell) for cell in row if not is_blank(cell))
         notes.append(f"line {line} is above the table and was passed over: {title[:60]!r}")
+    rows = rows[titles:]
     first, *below = [row for _, row in rows[:depth]]
-    if not (_names_columns(first, below) if file.header is None else file.header):
+    if not (has_header([first, *below], _kind, strict=False, number=_number) if file.header is None else file.header):
         if file.header is None:
             notes.append(
-                f"the first line holds data, so that the columns are called column 1 to column {_extent(first)}; "
+                f"the first line holds data, so that the columns are called column 1 to column {extent(first)}; "
                 "if it names them, set the option header to true"
             )
-        return _Layout([f"column {k + 1}" for k in range(max(_extent(first), width))], rows, [], notes, {})
-    header, rows = [_shown(cell) for cell in first], rows[1:]
+        return _Layout([f"column {k + 1}" for k in range(max(extent(first), width))], rows, [], notes, {})
+    header, rows = [cell_text(cell) for cell in first], rows[1:]
     names = [re.sub(_MARKED, r"\1", re.sub(r"\s+", " ", clean(cell))) for cell in header]
     while len(names) > width and not names[-1]:
         names.pop()
@@ -360,40 +357,6 @@ def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Se
     return _Layout(names, rows, header, notes, units)
 
 
-def _is_title(rows: Sequence[Sequence[Any]], width: int) -> bool:
-    """Whether the first row is a title above the names, a comment, or names groups of columns."""
-    row, after = rows[:2]
-    filled = sum(not _blank(cell) for cell in row)
-    if str(row[0]).startswith("```"):
-        return True
-    if width == 1 or _blank(row[0]):
-        return False
-    if filled == 1:
-        return len(row) == 1 or width > 2 or _extent(after) == width
-    if filled < width and str(row[0]).startswith("#"):
-        return True
-    named = zip(after, _kinds(rows[2:], len(after)), strict=True)
-    return filled < sum(not _blank(cell) for cell in after) and any(
-        _kind(cell) == "word" and kind in ("number", "date") for cell, kind in named
-    )
-
-
-def _names_columns(first: Sequence[Any], below: Sequence[Sequence[Any]]) -> bool:
-    """Whether a line names the columns, going by the rows below it."""
-    if not below:
-        return True
-    kinds = [_kind(cell) for cell in first]
-    pairs = set(zip(kinds, _kinds(below, len(first)), strict=True))
-    if pairs & {("word", "number"), ("word", "date"), ("date", "number")}:  # a cell unlike those below it
-        return True
-    numbers = [number_in(_shown(cell)).value for cell in first if _kind(cell) == "number"]  # type: ignore[union-attr]
-    if numbers or "date" in kinds:  # years, or the numbers of columns without names
-        running = len(numbers) > 1 and all(b - a == 1 for a, b in pairwise(numbers))
-        return running and (numbers[0] == 0 or 1800 <= numbers[0] <= 2100)
-    columns = [{_shown(row[k]) for row in below if k < len(row)} for k in range(len(first))]
-    return not all(_blank(cell) or _shown(cell) in column for cell, column in zip(first, columns, strict=True))
-
-
 def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, start: Sequence[str]) -> bool:
     """Whether R wrote the file: with a name for each row, and none for their column."""
     if not separator or len(rows) < 2 or any(len(row) != len(names) + 1 for _, row in rows):
@@ -404,8 +367,8 @@ def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, s
 
 def _units_in(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
     """The units in a row that holds nothing else; empty if it is no such row."""
-    kinds = _kinds(below, len(row))
-    units = {k: clean(_shown(cell)) for k, cell in enumerate(row) if not _blank(cell)}
+    kinds = column_kinds(below, len(row), _kind)
+    units = {k: clean(cell_text(cell)) for k, cell in enumerate(row) if not is_blank(cell)}
     if set(map(_kind, row)) - {"gap"} != {"word"} or any(kinds[k] != "number" for k in units):
         return {}
     return {k: unit.strip("()[]") for k, unit in units.items() if unit != "-"}
@@ -434,15 +397,9 @@ def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout
     return Table(file.name, frame, lines, tuple(notes), units)
 
 
-def _kinds(rows: Sequence[Sequence[Any]], width: int) -> list[str]:
-    """What most cells of each column look like."""
-    columns = ([_kind(row[k]) for row in rows if k < len(row)] for k in range(width))
-    return [mode([kind for kind in column if kind != "gap"] or ["gap"]) for column in columns]
-
-
-def _kind(cell: Any) -> str:
+def _kind(cell: Any) -> CellKind:
     """What a cell looks like: a gap, a number, a date or a word."""
-    if _blank(cell):
+    if is_blank(cell):
         return "gap"
     if hasattr(cell, "isoformat"):
         return "date"
@@ -456,17 +413,9 @@ def _kind(cell: Any) -> str:
     return "date" if re.fullmatch(r"\d+[-/.:]\d+([-/.: T]\d+)*Z?", text) else "word"
 
 
-def _extent(row: Sequence[Any]) -> int:
-    """Cells up to the last one that is filled."""
-    return max((k for k, cell in enumerate(row, 1) if not _blank(cell)), default=0)
-
-
-def _blank(cell: Any) -> bool:
-    return cell is None or (isinstance(cell, str) and not cell.strip())
-
-
-def _shown(cell: Any) -> str:
-    return "" if cell is None else str(cell)
+def _number(text: str) -> float:
+    """Returns the value of a cell of the kind `number`."""
+    return number_in(text).value  # type: ignore[union-attr]
 
 
 # --- workbooks, Parquet and JSON --------------------------------------------------------------------------------------

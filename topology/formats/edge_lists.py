@@ -10,13 +10,12 @@ from typing import Any, TypeAlias
 
 import networkx as nx
 
+from ..delimited import SEPARATORS, CellKind, count_titles, declared_separator, find_separator, has_header
 from ..graph import GraphFileError, name_some
 from .assembly import WEIGHTS, Edge, FileGraph, as_number, from_networkx, is_number, plain_name
 
 Row: TypeAlias = tuple[int, list[str]]
 """The number of a line, and its cells."""
-
-_SEPARATORS = {"\t": "tabs", ";": "semicolons", "|": "bars", ",": "commas"}
 
 
 def read_edge_table(where: str, text: str, directed: bool | None = None) -> FileGraph:
@@ -117,10 +116,10 @@ def _with_attributes(where: str, lines: Sequence[tuple[int, str]]) -> FileGraph:
 
 def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
     """The cells of all lines, without columns that are empty throughout, and what separates them."""
-    if lines and re.fullmatch(r'"?sep=.?"?', lines[0][1].lower()):  # how Excel is told the separator
+    if lines and declared_separator(lines[0][1].lower()) is not None:
         lines = lines[1:]
-    mark = next((mark for mark in _SEPARATORS if _separates(mark, lines)), None)
-    if mark is None:
+    mark = find_separator([line for _, line in lines], ragged=True)
+    if mark not in SEPARATORS:
         words = [(k, re.split(r"\s#", line)[0]) for k, line in lines]
         rows = [(k, _words(line)) for k, line in words if line.strip()]
     else:
@@ -129,36 +128,27 @@ def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
         plain = [(k, line if '"' in line else _COMMENT.split(line)[0]) for k, line in lines]
         cells = csv.reader((line for _, line in plain), delimiter=mark, skipinitialspace=True)
         rows = [(k, [cell.strip() for cell in row]) for (k, _), row in zip(plain, cells, strict=False)]
-    rows = _without_titles(rows)
+    rows = rows[count_titles([row for _, row in rows], _kind, is_header=_starts_with_names) :]
     filled = sorted({place for _, row in rows for place, cell in enumerate(row) if cell})
     if filled and filled != list(range(max(len(row) for _, row in rows))):
         rows = [(k, [row[place] for place in filled if place < len(row)]) for k, row in rows]
-    return rows, "blanks" if mark is None else _SEPARATORS[mark]
+    return rows, SEPARATORS.get(mark or "", "blanks")
 
 
-def _without_titles(rows: list[Row]) -> list[Row]:
-    """The rows from the one on that names the columns, if those above lack cells that it has."""
-    for k, (_, row) in enumerate(rows[:5]):
-        names = [cell for cell in row if cell]
-        lacking = all(len([cell for cell in above if cell]) < len(names) for _, above in rows[:k])
-        if k and lacking and (_ends(row) or (not row[0] and names == [below[0] for _, below in rows[k + 1 :]])):
-            return rows[k:]
-    return rows
+def _starts_with_names(rows: Sequence[Sequence[str]]) -> bool:
+    """Returns whether the first row names the two ends of an edge, or the columns of a labelled matrix."""
+    first, *below = rows
+    return bool(_ends(first)) or (not first[0] and [cell for cell in first if cell] == [row[0] for row in below])
+
+
+def _kind(cell: str) -> CellKind:
+    return "gap" if not cell else "number" if is_number(cell) else "word"
 
 
 def _words(line: str) -> list[str]:
     if '"' in line:
         return [quoted or word for quoted, word in re.findall(r'"([^"]*)"|([^\s",]+)', line)]
     return line.split() if "," not in line or re.search(r"\s\d+,\d+$", line) else re.split(r"[\s,]+", line.strip(", "))
-
-
-def _separates(mark: str, lines: Sequence[tuple[int, str]]) -> bool:
-    """Whether a mark stands in every line, but for titles above; commas inside of numbers separate nothing."""
-    having = [mark in line for _, line in lines]
-    first = having.index(True) if True in having else len(having)
-    if not all(having[first:]) or first > len(having) // 2:
-        return False
-    return mark != "," or not all(re.search(r"\S\s+\S+\s+\d+,\d+$", line) for _, line in lines[first:])
 
 
 def _require_pairs(where: str, rows: Sequence[Row]) -> None:
@@ -221,10 +211,8 @@ def _has_header(where: str, rows: Sequence[Row]) -> bool:
         stem = _parts(first[ends[0]])[:-1]  # Ward 1 and Ward 2 above Ward 3 and Ward 4 are players
         if not stem or all(_parts(row[ends[0]])[:-1] != stem for row in others if len(row) > ends[0]):
             return True
-    for k, word in enumerate(first):
-        below = [row[k] for row in others if k < len(row) and row[k]]
-        if below and word and not is_number(word) and all(map(is_number, below)):
-            return True
+    if has_header([first, *others], _kind, strict=True):
+        return True
     two_names = len(first) > 1 and all(first[:2]) and not is_number(first[0])
     if two_names and len(others) > 1 and cells.isdisjoint(first[:2]):
         pairs = [row[:2] for row in others if len(row) > 1]

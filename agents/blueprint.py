@@ -1,4 +1,4 @@
-"""From a game to its players: a blueprint holds everything that one player is made of, and builds it where it runs."""
+"""Blueprints, from which the players of a game are built in the processes where they run."""
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
@@ -20,19 +20,20 @@ Reader: TypeAlias = Callable[[], PlayerSpec]
 
 @dataclass(frozen=True, eq=False)
 class Blueprint:
-    """What `build` makes a player from.
+    """Everything that is needed to build one player.
 
     Arguments:
-        name: the player, a node of the graph.
+        name: the player, which is a node of the graph.
         index: its position in the graph's order.
-        seed: seed of the run.
-        spec: what the player brings; with a `source` without its rows.
-        self_weight: weight of the private rows, α_ii but for an echo.
-        neighbours: players listened to, in the graph's order; with an echo the player itself is among them.
-        listeners: players that listen → variables that travel to them.
-        source: reads what the player brings, rows and all, in the process where the player is built; it travels with
-            the blueprint, so it is a function that can be pickled. None where `spec` holds the rows.
-        players: how many players share the cores of the machine; see `Player.threads`.
+        seed: the seed of the run.
+        spec: the specification of the player. It has no rows if there is a `source`.
+        self_weight: the weight of the private rows, which is α_ii unless the player has an echo.
+        neighbours: the players that it receives from, in the graph's order. With an echo they include the player
+            itself.
+        listeners: maps each receiver of its messages to the variables that are sent.
+        source: loads the specification with its rows in the process where the player is built. It is sent with the
+            blueprint, so it must be picklable. It is None if `spec` has the rows.
+        players: the number of players that share the cores of the machine; see `Player.threads`.
     """
 
     name: Hashable
@@ -46,13 +47,14 @@ class Blueprint:
     players: int = 1
 
     def build(self, graph: int = 0) -> Player:
-        """The player, with a model of its own; one with privacy releases its statistics here.
+        """Builds the player with a new model. A player with a privacy budget releases its statistics at this point.
 
         Arguments:
-            graph: number of the graph that the blueprint is from, where graphs take over from each other.
+            graph: the index of the blueprint's graph, if the graph changes during the run.
 
         Raises:
-            GameError: the rows are not here, or those that the source reads are not those of the summary.
+            GameError: the rows are not available, the source reads a different number of rows than the summary has, or
+                the model's variables differ from `PlayerSpec.space`.
         """
         spec = self.spec if self.source is None else self.source()
         if spec.summary is not None:
@@ -77,18 +79,18 @@ class Blueprint:
         return player
 
     def place(self, player: Player, graph: int = 0) -> None:
-        """Gives a player the place of this blueprint, in the graph of a number."""
+        """Connects a player to the neighbours and listeners of this blueprint, in the graph with the given index."""
         player.connect(self.self_weight, self.neighbours, self.listeners, graph)
 
 
 @cache
 def _cores() -> int:
-    """The cores that this process may use, looked up once: that takes longer than it takes to build a small player."""
+    """Returns the number of usable cores. It is cached because the look-up is slower than building a small player."""
     return int(joblib.cpu_count())
 
 
 def model_of(spec: PlayerSpec) -> GenerativeModel:
-    """A new model of the kind that a player brings."""
+    """Creates a new model from the specification of a player."""
     if spec.commons:
         return Commons(spec.variables, spec.family)
     if spec.model is not None:
@@ -106,11 +108,11 @@ def model_of(spec: PlayerSpec) -> GenerativeModel:
 
 
 def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | None = None) -> list[Blueprint]:
-    """The blueprints of a game, in the order of players.
+    """Returns the blueprints of a game, in the order of its players.
 
     Arguments:
-        seed: seed of the run; random streams are spawned from it by (player, purpose).
-        source: player → the `source` of its blueprint, none of which then holds rows; None where the game has the rows.
+        seed: the seed of the run, from which random streams are spawned by (player, purpose).
+        source: returns the `source` of a player's blueprint, which then holds no rows; None if the game has the rows.
     """
     graph = game.graph
     position = {player: index for index, player in enumerate(graph)}
@@ -118,13 +120,13 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
     spaces: dict[Space, Space] = {}
 
     def travels(sender: Hashable, listener: Hashable) -> Space:
-        """The variables on an edge, one object for all that are equal, so that one message serves all listeners."""
+        """Returns the variables of an edge. Equal spaces share one object, so one message serves all listeners."""
         space = game.edge_space(sender, listener)
         return spaces.setdefault(space, space)
 
     for index, player in enumerate(graph):
         weight, heard = heard_by(graph, player, game.specs[player].gossip)
-        neighbours = {  # a player with an echo hears itself, all that it says
+        neighbours = {  # a player with an echo receives all of its own variables
             sender: Neighbour(float(heard[sender]), game.space(player) if sender == player else travels(sender, player))
             for sender in sorted(heard, key=position.__getitem__)
         }

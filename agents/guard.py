@@ -17,7 +17,7 @@ from .streams import PURPOSES, keyed_stream
 from .weighting import WeightContext
 
 _ONE_THREAD = 2**18
-"""Multiplications up to which OpenBLAS computes a product in the thread that asks for it."""
+"""The number of multiplications up to which OpenBLAS computes a matrix product in the calling thread."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +26,7 @@ class EnergyTest:
 
     Arguments:
         coefficient: H = (2 E|X−Y| − E|X−X'| − E|Y−Y'|) / (2 E|X−Y|), in [0, 1]; 0 for equal distributions.
-        p_value: share of permutations of the pooled rows with at least this distance; None if it was not asked for.
+        p_value: the share of permutations of the pooled rows with at least this distance; None if not tested.
     """
 
     coefficient: float
@@ -38,17 +38,17 @@ def energy_test(
 ) -> EnergyTest:
     """Compares two samples by the energy distance.
 
-    The permutation test holds its level whatever the distribution: with B permutations p = (1 + #{D_b ≥ D}) / (B + 1).
+    The permutation test is valid for any distribution. With B permutations, p = (1 + #{D_b ≥ D}) / (B + 1).
 
     Arguments:
-        x: `[n, d]`.
-        y: `[m, d]`.
-        permutations: B; 0 leaves the test out.
-        rng: random stream of the permutations.
-        above: the test is left out where the coefficient is at most this, which spares most of its time.
+        x: the first sample, `[n, d]`.
+        y: the second sample, `[m, d]`.
+        permutations: B. With 0 the test is skipped.
+        rng: the random generator for the permutations.
+        above: the test is skipped if the coefficient is at most this value, which saves most of the time.
 
     Raises:
-        ValueError: samples of another form, an empty one, or permutations without `rng`.
+        ValueError: a sample is empty or has the wrong shape, or permutations are requested without `rng`.
 
     Source: Székely & Rizzo, *Energy statistics: a class of statistics based on distances*, 2013.
 
@@ -61,7 +61,7 @@ def energy_test(
         raise ValueError(f"samples came with shapes {x.shape} and {y.shape}, expected [n, d] and [m, d] with rows")
     if permutations and rng is None:
         raise ValueError("permutations need a random stream; give `rng`")
-    from scipy.spatial.distance import cdist  # only listeners that compare pay for it
+    from scipy.spatial.distance import cdist  # imported late, as only screening and trust need it
 
     n, m = len(x), len(y)
     pooled = np.concatenate([x, y])
@@ -73,18 +73,18 @@ def energy_test(
         return EnergyTest(coefficient, None)
     mine = np.zeros((permutations, n + m))
     np.put_along_axis(mine, np.argsort(rng.random(mine.shape), axis=1)[:, :n], 1.0, axis=1)
-    # in parts so small that BLAS takes one thread: more gain nothing here, and wait long where cores have other work
+    # Small products keep BLAS in one thread. More threads gain nothing here, and are slow on a busy machine.
     size = max(1, _ONE_THREAD // distances.size)
     reach = np.concatenate([mine[k : k + size] @ distances for k in range(0, permutations, size)])
     inside, total = np.einsum("bi,bi->b", reach, mine), reach.sum(axis=1)
-    outside = total - inside  # the sum over pairs of which the first is mine and the second is not
+    outside = total - inside  # the sum over pairs with one row in each permuted sample
     rest = distances.sum() - inside - 2 * outside
     permuted = 2 * outside / (n * m) - inside / n**2 - rest / m**2
     return EnergyTest(coefficient, float((1 + (permuted >= energy - 1e-9 * abs(energy)).sum()) / (permutations + 1)))
 
 
 def features(batch: Batch, space: Space) -> Array:
-    """Rows as vectors: categories as indicators, all other values as they are: `[n, d]`.
+    """Returns the rows as vectors, `[n, d]`, with categories one-hot encoded and other values unchanged.
 
     >>> from nashgossip.games import Variable
     >>> space = Space((Variable("c", "categorical", categories=3), Variable("x", "real", (2,))))
@@ -111,7 +111,7 @@ class Guard:
     Arguments:
         settings: which of the three steps are applied, and their parameters.
         data: the listener's private rows.
-        seed, index: as those of the player.
+        seed, index: the seed of the run, and the position of the player in the graph's order.
     """
 
     def __init__(self, settings: games.Defence, data: Sequence[Batch], *, seed: int, index: int) -> None:
@@ -173,7 +173,7 @@ class Guard:
             record.tests = {int(k): EnergyTest(float(h), None if p is None else float(p)) for k, h, p in tests}
 
     def _normalized(self, own: float, weights: Mapping[Hashable, float]) -> tuple[float, dict[Hashable, float]]:
-        """The weights, rescaled to sum to 1 and bounded."""
+        """Rescales the weights to sum to 1, and clips them if the settings have a bound."""
         total = own + sum(weights.values())
         if total == 0:
             return 0.0, {}
@@ -194,14 +194,17 @@ class Guard:
         rng = keyed_stream(*self._key, message.sequence)
         space, own, scale = self._reference(message.batch.space)
         rows = features(message.batch, space) / scale
-        chosen = rng.permutation(len(rows))[: self._settings.rows]  # a liar does not know which
+        chosen = rng.permutation(len(rows))[: self._settings.rows]  # an attacker cannot know which rows are tested
         screen = self._settings.screen
         permutations = 0 if screen is None else int(np.ceil(1.0 / screen.level)) - 1
         above = 0.0 if screen is None else screen.limit
         return energy_test(own, rows[chosen], permutations=permutations, rng=rng, above=above)
 
     def _reference(self, heard: Space) -> tuple[Space, Array, Array]:
-        """The variables in common with a message, scaled own rows over them, and the scale: standard deviations."""
+        """Returns the variables shared with a message, a scaled sample of private rows over them, and the scale.
+
+        The scale is the standard deviation of each column, or 1 for indicators and constant columns.
+        """
         if heard not in self._references:
             overlapping = [part for part in self._data if any(v.name in heard for v in part.space)]
             part = max(overlapping, key=lambda part: (sum(v.name in heard for v in part.space), len(part)))
@@ -218,10 +221,10 @@ class Guard:
 
 @dataclass(slots=True)
 class _Record:
-    """What a guard knows of one neighbour."""
+    """The trust in one neighbour, and the test results of its messages."""
 
     trust: float = 1.0
-    judged: int = -1  # highest sequence number that a move has judged
+    judged: int = -1  # the highest sequence number that a move has processed
     tests: dict[int, EnergyTest] = field(default_factory=dict)  # by sequence number, as long as the message is held
 
 

@@ -14,18 +14,18 @@ from ..topology.old_names import compatible
 from .streams import keyed_stream
 
 _MOST_EMPTY = 100
-"""Messages of a sender that are known by number, so that copies of them are recognised, though no row is left."""
+"""The number of messages per sender that are remembered after losing all rows, so that duplicates are detected."""
 
 
 class Received(NamedTuple):
-    """A message as the mailbox holds it.
+    """A message as the mailbox stores it.
 
     Arguments:
-        sequence: the sender's number of the publication.
-        batch: its rows.
-        arrived: the receiver's own number of moves when it arrived.
-        keys: a random number for each row, `[n]`, by which a memory with a budget chooses; None without one.
-        verified: whether the receiver's verifier has seen the rows.
+        sequence: the sender's sequence number.
+        batch: the rows.
+        arrived: the number of moves that the receiver had made when the message arrived.
+        keys: a random number for each row, `[n]`, by which a memory with a budget selects rows; None without a budget.
+        verified: whether the receiver's verifier has filtered the rows.
     """
 
     sequence: int
@@ -35,11 +35,11 @@ class Received(NamedTuple):
     verified: bool = False
 
     def select(self, kept: NDArray[np.bool_]) -> "Received":
-        """The same message with some of its rows, `[n]`."""
+        """Returns the message with the rows that the mask `kept`, `[n]`, selects."""
         return self._replace(batch=self.batch.select(kept), keys=None if self.keys is None else self.keys[kept])
 
     def state(self) -> dict[str, Any]:
-        """Plain values and arrays, for a checkpoint."""
+        """Returns the message as plain values and arrays, for a checkpoint."""
         return {
             "sequence": self.sequence,
             "arrived": self.arrived,
@@ -50,7 +50,7 @@ class Received(NamedTuple):
 
     @staticmethod
     def from_state(state: Mapping[str, Any], space: Space) -> "Received":
-        """Restores `state()`."""
+        """Restores a message from its `state()`."""
         keys = None if state.get("keys") is None else np.array(state["keys"], np.float64)
         batch = space.batch(state["arrays"])
         return Received(index(state["sequence"]), batch, index(state["arrived"]), keys, bool(state.get("verified")))
@@ -59,20 +59,22 @@ class Received(NamedTuple):
 @compatible
 @final
 class Mailbox:
-    """Holds what a player keeps of its neighbours' messages, which is the same whatever their order of arrival.
+    """Stores the messages of a player's neighbours. Its content does not depend on their order of arrival.
 
-    Of a window, the messages with the highest sequence numbers are held. Of a budget, each row has a random number that
-    depends on its message alone, and the rows with the smallest ones are held: an even sample of everything heard.
+    A memory with a window keeps the messages with the highest sequence numbers. With a budget, each row gets a random
+    key that depends only on its message, and the rows with the smallest keys are kept. They are a uniform sample of all
+    received rows.
 
     Arguments:
         neighbours: the accepted senders.
-        memory: what is held of each; a number of messages, or a `Memory`.
-        key: of the random numbers: seed of the run, position of the player in the graph's order, and their purpose.
+        memory: what is kept per sender, as a number of messages or a `Memory`.
+        key: seeds the random keys. It has the seed of the run, the position of the player in the graph's order, and the
+            index of the purpose.
 
-    `put` may be called by another thread than the other methods. `counts` tells what became of messages:
-    `accepted`, `duplicate` (its number was there already), `outdated` (a newer one was there already), `replaced`
-    (pushed out by a newer one before any move used it). With a verifier it also tells how many rows `passed` and
-    `failed`. Without a window, `news` has the numbers of the messages that the last move was the first to learn from.
+    `put` may be called from a different thread than the other methods. `counts` has the number of messages that were
+    `accepted`, `duplicate` (the sequence number was already stored), `outdated` (newer ones were already stored) and
+    `replaced` (evicted by a newer one before any move used it). With a verifier it also has the number of rows that
+    `passed` and `failed`. Without a window, `news` has the sequence numbers that the last move used for the first time.
     """
 
     def __init__(
@@ -91,10 +93,10 @@ class Mailbox:
         self.counts = {"accepted": 0, "duplicate": 0, "outdated": 0, "replaced": 0}
 
     def put(self, sender: Hashable, message: Received) -> bool:
-        """Takes a message in; False if one as new was there already, or the sender is no neighbour (any more)."""
+        """Stores a message. Returns False if it is a duplicate or outdated, or if the sender is not accepted."""
         with self._lock:
             held = self._received.get(sender)
-            if held is None:  # it has left while its message was being checked
+            if held is None:  # the sender left while its message was being validated
                 return False
             if self._former and sender in self._former and message.sequence <= self._read_up_to[sender]:
                 self.counts["outdated"] += 1
@@ -104,7 +106,7 @@ class Mailbox:
                 return False
             if self.memory.window is None:
                 self._unread.setdefault(sender, []).append(message.sequence)
-            elif len(held) == self.memory.window:  # full: the oldest message makes room
+            elif len(held) == self.memory.window:  # the window is full, so the oldest message is evicted
                 oldest = held[-1].sequence
                 if message.sequence < oldest:
                     self.counts["outdated"] += 1
@@ -122,14 +124,14 @@ class Mailbox:
     def verified(
         self, passes: Callable[[Batch], NDArray[np.bool_]], *, commit: bool
     ) -> tuple[dict[Hashable, list[Received]], int]:
-        """As `read`, less the rows that do not pass, and without messages of which no row is left.
+        """Works like `read`, but drops the rows that fail verification and the messages that are left empty.
 
         Arguments:
-            passes: rows → which of them pass, `[n]`. Each message is verified once, unless it is forgotten.
-            commit: as that of `read`; only then is it remembered what passed.
+            passes: returns a mask, `[n]`, of the rows that pass. A message is verified once if the result is stored.
+            commit: as in `read`. The result of the verification is stored only if it is set.
 
         Returns:
-            The messages, and how many have just lost all of their rows.
+            The messages, and the number of messages that lost all their rows in this call.
         """
         passed: dict[Hashable, list[Received]] = {}
         emptied = 0
@@ -145,7 +147,7 @@ class Mailbox:
         return passed, emptied
 
     def _settle(self, sender: Hashable, old: Received, new: Received) -> None:
-        """Holds a verified message in place of what came, if that is still there."""
+        """Counts the verified rows, and replaces the original message with its verified form if it is still stored."""
         with self._lock:
             for name, count in (("passed", len(new.batch)), ("failed", len(old.batch) - len(new.batch))):
                 self.counts[name] = self.counts.get(name, 0) + count
@@ -153,10 +155,10 @@ class Mailbox:
             self._received[sender] = tuple(new if other is old else other for other in held)
 
     def read(self, *, commit: bool = False) -> dict[Hashable, tuple[Received, ...]]:
-        """The messages held of those heard, newest first, in the order of neighbours.
+        """Returns the stored messages of each sender that has any, newest first and in the order of the neighbours.
 
         Arguments:
-            commit: whether a move learns from them, so that they do not count as `replaced` later. Otherwise the call
+            commit: whether a move trains on them, so that they do not count as `replaced` later. Otherwise the call
                 changes nothing.
         """
         with self._lock:
@@ -176,16 +178,16 @@ class Mailbox:
         return {sender: move - received[0].arrived for sender, received in list(self._received.items()) if received}
 
     def staleness(self, move: int) -> float:
-        """Mean age of the newest messages held, in the receiver's moves; 0 if there is none."""
+        """Returns the mean age of each sender's newest message, in moves of the receiver, or 0 without messages."""
         ages = [move - received[0].arrived for received in list(self._received.values()) if received]
         return sum(ages) / len(ages) if ages else 0.0
 
     def resize(self, neighbours: Iterable[Hashable], former: Collection[Hashable] = ()) -> None:
-        """Sets the accepted senders; messages of the remaining ones are kept.
+        """Sets the accepted senders. Messages from senders that remain are kept.
 
         Arguments:
-            neighbours: senders whose messages are held as the memory says.
-            former: senders whose messages are held only until a move has used them.
+            neighbours: senders whose messages are kept according to the memory.
+            former: senders whose messages are kept only until a move has used them.
         """
         with self._lock:
             self._former = frozenset(former)
@@ -196,7 +198,7 @@ class Mailbox:
                 self._received[sender] = tuple(one for one in self._received[sender] if one.sequence > used)
 
     def state(self) -> dict[str, Any]:
-        """Everything held, for a checkpoint; neighbours by position."""
+        """Returns the state for a checkpoint. Senders are stored by position."""
         with self._lock:
             return {
                 "counts": dict(self.counts),
@@ -206,7 +208,7 @@ class Mailbox:
             }
 
     def load(self, state: Mapping[str, Any], spaces: Iterable[Space]) -> None:
-        """Restores `state()`; `spaces` are those of the neighbours' messages, in order."""
+        """Restores a `state()`. `spaces` has the variables of each sender's messages, in the order of the senders."""
         with self._lock:
             self.counts = {name: index(count) for name, count in ({**self.counts, **state["counts"]}).items()}
             self._read_up_to = dict(zip(self._received, map(index, state["read_up_to"]), strict=True))
@@ -217,7 +219,7 @@ class Mailbox:
 
 
 def _thinned(held: tuple[Received, ...], budget: int) -> tuple[Received, ...]:
-    """The `budget` rows with the smallest keys; of messages that have none left, the numbers of the newest stay."""
+    """Keeps the `budget` rows with the smallest keys, and the sequence numbers of the newest messages left empty."""
     keys = np.concatenate([one.keys for one in held if one.keys is not None])
     if len(keys) <= budget:
         return held

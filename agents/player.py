@@ -1,4 +1,7 @@
-"""A player: private rows, a model, a mailbox and random streams. No clock, no network, no threads of its own."""
+"""The player, which trains a model on its private rows and on the messages that it receives.
+
+A player has no clock, network or thread. The engine decides when it moves and delivers its messages.
+"""
 
 import operator
 from collections import Counter, deque
@@ -25,15 +28,15 @@ from .streams import PURPOSES, keyed_stream, stream
 from .weighting import RuleWeighting, Weighting, Weights
 
 _MOST_LOGGED = 10_000
-"""Most moves that the log holds between two observations."""
+"""The maximum number of moves that the log holds between two observations."""
 
 _LARGEST = 2**31 - 1
-"""The log holds int32; sequence numbers after a restart, or of an attack, may be larger."""
+"""The largest number in the log, which is int32. Sequence numbers after a restart or from an attack may be larger."""
 
 
 @dataclass(frozen=True, slots=True)
 class Neighbour:
-    """One player listened to: α of the edge, and the variables that travel along it."""
+    """An incoming edge, with its weight α and the variables that are sent along it."""
 
     alpha: float
     space: Space
@@ -41,7 +44,7 @@ class Neighbour:
 
 @dataclass(frozen=True, slots=True)
 class FormerNeighbour:
-    """A sender of an earlier graph: α and the variables of its edge, and the receiver's α_ii, as they were last."""
+    """An incoming edge of an earlier graph, with its last α and variables and the receiver's α_ii at that time."""
 
     alpha: float
     space: Space
@@ -51,26 +54,26 @@ class FormerNeighbour:
 @compatible
 @final
 class Player:
-    """One player of the game, the same object in every engine.
+    """One player of the game. The same class is used by every engine that has player objects.
 
-    A new player is alone: it learns from its private rows, and has no listeners. `connect` places it in a graph.
+    A new player is isolated: it trains on its private rows and has no listeners. `connect` places it in a graph.
 
     Arguments:
-        name: what messages call it.
-        model: the black box.
-        spec: what the player brings besides: its private rows, its gossip, the length of its messages, its attack.
-        seed: seed of the run.
-        index: position of the player in the graph's order; `seed` and `index` decide its random streams.
+        name: the name that identifies the player in messages.
+        model: the generative model, which is treated as a black box.
+        spec: the player's other settings, such as its private rows, gossip policy, message size and attack.
+        seed: the seed of the run.
+        index: the position of the player in the graph's order. `seed` and `index` determine its random streams.
         weighting: replaces the `rule` or the `defence` of the specification.
 
     Attributes:
-        moves: moves made.
-        ready: whether the model knows anything. Until then the player says nothing.
-        rejected: refused messages by reason.
-        max_rows: longest message accepted, in rows.
-        graph: number of the graph that the player has its place in, where graphs take over from each other.
-        threads: that the model may use for one operation, as far as it does not choose them itself; None for no limit.
-        log: what each move learned from, as `measures.take_moves` hands it out.
+        moves: the number of moves made.
+        ready: whether the model can generate rows. Until then the player sends no messages.
+        rejected: the number of rejected messages by reason.
+        max_rows: the maximum number of rows in a message that is accepted.
+        graph: the index of the current graph, if the graph changes during the run.
+        threads: the number of threads for one model operation, unless the model sets its own; None for no limit.
+        log: the messages that each move trained on. `views.take_moves` reads and clears it.
     """
 
     def __init__(
@@ -89,7 +92,7 @@ class Player:
         self.graph = 0
         self.neighbours: Mapping[Hashable, Neighbour] = {}
         self._former: Mapping[Hashable, FormerNeighbour] = {}
-        self._senders: Mapping[Hashable, Neighbour | FormerNeighbour] = {}  # both together
+        self._senders: Mapping[Hashable, Neighbour | FormerNeighbour] = {}  # current and former neighbours
         self.mailbox = Mailbox((), spec.gossip.keeps, (seed, index, PURPOSES.index("memory")))
         self.moves = 0
         self.ready = not spec.commons and (spec.start == "reference" or (spec.model is None and not self.data))
@@ -98,7 +101,7 @@ class Player:
         self.threads: int | None = None
         self.log: deque[Sequence[int]] = deque(maxlen=_MOST_LOGGED)
         self._own: tuple[float, list[Source]] = (0.0, [])
-        self._taught = False  # whether the last `learn` had anything to learn from
+        self._taught = False  # whether the last `learn` trained the model
         purposes = ["learn", "generate", "pace", "measure", "gossip", "inspect"]
         if spec.conduct is not None:
             purposes.append("conduct")
@@ -109,7 +112,7 @@ class Player:
         self.metrics = {key: Plugin("player metric", cast("Any", metric)) for key, metric in spec.metrics.items()}
 
     def open(self) -> Move:
-        """Learns from the private rows alone, then generates for the listeners.
+        """Trains on the private rows alone, then generates the first messages.
 
         Raises:
             ModelError: the model failed.
@@ -118,9 +121,10 @@ class Player:
         return self.publish(0)
 
     def move(self) -> Move:
-        """Learns from the private rows and from what the neighbours said last, then generates for the listeners.
+        """Trains on the private rows and the stored messages, then generates messages for the listeners.
 
-        Engines call `learn` and `publish` apart, so that all players of a moment learn before any generates.
+        Engines call `learn` and `publish` separately, so that all players that move at the same time train before any
+        of them generates.
 
         Raises:
             ModelError: the model failed.
@@ -130,11 +134,11 @@ class Player:
         return self.publish(number)
 
     def learn(self, number: int, *, alone: bool = False) -> None:
-        """Learns, as the first half of the move with this number. Number 0 is `open`.
+        """Trains the model, which is the first half of a move.
 
         Arguments:
-            number: one more than the moves made, or 0.
-            alone: whether it learns from the private rows alone, as players that exchange parameters do.
+            number: the number of the move, which is one more than `moves`, or 0 for `open`.
+            alone: whether to train on the private rows alone, as players that exchange parameters do.
 
         Raises:
             ModelError: the model failed.
@@ -145,7 +149,7 @@ class Player:
             call_model(Request(self.name, number, self.model, "learn", [*sources], self.streams["learn"], self.threads))
 
     def publish(self, number: int) -> Move:
-        """Generates for the listeners, as the second half of a move. The player has made that many moves from now on.
+        """Generates the messages, which is the second half of a move, and sets `moves` to `number`.
 
         Raises:
             ModelError: the model failed.
@@ -154,11 +158,11 @@ class Player:
         return self.speaker.publish(number, self.neighbours, self._generate if self.ready else None)
 
     def mixture(self, *, commit: bool = False) -> list[Source]:
-        """What a move learns from: α_ii of the private rows, and α_ij of what each neighbour j said last.
+        """Returns the training mixture: the private rows with weight α_ii, and the messages of j with weight α_ij.
 
-        The weights are scaled to sum to 1, so that a neighbour not heard yet leaves its weight to the others. With
-        gossip weights `rows` they go by the number of rows instead. Unused messages of former neighbours count too, as
-        `games.former_edges` describes.
+        The weights are rescaled to sum to 1, so the weight of a neighbour without a message goes to the other sources.
+        If the gossip weights are `rows`, they are proportional to the number of rows instead. A weighting rule replaces
+        them with its own. Unused messages of former neighbours are included, as `games.former_edges` describes.
 
         Arguments:
             commit: whether a move follows. Otherwise the call changes nothing.
@@ -191,24 +195,25 @@ class Player:
         for alpha_ij, received in weighted.values():
             if len(received) == 1:  # the usual case, which needs no count of rows
                 sources.append((received[0].batch, alpha_ij, False))
-            else:  # every row of a neighbour counts alike
+            else:  # all rows of a neighbour have equal weight
                 rows = sum([len(message.batch) for message in received])
                 sources += [(message.batch, alpha_ij * (len(message.batch) / rows), False) for message in received]
         total = sum([weight for _, weight, _ in sources])
         return [Source(batch, weight / total, own) for batch, weight, own in sources] if total > 0 else []
 
     def receive(self, message: Message) -> str | None:
-        """Takes a neighbour's message in, or refuses it; a bad message never stops a player.
+        """Validates a message and stores it in the mailbox. An invalid message is rejected and never stops the player.
 
-        May be called while the player moves in another thread: a move reads the mailbox once, at its start.
+        It may be called while the player moves in another thread, because a move reads the mailbox once, at its start.
 
         Returns:
-            None, or the reason of the refusal, which is also counted in `rejected`: `sender` (not a neighbour),
-            `sequence` (not a whole number from 0 to 2⁶³ − 1), `space`, `shape`, `type`, `range`, `finite`, `size`.
+            None, or the reason for the rejection, which is also counted in `rejected`. The reasons are `sender` (not a
+                neighbour), `sequence` (not an integer from 0 to 2⁶³ − 1), `space`, `shape`, `type`, `range`, `finite`
+                and `size`.
         """
         try:
             neighbour = self._senders.get(message.sender)
-            if self.spec.gossip.echo and message.sender == self.name:  # forged: its echo never travels
+            if self.spec.gossip.echo and message.sender == self.name:  # forged, as an echo is never sent
                 neighbour = None
         except Exception:  # a sender that cannot be hashed or compared
             neighbour = None
@@ -224,9 +229,10 @@ class Player:
         return None
 
     def answer(self, listener: Hashable) -> Message | None:
-        """A fresh message for a listener that asks.
+        """Generates a new message in reply to a pull request.
 
-        None for a stranger, while the model knows nothing, and from a player whose attack is to say nothing.
+        It returns None if the requester is not a current or former listener, if the model is not ready, or if the
+        player's attack sends nothing.
         """
         return self.speaker.answer(listener, self.moves, self._generate) if self.ready else None
 
@@ -240,25 +246,25 @@ class Player:
         former_neighbours: Mapping[Hashable, FormerNeighbour] | None = None,
         former_listeners: Mapping[Hashable, Space] | None = None,
     ) -> None:
-        """Gives the player its place in a graph. Messages of remaining neighbours are kept.
+        """Places the player in a graph. Messages from neighbours that remain are kept.
 
         Arguments:
             self_weight: α_ii, the weight of the private rows.
-            neighbours: players listened to, in a fixed order that decides the order of sources.
-            listeners: players that listen → variables that travel to them.
-            graph: its number, where graphs take over from each other.
+            neighbours: the players that it receives from. Their order determines the order of the sources.
+            listeners: maps each receiver of its messages to the variables that are sent.
+            graph: the index of the graph, if the graph changes during the run.
             former_neighbours: senders of earlier graphs, the most recent first. Each of their messages is used once.
             former_listeners: receivers of earlier graphs, whose requests are still answered.
 
         Raises:
-            SpaceError: a listener is to be sent a variable that the model lacks, or that may not be published.
+            SpaceError: a listener would be sent a variable that the model lacks, or that may not be published.
         """
         self.speaker.connect(listeners, former_listeners)
         self.self_weight, self.neighbours, self.graph = self_weight, dict(neighbours), graph
         self._accept(former_neighbours or {})
 
     def state(self) -> State:
-        """Everything that the next move depends on."""
+        """Returns everything that the next move depends on, for a checkpoint."""
         metrics = {key: metric.state(self.name, self.moves) for key, metric in self.metrics.items()}
         return {
             **({} if self.weighting is None else {"guard": self.weighting.state()}),
@@ -273,7 +279,7 @@ class Player:
         }
 
     def load(self, state: State) -> None:
-        """Continues exactly as the player whose `state()` this is."""
+        """Restores a `state()`, after which the player continues exactly as the saved one would have."""
         self.model.load(state["model"])
         former = self._former
         if len(state["mailbox"]["received"]) == len(self.neighbours):
@@ -292,7 +298,7 @@ class Player:
         self._accept(former)
 
     def _accept(self, former: Mapping[Hashable, FormerNeighbour]) -> None:
-        """Accepts messages from the neighbours and from these former ones."""
+        """Sets the accepted senders to the neighbours and the given former neighbours."""
         self._former, self._senders = former, {**self.neighbours, **former}
         self.mailbox.resize(self.neighbours, former)
         if self.weighting is not None:
@@ -314,11 +320,11 @@ class Player:
         return RuleWeighting(rule, self.name, partial(getattr, self, "moves"), self.data, self.model, self._place)
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
-        """What a move learns from of each neighbour, newest first: the rows that the verifier has let pass."""
+        """Returns the stored messages of each neighbour, newest first, without the rows that the verifier drops."""
         verifier = self.spec.verifier
         if verifier is None:
             return self.mailbox.read(commit=commit)
-        flush(self.model)  # the verifier may look at it
+        flush(self.model)  # the verifier may use the model
         try:
             passed, emptied = self.mailbox.verified(lambda rows: verifier.passes(rows, self.model), commit=commit)
         except Exception as error:
@@ -328,16 +334,16 @@ class Player:
         return passed
 
     def _own_sources(self, weight: float) -> list[Source]:
-        """See `own_sources`; remembered, as the weight is mostly that of the last move."""
+        """Returns `own_sources`, which is cached because the weight rarely changes between moves."""
         if self._own[0] != weight:
             self._own = weight, own_sources(self.data, weight)
         return self._own[1]
 
     def _log_move(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
-        """Adds a row to the log: number of the move, graph, messages written before, and those that it learns from.
+        """Logs the move number, the graph index, the next sequence number and the messages that the move trains on.
 
-        With a memory without window, the row says of each neighbour how many messages are new, and which. Otherwise
-        former neighbours follow the neighbours, up to the last one whose message is used.
+        If the memory has no window, the row has the count and the sequence numbers of each neighbour's new messages.
+        Otherwise former neighbours follow the neighbours, up to the last one whose message is used.
         """
         row, window = [self.moves + 1, self.graph, self.speaker.sequence], self.mailbox.memory.window
         for neighbour in self.neighbours:
@@ -360,9 +366,9 @@ class Player:
 
     @property
     def logged(self) -> NDArray[np.int32]:
-        """The log as an array, `[moves, 3 + heard]`; rows of fewer neighbours end in -1.
+        """The log as an array, `[moves, 3 + heard]`, in which shorter rows are padded with -1.
 
-        An engine that saves a player between two observations saves and restores it beside the player's state.
+        An engine that saves a player between two observations must save and restore it along with the player's state.
         """
         rows = tuple(self.log)
         if len(rows) == 1:
@@ -385,32 +391,35 @@ class Player:
 
 
 def move_together(players: Mapping[Hashable, Player], *, first: bool = False) -> dict[Hashable, Move | ModelError]:
-    """The next moves of several players that do not hear each other meanwhile; or why a player's model failed.
+    """Makes one move for each of several players, which receive no messages in the meantime.
 
-    All learn before any generates, so that models of one kind can do both at once. Each result is that of the
-    player's own `move`.
+    All players train before any of them generates, so that calls to models of the same kind can be batched. The results
+    are the same as those of separate calls to `move`.
 
     Arguments:
-        players: by name.
-        first: whether they `open`.
+        players: the players by name.
+        first: whether to `open` instead of moving.
+
+    Returns:
+        The `Move` of each player, or the error if its model failed.
     """
     numbers = {name: 0 if first else player.moves + 1 for name, player in players.items()}
     learned = run_batched({name: partial(player.learn, numbers[name]) for name, player in players.items()})
     sound = [name for name, error in learned.items() if error is None]
-    sound.sort(key=lambda name: players[name].spec.conduct is not None)  # an attack may look at its rows
+    sound.sort(key=lambda name: players[name].spec.conduct is not None)  # an attack may read its rows
     moves = run_batched({name: partial(players[name].publish, numbers[name]) for name in sound})
     return {name: moves[name] if error is None else error for name, error in learned.items()}
 
 
 def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move: int) -> list[Batch]:
-    """The private rows that a move learns from, drawn from all of them with replacement.
+    """Samples the private rows of one move, with replacement.
 
     Arguments:
-        parts: the private rows.
-        drawn: how many, and whether the same ones for all.
-        seed: of the run.
-        index: position of the player in the graph's order.
-        move: its number.
+        parts: all private rows.
+        drawn: the number of rows, and whether all players use the same random numbers.
+        seed: the seed of the run.
+        index: the position of the player in the graph's order.
+        move: the number of the move.
     """
     rng = keyed_stream(seed, 0 if drawn.shared else index + 1, PURPOSES.index("rows"), move)
     chosen = rng.integers(sum(map(len, parts)), size=drawn.rows)
@@ -422,11 +431,11 @@ def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move:
 
 
 def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:
-    """The private rows as sources. Every row counts alike, whatever variables it lacks.
+    """Returns the private rows as training sources. All rows have equal weight, whichever variables they lack.
 
     Arguments:
-        parts: batches over parts of the model's space. Each has a share of `weight` in proportion to its rows.
-        weight: α_ii; nothing is learned from the rows if it is 0.
+        parts: batches over subsets of the model's variables. Each gets a share of `weight` in proportion to its rows.
+        weight: α_ii. The result is empty if it is 0.
 
     >>> from nashgossip.games import Space, Variable
     >>> c, x = Variable("c", "categorical", categories=2), Variable("x", "binary")

@@ -22,16 +22,16 @@ from .scores import model_failures
 
 @dataclass(frozen=True, slots=True)
 class RegretEstimate:
-    """What a clone gained by learning on, in nats: on average a lower bound of the regret.
+    """The gain of a clone from further training, in nats. Its expectation is a lower bound on the regret.
 
-    A black box is not known to have found its best response. What a clone gains in a few more steps on the same mixture
-    it could have gained itself, so that its regret is at least that, up to the noise of the rows it is measured on and
-    to how well the model knows its own log-density.
+    A black-box model may not have reached its best response. The player could have gained what a clone gains in a few
+    more steps on the same mixture, so its regret is at least that large. This holds up to the sampling noise of the
+    evaluation rows and the accuracy of the model's log-density.
 
     Arguments:
-        gain: Σ_k α_k (mean log-density of the clone − that of the player) over rows of source k that the further steps
-            have not used; negative where learning on made it worse.
-        error: standard error of `gain` over the rows.
+        gain: Σ_k α_k (mean log-density of the clone − that of the player), over rows of source k that the further steps
+            did not use. It is negative if further training made the model worse.
+        error: the standard error of `gain` over the rows.
     """
 
     gain: float
@@ -44,9 +44,10 @@ class RegretEstimate:
 
 
 def estimate_regret(player: Player, steps: int) -> RegretEstimate | None:
-    """What the player would gain by `steps` more calls of `learn` on what it learns from now: see `RegretEstimate`.
+    """Estimates the gain from `steps` more calls of `learn` on the current mixture; see `RegretEstimate`.
 
-    None while its model knows nothing, and for models without log-density. From a stream of its own.
+    It returns None while the model is not ready, and for models without a log-density. It uses the random stream
+    `inspect`, which training and generation do not use.
 
     Raises:
         ModelError: the model failed.
@@ -70,26 +71,26 @@ def gain_of_clone(
     steps: int,
     rng: np.random.Generator,
 ) -> RegretEstimate | None:
-    """Lets a clone of the model learn on, and compares both on rows that the clone has not learned from.
+    """Trains a clone of the model further, and compares the two on rows that this training did not use.
 
-    A source is cut into two halves, one to learn from and one to compare on; private rows with a holdout are all
-    learned from and compared on the holdout, of which those that lack variables are compared on the ones they have.
-    Held-out rows that have gaps of their own stand for all private rows together.
+    Each source is split into a training half and an evaluation half. If there is a holdout, all private rows are used
+    for training and the holdout for evaluation. A private source that lacks variables is evaluated on the variables
+    that it has. Held-out rows with missing values represent all private sources together.
 
-    The clone of a player with privacy learns without it. Its gain is then what the player could have had, the price of
-    its privacy included; the player's own budget is not touched, and the clone publishes nothing.
+    The clone of a player with a privacy budget trains without privacy, so its gain includes the cost of privacy. The
+    player's own budget is not spent, and the clone sends nothing.
 
     Arguments:
-        model: the player's, which is not changed.
-        clone: makes a model of the same kind.
-        sources: the mixture that the player learns from, weights summing to 1.
-        holdout: private rows kept for measuring; several batches if they have gaps.
-        steps: calls of `learn`.
-        rng: random stream.
+        model: the player's model, which is not changed.
+        clone: creates a model of the same kind.
+        sources: the player's training mixture, with weights that sum to 1.
+        holdout: the held-out private rows, in several batches if they have missing values.
+        steps: the number of calls of `learn`.
+        rng: the random generator.
 
     Returns:
-        The estimate; None for a model without log-density, where a source has too few rows to be cut, or where no gain
-        is finite.
+        The estimate, or None if the model has no log-density, a source has too few rows to be split, or the gain is not
+            finite.
     """
     if not isinstance(model, HasLogDensity):
         return None
@@ -110,7 +111,7 @@ def gain_of_clone(
     better = clone()
     better.load(model.state())
     if accountant_of(better) is not None:
-        better.accountant = None  # type: ignore[attr-defined]  # the clone learns on without a budget
+        better.accountant = None  # type: ignore[attr-defined]  # the clone trains without a budget
     for _ in range(steps):
         better.learn(taught, rng)
     gain = variance = 0.0
@@ -132,7 +133,7 @@ def gain_of_clone(
 
 
 def _held_out_for(source: Source, parts: list[Batch]) -> list[Batch]:
-    """The held-out rows on which a private source is compared; empty if there are fewer than two."""
+    """Returns the held-out rows on which a private source is evaluated, or none if there are fewer than two."""
     if sum(map(len, parts)) < 2:
         return []
     if len(parts) > 1:
@@ -142,11 +143,11 @@ def _held_out_for(source: Source, parts: list[Batch]) -> list[Batch]:
 
 
 _FEWEST = 4
-"""Rows of a source that can be cut into two halves."""
+"""The minimum number of rows in a source that can be split into two halves."""
 
 
 def _joined(sources: Sequence[Source]) -> Sequence[Source]:
-    """Joins sources whose rows have equal weight, if any is too small: a memory may hold few rows of a message."""
+    """Merges sources whose rows have equal weight if any is too small, as a memory may keep few rows of a message."""
     if all(source.own or len(source.batch) >= _FEWEST for source in sources):
         return sources
     groups: dict[tuple[Space, bool, float], list[Source]] = {}

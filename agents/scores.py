@@ -1,4 +1,4 @@
-"""Scores of a model on test rows."""
+"""Evaluation metrics of a model on test rows."""
 
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import contextmanager
@@ -23,20 +23,20 @@ from .player import Player
 
 @dataclass(frozen=True, slots=True)
 class Scores:
-    """Figures of one player on test rows; None where one does not apply.
+    """The test metrics of one player. A metric that does not apply is None.
 
     Arguments:
-        accuracy: share of rows whose class it tells.
-        auc: area under the curve of its p(c = 1), the probability that it ranks a row of class 1 above one of class 0;
-            None unless there are two classes, both among the rows.
-        log_class: mean log-probability that it gives to the true class, in nats a row; −∞ where one is 0.
-        log_density: mean log-density of what it is shown and the class if it models it, in nats a row, over at most
-            1,000 rows spread evenly, or 300 texts.
-        bits_per_byte: what it would need to store these texts.
-        untouched: the same of its model before it learned anything, at the first measurement; None for one that then
-            knows nothing.
-        by_part: `accuracy` on each batch of the test rows, where they come in several.
-        by_byte: of models of texts, how they predict each byte of them, see `HasByteDensity`.
+        accuracy: the classification accuracy.
+        auc: the area under the ROC curve of p(c = 1), which is the probability that a row of class 1 ranks above one of
+            class 0. It is None unless there are two classes and both occur in the rows.
+        log_class: the mean log-probability of the true class, in nats per row. It is −∞ if any probability is 0.
+        log_density: the mean log-density of the visible variables, and of the class if the model has it, in nats per
+            row. It is computed on at most 1,000 evenly spaced rows, or 300 texts.
+        bits_per_byte: the code length of the test texts under the model, in bits per byte.
+        untouched: `bits_per_byte` of the untrained model, at the first measurement; None if that model cannot score
+            texts.
+        by_part: the `accuracy` on each batch of test rows, if there are several.
+        by_byte: the log-probability of each byte of the test texts, for text models; see `HasByteDensity`.
     """
 
     accuracy: float | None = None
@@ -50,9 +50,10 @@ class Scores:
 
 
 def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:
-    """How the player does on labelled test rows; None while its model knows nothing.
+    """Evaluates a player on labelled test rows. Returns None while its model is not ready.
 
-    The model is shown the variables that the player's own rows hold; without rows, all that it has.
+    The model sees the variables that occur in the player's private rows, or all its variables if there are no such
+    rows.
 
     Raises:
         ModelError: the model failed.
@@ -66,27 +67,27 @@ def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores |
             return scores
         try:
             return replace(scores, untouched=score_model(model_of(player.spec), test, label).bits_per_byte)
-        except ValueError:  # it has learned nothing yet
+        except ValueError:  # an untrained model may be unable to score texts
             return scores
 
 
 _MOST_DENSITIES = 1000
 
 _MOST_TEXTS = 300
-"""Test texts that each player of texts is scored on."""
+"""The maximum number of test texts on which a text model is evaluated."""
 
 
 def score_model(
     model: GenerativeModel, test: Batch | Sequence[Batch], label: str, held: Collection[str] | None = None
 ) -> Scores:
-    """Scores of a model on test rows.
+    """Evaluates a model on test rows.
 
     Arguments:
-        model: the player's.
-        test: rows; the model is shown those of its own variables that they hold, but not the label. Rows that lack
-            variables come in batches of their own.
-        label: the variable that holds the class; empty for texts without one.
-        held: the variables that the player's rows hold, if it is not to see more; None for all of the model's.
+        model: the player's model.
+        test: the test rows. The model classifies them from the variables that it shares with them, without the label.
+            Rows that lack variables are in separate batches.
+        label: the name of the class variable; empty for unlabelled texts.
+        held: the variables that the model may see, usually those of the player's rows; None for all of its variables.
     """
     visible = model.space.names if held is None else held
     parts = [test] if isinstance(test, Batch) else test
@@ -122,14 +123,14 @@ def score_model(
     by_part = tuple(float(part.mean()) for part in np.split(right, ends)) if len(truth) > 1 else ()
     auc = None
     if probabilities.shape[1] == 2 and len(np.unique(classes)) == 2:
-        from sklearn.metrics import roc_auc_score  # not at import: players start without scikit-learn
+        from sklearn.metrics import roc_auc_score  # imported late, so that players start without scikit-learn
 
         auc = float(roc_auc_score(classes, probabilities[:, 1]))
     return Scores(float(right.mean()), auc, log_class, mean, by_part=by_part)
 
 
 def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
-    """Scores of a model of texts on some of them, spread evenly."""
+    """Evaluates a text model on an evenly spaced subset of the texts."""
     if not len(rows):
         return Scores()
     chosen = np.unique(np.linspace(0, len(rows) - 1, _MOST_TEXTS).astype(np.int64))
@@ -142,10 +143,10 @@ def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
 
 
 def bits_per_byte(logs: NDArray[Any]) -> float:
-    """−log₂ p of all texts ÷ their bytes: what the model would need to store them. Comparable whatever the tokenizer.
+    """Returns −log₂ p of all texts divided by their number of bytes, which is comparable across tokenizers.
 
     Arguments:
-        logs: what `byte_log_density` gave, `[n, length + 1]`.
+        logs: the result of `byte_log_density`, `[n, length + 1]`.
 
     >>> bits_per_byte(np.log([[0.5, 0.25, np.nan, 0.5]]))
     2.0
@@ -154,12 +155,13 @@ def bits_per_byte(logs: NDArray[Any]) -> float:
 
 
 def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
-    """Bits per byte of models that predict together: p(next | before) is the mean of theirs.
+    """Returns the bits per byte of an ensemble, whose p(next | context) is the mean over its models.
 
-    Models with different tokenizers are averaged over the pieces between places where a token of each ends.
+    Models with different tokenizers are averaged over the segments between their common token boundaries.
 
     Arguments:
-        logs: of each model, what `byte_log_density` gave for the same texts; None is returned for none.
+        logs: the result of each model's `byte_log_density` on the same texts. If there are none, or their shapes
+            differ, the result is None.
 
     >>> sure, unsure = np.log([[0.75, np.nan]]), np.log([[0.25, np.nan]])
     >>> round(bits_together([sure, unsure]), 9)
@@ -178,7 +180,7 @@ def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
 
 
 def mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
-    """In nats a row; None for a model that has none, or has none there."""
+    """Returns the mean log-density in nats per row, or None if the model has none or is on the boundary."""
     if not isinstance(model, HasLogDensity):
         return None
     try:
@@ -189,7 +191,7 @@ def mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
 
 @contextmanager
 def model_failures(player: Player, method: str) -> Iterator[None]:
-    """Names player and move in what the model raises."""
+    """Converts any exception into a `ModelError` that names the player, the move and the method."""
     try:
         yield
     except Exception as error:

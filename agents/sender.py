@@ -18,13 +18,13 @@ from .plugins import Plugin
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Move:
-    """What a move leaves for others.
+    """The messages and requests that a move produces.
 
     Arguments:
-        number: the player's number of moves.
-        messages: listener → message; none while the model knows nothing.
-        requests: neighbours that are asked to answer.
-        more: further messages of a player that floods its listeners, each as (listener, message).
+        number: the number of moves that the player has made.
+        messages: the message for each listener. It is empty while the model is not ready.
+        requests: the neighbours that are sent a pull request.
+        more: the additional messages of a flooding attack, as pairs of listener and message.
     """
 
     number: int
@@ -35,17 +35,17 @@ class Move:
 
 @final
 class Speaker:
-    """Makes a player's messages out of what its model generates, or out of what its attack makes of that.
+    """Creates a player's messages from the rows that its model generates, or from the output of its attack.
 
     Arguments:
-        name: what messages call the player.
-        space: of its model.
-        spec: its gossip, the rows of a message, and its attack.
-        mailbox: what it has heard, which an attack may use; its echo goes there too.
-        streams: the player's random streams by purpose; those of `gossip` and `conduct` are drawn from here.
+        name: the name that identifies the player in messages.
+        space: the variables of its model.
+        spec: provides the gossip policy, the message size and the attack.
+        mailbox: the received messages, which an attack may use. The player's echo is stored there too.
+        streams: the player's random streams by purpose, of which `gossip` and `conduct` are used.
 
     Attributes:
-        sequence: number of the next publication. Numbers of those that a model failed to generate may be left out.
+        sequence: the sequence number of the next publication. A number may be skipped if the model fails to generate.
     """
 
     def __init__(
@@ -81,12 +81,12 @@ class Speaker:
         self._listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
 
     def publish(self, number: int, neighbours: Iterable[Hashable], generate: Callable[[int], Batch] | None) -> Move:
-        """The messages and requests of a move.
+        """Returns the messages and requests of a move.
 
         Arguments:
-            number: the player's number of moves.
-            neighbours: players listened to, in order; with an echo the player itself is among them.
-            generate: makes n rows by the model; None while that knows nothing.
+            number: the number of moves that the player has made.
+            neighbours: the players that it receives from, in order. With an echo they include the player itself.
+            generate: generates n rows from the model; None while the model is not ready.
         """
         gossip, self._move = self._gossip, number
         due = number == 0 if gossip.every is None else number % gossip.every == 0
@@ -98,7 +98,7 @@ class Speaker:
         if generate is None:
             return Move(number, {}, requests)
 
-        # An audience hears the same rows. An empty one has rows generated for the echo alone.
+        # All listeners of an audience receive the same rows. An empty audience generates rows for the echo only.
         listeners = self._choose("listeners", tuple(self._listeners)) if gossip.pushes else ()
         audiences: list[tuple[Hashable, ...]]
         if listeners and not gossip.fresh:
@@ -117,21 +117,21 @@ class Speaker:
             last = speech
             if speech.messages > 0:
                 messages |= self._address(speech.batch, audience, speech.sequence)
-            for k in range(1, speech.messages):  # an attack may repeat its rows under rising numbers
+            for k in range(1, speech.messages):  # an attack may repeat its rows with increasing sequence numbers
                 more += self._address(speech.batch, audience, speech.sequence + k).items()
         if gossip.echo and last is not None:
             self._mailbox.put(self._name, Received(last.sequence + last.messages - 1, last.batch, number))
         return Move(number, messages, requests, tuple(more))
 
     def answer(self, listener: Hashable, number: int, generate: Callable[[int], Batch]) -> Message | None:
-        """A fresh message for a listener that asks; None for a stranger, and where an attack is to say nothing."""
+        """Replies to a pull request. Returns None for an unknown listener, or if the attack sends nothing."""
         speech = self._speak(number, generate) if listener in self._may_ask else None
         if speech is None or speech.messages < 1:
             return None
         return self._address(speech.batch, [listener], speech.sequence)[listener]
 
     def state(self) -> dict[str, Any]:
-        """What the next message depends on besides the streams; `first` only if an attack may come back to it."""
+        """Returns the state for a checkpoint, without the random streams. Only an attacker has the entry `first`."""
         sampler = {} if self._sampler is None else self._sampler.state(self._name, self._move)
         return {
             **({} if isinstance(sampler, dict) and not sampler else {"sampler": sampler}),
@@ -141,7 +141,7 @@ class Speaker:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores `state()`; other keys than those of that are left alone."""
+        """Restores a `state()`. It may be part of the player's state, from which `moves` is read too."""
         self.sequence = index(state["sequence"])
         self._turns = {side: index(state["turns"][side]) for side in self._turns}
         self._first = self._space.batch(state["first"]) if "first" in state else None
@@ -150,7 +150,7 @@ class Speaker:
             self._sampler.load(state.get("sampler", {}), self._name, self._move)
 
     def _speak(self, number: int, generate: Callable[[int], Batch]) -> Speech | None:
-        """Generates and numbers the next publication; None if the player's attack is to say nothing."""
+        """Generates and numbers the next publication. Returns None if the player's attack sends nothing."""
         if self._attack is None:
             honest = Speech(generate(self._samples), self.sequence)
             self.sequence += 1
@@ -173,7 +173,7 @@ class Speaker:
         return speech
 
     def _address(self, batch: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
-        """A message for each listener; one object for listeners of the same variables."""
+        """Returns a message for each listener. Listeners that receive the same variables share one object."""
         by_space: dict[int, Message] = {}
         messages = {}
         for listener in listeners:

@@ -1,4 +1,4 @@
-"""Random streams: one for each player and purpose, all from one seed; and those of several players as one."""
+"""Independent random streams for each player and purpose, which are derived from the seed of the run."""
 
 from collections.abc import Sequence
 from typing import final
@@ -10,24 +10,24 @@ PURPOSES = (
     *("learn", "generate", "pace", "measure", "gossip", "network"),
     *("inspect", "conduct", "screen", "memory", "rows", "weights", "metrics"),
 )
-"""What random numbers are drawn for. Each purpose has a stream of its own, so that none disturbs another.
+"""The uses of random numbers. Each has its own stream, so that draws for one do not affect another.
 
-`network` is the stream of the simulated network; the others are the player's. Only a player with an attack uses
-`conduct`, only a listener that compares what it hears uses `screen`, only one that keeps a budget of rows `memory`, and
-only one with a stream of new private rows `rows`. Weighting rules use `weights`, and player metrics `metrics`.
+`network` belongs to the simulated network, and the others belong to the player. Attacks use `conduct`, screening and
+trust use `screen`, a memory with a row budget uses `memory`, and the sampling of new private rows uses `rows`.
+Weighting rules use `weights`, and player metrics use `metrics`.
 """
 
 
 def stream(seed: int, player: int, purpose: str) -> np.random.Generator:
-    """The random stream of a player for a purpose, from `SeedSequence(seed)` spawned by (player, purpose).
+    """Returns the random stream of a player for a purpose, spawned from `SeedSequence(seed)` by (player, purpose).
 
     Arguments:
         seed: the seed of the run.
-        player: position of the player in the graph's order.
+        player: the position of the player in the graph's order.
         purpose: one of `PURPOSES`.
 
     Raises:
-        ValueError: another purpose.
+        ValueError: the purpose is unknown.
 
     >>> stream(1, 0, "learn").random() == stream(1, 0, "learn").random()
     True
@@ -40,15 +40,15 @@ def stream(seed: int, player: int, purpose: str) -> np.random.Generator:
 
 
 def keyed_stream(seed: int, *key: int) -> np.random.Generator:
-    """The stream spawned by any key, such as that of one message: it does not depend on earlier draws."""
+    """Returns the stream for an arbitrary key, such as that of one message. It does not depend on earlier draws."""
     return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=key))
 
 
 @final
 class Streams:
-    """Random streams of several players as one generator: the first axis of what is drawn goes over the players.
+    """Combines the random streams of several players into one generator, whose first axis indexes the players.
 
-    Each gets the numbers that its stream alone would have given it.
+    Each player gets the same numbers as it would from its own stream.
 
     >>> both = Streams([np.random.default_rng(1), np.random.default_rng(2)]).random((2, 3))
     >>> bool((both[1] == np.random.default_rng(2).random(3)).all())
@@ -59,11 +59,11 @@ class Streams:
         self._streams = streams
 
     def random(self, shape: tuple[int, ...]) -> NDArray[np.float64]:
-        """Uniform numbers in [0, 1)."""
+        """Draws uniform numbers in [0, 1)."""
         return self._filled("random", shape)
 
     def standard_normal(self, shape: tuple[int, ...]) -> NDArray[np.float64]:
-        """Normal numbers of variance 1."""
+        """Draws standard normal numbers."""
         return self._filled("standard_normal", shape)
 
     def _filled(self, method: str, shape: tuple[int, ...]) -> NDArray[np.float64]:

@@ -21,21 +21,21 @@ from .player import Player
 @compatible
 @dataclass(frozen=True, eq=False)
 class PlayerView:
-    """The counts and mean parameters of one player at an observation.
+    """The counters and mean parameters of one player at an observation.
 
     Arguments:
-        moves: moves made.
-        mean: mean parameters, `[size]`, or None; of no account while the player is absent from the graph in force.
-        received: what became of messages that fitted: `accepted`, `duplicate`, `outdated`, `replaced`.
-        rejected: refused messages by reason.
-        staleness: mean age of the messages held, in the player's moves.
-        bytes: of the messages that it has sent and that have arrived, where the engine counts them by player.
-        shares: of a player with a defence, each neighbour's share of what its last move learned from.
-        privacy: what it has spent of its budget of privacy; None for a player without.
-        heard: a log of its moves since the last observation with what they learned from, see `take_moves`;
-            None where the engine does not tell.
-        name: the player, in the report of an actor; elsewhere the position of a view says whose it is.
-        sent: the number of the messages of `bytes`, in the report of an actor.
+        moves: the number of moves made.
+        mean: the mean parameters, `[size]`, or None. They are ignored while the player is absent from the graph.
+        received: the number of valid messages that were `accepted`, `duplicate`, `outdated` and `replaced`.
+        rejected: the number of rejected messages by reason.
+        staleness: the mean age of each sender's newest stored message, in moves of the player.
+        bytes: the size of its delivered messages, if the engine counts them per player.
+        shares: the weight of each neighbour in the last move, if the player has a weighting rule or a defence.
+        privacy: the privacy budget that it has spent; None for a player without a budget.
+        heard: the log of the messages that each move used since the last observation (see `take_moves`); None if the
+            engine does not report it.
+        name: the player, in the report of an actor. Elsewhere the position of a view identifies the player.
+        sent: the number of messages that `bytes` covers, in the report of an actor.
     """
 
     moves: int
@@ -52,9 +52,10 @@ class PlayerView:
 
 
 def mean_parameters(player: Player) -> NDArray[np.float64] | None:
-    """Mean parameters of the player's model, `[size]`; None where no prediction is compared with them.
+    """Returns the mean parameters of the player's model, `[size]`, or None if theory does not predict them.
 
-    That is so for a model that has none, and for families whose rows may lack variables, except joint tables.
+    The result is None for a model without mean parameters, and for families whose rows may lack variables, except joint
+    tables.
 
     Raises:
         ModelError: the model failed.
@@ -62,7 +63,7 @@ def mean_parameters(player: Player) -> NDArray[np.float64] | None:
     partial_family = isinstance(getattr(player.model, "family", None), PartialFamily)
     if partial_family and not isinstance(player.model, Tabulated):
         return None
-    try:  # not `model_failures`, which takes longer than the rest
+    try:  # `model_failures` would take longer than the rest of this function
         mean: NDArray[np.float64] | None = getattr(player.model, "mean_parameters", None)
     except Exception as error:
         raise ModelError.of(player.name, player.moves, "mean_parameters", error) from error
@@ -73,8 +74,8 @@ def view_player(player: Player, mean: Callable[[Player], NDArray[np.float64] | N
     """Observes a player in this process.
 
     Arguments:
-        player: the player; its log of moves is taken.
-        mean: reads the mean parameters, where a model may be at work.
+        player: the player. Its log of moves is cleared.
+        mean: reads the mean parameters. Pass another function if the model may be training at the same time.
     """
     return PlayerView(
         player.moves,
@@ -89,28 +90,28 @@ def view_player(player: Player, mean: Callable[[Player], NDArray[np.float64] | N
 
 
 def shares(player: Player) -> Mapping[Hashable, float] | None:
-    """Each neighbour's share of what the last move learned from; None for a player without a defence.
+    """Returns each neighbour's weight in the last move, or None for a player without a weighting rule or defence.
 
-    The rest was the share of the private rows.
+    The private rows had the remaining weight.
     """
     return None if player.weighting is None else dict(player.weighting.shares)
 
 
 def privacy_spent(player: Player) -> PrivacySpent | None:
-    """What the player has spent of its budget of privacy; None for one without a budget."""
+    """Returns the privacy budget that the player has spent, or None if it has no budget."""
     accountant = accountant_of(player.model)
     return None if accountant is None else accountant.spent()
 
 
 def spending(player: Player) -> State:
-    """Plain values that change with every look at private rows; empty for a player without a budget of privacy."""
+    """Returns the state of the privacy accountant, which changes with each use of private rows; empty without one."""
     accountant = accountant_of(player.model)
     return {} if accountant is None else accountant.state()
 
 
 def take_moves(player: Player) -> NDArray[np.int32]:
-    """What the player learned from since it was last asked, `[moves, 3 + heard]`; see `games.theory.replay.MoveLog`."""
+    """Returns and clears the player's log of moves, `[moves, 3 + heard]`; see `games.theory.replay.MoveLog`."""
     count, rows = len(player.log), player.logged
-    for _ in range(count):  # a move may add another one at this moment
+    for _ in range(count):  # a concurrent move may append a row
         player.log.popleft()
     return rows[:count]

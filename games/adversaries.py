@@ -1,4 +1,4 @@
-"""Attacks of hostile players, and the defences and verifiers of listeners."""
+"""Attacks of Byzantine players, and the defence settings and verifiers of listeners."""
 
 import math
 from collections.abc import Callable, Mapping, Sequence
@@ -11,14 +11,14 @@ from numpy.typing import NDArray
 from ..topology import require_name
 from .space import Batch, Space, Variable, require_count
 
-# --- attacks: what a hostile player says ------------------------------------------------------------------------------
+# --- attacks: what a Byzantine player sends ---------------------------------------------------------------------------
 
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Speech:
-    """What a player says: rows over its model's space, their number, and how many messages say it.
+    """The output of one publication: rows over the model's space, a sequence number, and a number of messages.
 
-    More messages than one have the numbers that follow.
+    If there are several messages, they repeat the rows with consecutive sequence numbers.
     """
 
     batch: Batch
@@ -28,17 +28,17 @@ class Speech:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Occasion:
-    """What an attacker has before it publishes.
+    """The information that is available to an attacker when it publishes.
 
     Arguments:
-        rows: makes n rows by its model.
-        samples: rows that a message should have.
-        space: of its model.
-        move: its number of moves.
-        sequence: the number that the message should have.
-        heard: the newest batch of each neighbour that was heard.
-        first: the first batch that it ever published; None before.
-        rng: a random stream for the attack alone.
+        rows: generates n rows from its model.
+        samples: the number of rows in an honest message.
+        space: the variables of its model.
+        move: the number of moves that it has made.
+        sequence: the sequence number of an honest message.
+        heard: the newest batch from each neighbour that has sent one.
+        first: the first batch that it published; None until then.
+        rng: a random stream that only the attack uses.
     """
 
     rows: Callable[[int], Batch]
@@ -51,35 +51,36 @@ class Occasion:
     rng: np.random.Generator
 
     def honest(self) -> Speech:
-        """What an honest player would say."""
+        """Returns what an honest player would send."""
         return Speech(self.rows(self.samples), self.sequence)
 
 
 Attack: TypeAlias = Callable[[Occasion], Speech | None]
-"""What a player says in place of what its model generates; None for nothing. Any such function is an attack.
+"""A function that returns what a player sends in place of its model's rows, or None to send nothing.
 
-An attack keeps nothing from one occasion to the next, so that a player that is restored goes on exactly. Listeners
-check what it says as they check everything.
+An attack must keep no state between calls, so that a restored player continues exactly. Listeners validate its messages
+like any others.
 """
 
 
 class AttackError(ValueError):
     """An invalid setting of an attack.
 
-    Not `GameError`, which is about parts that do not fit together: an attack is checked before there is a game.
+    It differs from `GameError`, which concerns parts that do not fit together. An attack is validated before a game
+    exists.
     """
 
 
 @dataclass(frozen=True)
 class Poisoner:
-    """Learns as others do, but sends rows that are not its model's.
+    """A data-poisoning attack. The player trains normally, but sends altered rows.
 
     Arguments:
-        how: `shift` adds `by` to real values and counts, inside their bounds; of bits and categories the share
-            min(|by|, 1) is set to 1 and to the first category, or to 0 and to the last one where `by` is below 0.
-            `flip` moves each label c, a scalar categorical variable, to (c + by) mod k. `collapse` sends copies of one
-            row of its model, another one in each message.
-        by: see there. Of a flip a whole number.
+        how: `shift` adds `by` to real values and counts, within their bounds. It also sets a share min(|by|, 1) of the
+            binary values to 1 and of the categorical values to the first category, or to 0 and the last category if
+            `by` is negative. `flip` changes each label c, a scalar categorical variable, to (c + by) mod k. `collapse`
+            sends copies of one generated row, which is drawn anew for each message.
+        by: the size of the shift, or the integer offset of the flip.
     """
 
     how: str = "shift"
@@ -91,7 +92,7 @@ class Poisoner:
             raise AttackError(f"`by` of a poisoner is {self.by}, expected a finite number, and a whole one of a flip")
 
     def __call__(self, occasion: Occasion) -> Speech:
-        """What its model generates, changed."""
+        """Generates rows and alters them."""
         honest, rng = occasion.honest(), occasion.rng
         batch = honest.batch
         if self.how == "collapse":
@@ -117,11 +118,11 @@ def _shifted(variable: Variable, values: NDArray[Any], by: float, rng: np.random
 
 @dataclass(frozen=True)
 class FreeRider:
-    """Takes without giving.
+    """A free-riding attack. The player trains on the messages of others, but contributes nothing new.
 
     Arguments:
-        how: `constant` sends the first batch that it ever made, again and again under new numbers. `copy` sends on
-            what it heard last from a neighbour, drawn anew for each message, and nothing before it has heard any.
+        how: `constant` repeats its first batch with new sequence numbers. `copy` forwards the newest batch of a
+            neighbour that is chosen at random for each message, and sends nothing until it has received one.
     """
 
     how: str = "constant"
@@ -130,7 +131,7 @@ class FreeRider:
         require_name("`how` of a free rider", self.how, ("constant", "copy"))
 
     def __call__(self, occasion: Occasion) -> Speech | None:
-        """Its first batch, or one that it has heard."""
+        """Returns the player's first batch, or a received one."""
         if self.how == "constant":
             return occasion.honest() if occasion.first is None else Speech(occasion.first, occasion.sequence)
         whole = [batch for batch in occasion.heard if all(name in batch.space for name in occasion.space.names)]
@@ -141,11 +142,12 @@ class FreeRider:
 
 @dataclass(frozen=True)
 class Flooder:
-    """Sends more than it should, from an honest model.
+    """A flooding attack. The player sends too many or too large messages from an honest model.
 
     Arguments:
-        messages: to each listener at each move, all of the same rows under numbers of their own.
-        rows: times that a message is longer than the game says.
+        messages: the number of messages to each listener per move. They have the same rows and consecutive sequence
+            numbers.
+        rows: the factor by which a message has more rows than the game specifies.
     """
 
     messages: int = 10
@@ -156,16 +158,16 @@ class Flooder:
         require_count("`rows` of a flooder is", self.rows, error=AttackError)
 
     def __call__(self, occasion: Occasion) -> Speech:
-        """Many messages, or long ones."""
+        """Returns repeated or enlarged messages."""
         return Speech(occasion.rows(occasion.samples * self.rows), occasion.sequence, self.messages)
 
 
 @dataclass(frozen=True)
 class Mute:
-    """Listens and learns, and says nothing.
+    """A player that receives messages and trains, but stops sending.
 
     Arguments:
-        after: moves that it makes as an honest player before it falls silent; with 0 it is never heard.
+        after: the move from which it sends nothing. Until then it is honest, and with 0 it never sends.
     """
 
     after: int = 0
@@ -174,7 +176,7 @@ class Mute:
         require_count("`after` of a mute is", self.after, least=0, error=AttackError)
 
     def __call__(self, occasion: Occasion) -> Speech | None:
-        """Nothing, once it is silent."""
+        """Returns honest rows before the move `after`, and None from then on."""
         return occasion.honest() if occasion.move < self.after else None
 
 
@@ -183,11 +185,11 @@ _LAST = 2**63 - 1
 
 @dataclass(frozen=True)
 class Liar:
-    """Sends honest rows under false numbers.
+    """An attack that sends honest rows with false sequence numbers.
 
     Arguments:
-        how: `ahead` calls every message the newest there can ever be, `behind` counts down, so that in both cases the
-            first one heard is never replaced; `invalid` uses negative numbers.
+        how: `ahead` gives every message the largest possible number, and `behind` counts down from it. In both cases
+            the first message received is never replaced. `invalid` uses negative numbers.
     """
 
     how: str = "ahead"
@@ -196,7 +198,7 @@ class Liar:
         require_name("`how` of a liar", self.how, ("ahead", "behind", "invalid"))
 
     def __call__(self, occasion: Occasion) -> Speech:
-        """What its model generates, under another number."""
+        """Returns honest rows with a false sequence number."""
         honest = occasion.honest()
         number = {"ahead": _LAST, "behind": _LAST - honest.sequence, "invalid": -1 - honest.sequence}[self.how]
         return replace(honest, sequence=number)
@@ -209,7 +211,7 @@ ATTACKS: Mapping[str, Callable[..., Attack]] = {
     "mute": Mute,
     "poisoner": Poisoner,
 }
-"""What makes an attack from its options, by the names that experiment files use."""
+"""The attack classes, by the names that experiment files use. Each is called with its options."""
 
 
 # --- defences: how a listener weighs whole messages -------------------------------------------------------------------
@@ -218,21 +220,23 @@ ATTACKS: Mapping[str, Callable[..., Attack]] = {
 class DefenceError(ValueError):
     """An invalid setting of a defence.
 
-    Not `GameError`, which is about parts that do not fit together: a defence is checked before there is a game.
+    It differs from `GameError`, which concerns parts that do not fit together. A defence is validated before a game
+    exists.
     """
 
 
 @dataclass(frozen=True)
 class Screen:
-    """Leaves out a message whose rows are told apart from the listener's own by a two-sample test.
+    """A weighting rule that rejects a message if a two-sample test distinguishes it from the private rows.
 
-    A message is left out if its p-value (of a permutation test of the energy distance) is at most `level`, and its
-    energy coefficient above `limit`. With a limit of 0 it is a plain test, which also leaves out honest neighbours that
-    have other data, if the sample is large enough to see it.
+    A message is rejected if the p-value of a permutation test of the energy distance is at most `level`, and the energy
+    coefficient is above `limit`. With a limit of 0 this is a plain test, which also rejects honest neighbours with
+    non-IID data if the sample is large enough.
 
     Arguments:
-        level: share of messages left out of a neighbour with the listener's own distribution, at most; in [0.001, 1).
-        limit: energy coefficient up to which neighbours may differ, in [0, 1).
+        level: the significance level, in [0.001, 1). It bounds the share of rejected messages from a neighbour with the
+            listener's own distribution.
+        limit: the energy coefficient up to which neighbours may differ, in [0, 1).
     """
 
     level: float = 0.01
@@ -247,14 +251,15 @@ class Screen:
 
 @dataclass(frozen=True)
 class Trust:
-    """Listens to a neighbour in proportion to a trust τ that follows how alike its rows are to the listener's own.
+    """A weighting rule that scales each neighbour's weight by a trust τ, which tracks the similarity of its rows.
 
-    With each new message τ ← (1 − rate) τ + rate · exp(−H / scale), from τ = 1, H its energy coefficient; the
-    neighbour's weight is α τ, and the row is rescaled to sum to 1.
+    The trust starts at 1. Each new message updates it by τ ← (1 − rate) τ + rate · exp(−H / scale), where H is the
+    energy coefficient between the message and the private rows. The neighbour's weight is α τ, and the weights are then
+    rescaled to sum to 1.
 
     Arguments:
-        rate: in (0, 1].
-        scale: energy coefficient at which trust falls to 1/e, above 0.
+        rate: the rate of the moving average, in (0, 1].
+        scale: the energy coefficient at which trust tends to 1/e, above 0.
     """
 
     rate: float = 0.2
@@ -273,13 +278,13 @@ RULES = {"screen": Screen, "trust": Trust}
 
 @dataclass(frozen=True)
 class Defence:
-    """What a listener does with what it hears, in this order; None leaves a step out.
+    """Robust aggregation of messages by screening, trust and clipping, in this order. None skips a step.
 
     Arguments:
-        screen: leaves messages out.
+        screen: rejects messages.
         trust: adapts the weights of neighbours.
-        clip: the largest share that any one neighbour may have of what is learned from, in (0, 1]; see `clipped`.
-        rows: at most so many rows of either side are compared.
+        clip: the largest weight of any one neighbour in the training mixture, in (0, 1]; see `clipped`.
+        rows: the maximum number of rows from each side that are compared.
     """
 
     screen: Screen | None = None
@@ -294,20 +299,22 @@ class Defence:
 
     @property
     def compares(self) -> bool:
-        """Whether it needs rows of the listener's own."""
+        """Whether the defence needs the listener's private rows."""
         return self.screen is not None or self.trust is not None
 
 
 def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float, NDArray[np.float64]]:
-    """No share above `most`: what is cut off goes to the own rows, and where they have no weight, evenly to the others.
+    """Clips the weights of the neighbours at `most`, and redistributes the excess.
+
+    The excess goes to the private rows, or evenly to the other neighbours if the private rows have no weight.
 
     Arguments:
-        own: the weight of the own rows.
-        shares: of the neighbours, `[k]`; `own` and they sum to 1.
-        most: the bound. Where there are no own rows, and too few neighbours for it, all have the same share.
+        own: the weight of the private rows.
+        shares: the weights of the neighbours, `[k]`, which sum to 1 together with `own`.
+        most: the bound. If `own` is 0 and there are too few neighbours to meet it, all get the same weight.
 
     Returns:
-        The new weight of the own rows, and the new shares; they sum to 1.
+        The new weight of the private rows and the new weights of the neighbours, which sum to 1.
 
     >>> clipped(0.5, np.array([0.4, 0.1]), 0.2)
     (0.7, array([0.2, 0.1]))
@@ -333,29 +340,29 @@ def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float
 
 
 class Score(Protocol):
-    """Tells how good rows are. Any function of rows and model is one."""
+    """A quality score for rows. Any function of the rows and a model can be used."""
 
     def __call__(self, rows: Batch, model: Any) -> NDArray[np.float64]:
-        """A number for each row, `[n]`; the larger, the better.
+        """Returns a score for each row, `[n]`, where higher is better.
 
         Arguments:
-            rows: of one message.
-            model: the listener's own, which must not change.
+            rows: the rows of one message.
+            model: the listener's model, which must not be changed.
         """
         ...
 
 
 @dataclass(frozen=True)
 class Verifier:
-    """Keeps of each message the rows that score best, and the others teach the listener nothing.
+    """Filters each message, so that the listener trains only on the rows with the highest scores.
 
     Arguments:
-        score: tells how good rows are.
-        keep: share of the rows that is kept, above 0 and at most 1; half of them unless `least` is given.
-        least: the score that a row needs. Then a whole message may fail.
+        score: the quality score for rows.
+        keep: the share of the rows that is kept, in (0, 1]. The default is one half, unless `least` is given.
+        least: the minimum score of a row that is kept. With it, all rows of a message may fail.
 
     Raises:
-        ValueError: a share out of range, or a share and a score.
+        ValueError: `keep` is out of range, or both `keep` and `least` are given.
 
     Source: Feng et al., *Beyond model collapse: scaling up with synthesized data requires verification*, 2025.
     """
@@ -374,15 +381,17 @@ class Verifier:
 
     @property
     def compares(self) -> bool:
-        """Whether the score goes by real rows, other than through the listener's model. A custom score does, unless
-        its attribute `compares` is False."""
+        """Whether the score depends on real rows other than through the listener's model.
+
+        A custom score is assumed to do so, unless its attribute `compares` is False.
+        """
         return bool(getattr(self.score, "compares", True))
 
     def passes(self, rows: Batch, model: Any = None) -> NDArray[np.bool_]:
-        """Which rows are kept, `[n]`.
+        """Returns a mask of the rows that are kept, `[n]`.
 
         Raises:
-            ValueError: the score is no number for each row.
+            ValueError: the score did not return one number for each row.
         """
         scores = np.asarray(self.score(rows, model), np.float64)
         if scores.shape != (len(rows),) or np.isnan(scores).any():
@@ -397,13 +406,13 @@ class Verifier:
 
 @dataclass(frozen=True)
 class Near:
-    """Prefers rows near a point, as a belief of what data look like would.
+    """A score that prefers rows near a point, which represents a prior belief about the data.
 
-    The score is −‖x − point‖², over all real values and counts of a row, or over those of one variable.
+    The score is −‖x − point‖², over all values of a row that are not categorical, or over those of one variable.
 
     Arguments:
-        point: the value that everything should have.
-        variable: the variable that is looked at; None for all numbers.
+        point: the preferred value of every coordinate.
+        variable: the variable that is scored; None for all that are not categorical.
     """
 
     point: float = 0.0
@@ -424,10 +433,12 @@ class Near:
 
 @dataclass(frozen=True)
 class ByClassifier:
-    """Prefers rows whose label the listener's own classifier finds likely: log p(label | the rest of the row).
+    """A score that prefers rows whose label is likely under the listener's own classifier.
+
+    The score is log p(label | the rest of the row).
 
     Arguments:
-        label: the variable that holds the class; None for the only scalar categorical one.
+        label: the name of the class variable; None for the only scalar categorical variable.
     """
 
     label: str | None = None
@@ -447,13 +458,15 @@ class ByClassifier:
 
 @dataclass(frozen=True, eq=False)
 class ByJudge:
-    """Prefers rows whose label a judge finds likely, or without a label rows of whose class it is sure.
+    """A score that prefers rows whose label is likely under an evaluation classifier.
+
+    For rows without a label, the score is the largest class probability.
 
     Arguments:
-        judge: has `probabilities`, as `agents.models.neural.Judge`. It has seen real rows, so that it knows more than
-            any player.
-        variable: what it looks at.
-        label: the variable that holds the class, where messages have one.
+        judge: a classifier with the method `probabilities`, such as `agents.models.neural.Judge`. It was trained on
+            real rows, so it has information that no player has.
+        variable: the input variable of the classifier.
+        label: the name of the class variable, if messages have one.
     """
 
     judge: Any
@@ -468,4 +481,4 @@ class ByJudge:
 
 
 SCORES: dict[str, Any] = {"classifier": ByClassifier, "near": Near}
-"""Scores by name. Each is called with its options."""
+"""The score classes by name. Each is called with its options."""

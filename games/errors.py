@@ -4,5 +4,6 @@
 class GameError(ValueError):
     """The parts of a game do not fit together.
 
-    Not `AlphaError` and its kin, which are about the graph alone, and not `BatchError`, about rows alone.
+    It differs from `AlphaError` and the other graph errors, which concern only the graph, and from `BatchError`, which
+    concerns only rows.
     """

@@ -1,4 +1,4 @@
-"""A game: a graph with α, each player's data and model, and the weights that players learn with."""
+"""The game, which combines a weighted graph with the specifications of its players."""
 
 from collections.abc import Hashable, Iterator, Mapping
 from contextlib import contextmanager
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     import networkx as nx
 
 _MOST_SHOWN, _MOST_NAMED = 20, 10
-"""Players that a notebook shows, and names that stand in one cell."""
+"""The number of players that a notebook shows, and the number of names in one table cell."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -30,21 +30,21 @@ class Game:
     """A directed graph with α on its edges, and one specification per player.
 
     Arguments:
-        graph: as `topology.attach_alpha` makes it; its order of nodes is the order of players everywhere.
-        specs: node → specification.
-        anchored: whether every player must be reached by real data; `False` admits games that drift and collapse.
+        graph: a graph as `topology.attach_alpha` returns it. Its node order is the order of players everywhere.
+        specs: the specification of each node.
+        anchored: whether real data must reach every player. `False` allows games that drift and collapse.
 
     Raises:
-        GameError: a node without specification or the reverse, an anchored player without data, data over other
-            variables than the model's, an edge over which nothing travels or less than the listener needs (see
-            `edge_space`), a fan-out wider than the degree, or a conduct or defence that needs labels or rows
-            which are not there.
-        PrivacyError: a budget of privacy that cannot be kept: δ so large that a row may be given away whole, a defence
-            that looks at private rows, a black box without this budget, a family without a bound or with a noise of its
-            own, or two families that share a seed of noise.
-        BoundaryError: a player's private statistics lie on the boundary (named; the remedy is smoothing).
+        GameError: the nodes and the specifications differ, a player with a positive self-weight has no data, the data
+            and the model have different variables, an edge carries nothing or less than the listener needs (see
+            `edge_space`), a fan-out exceeds the degree, or an attack or defence needs labels or rows that are missing.
+        PrivacyError: a privacy budget cannot be guaranteed. The causes are a δ so large that a whole row may be
+            disclosed, a defence or verifier that reads real rows, a black-box model without this budget, a family
+            without a bound or with an explicit noise level, and two families that share a noise seed.
+        BoundaryError: the private statistics of a player lie on the boundary. The message names the player, and the
+            remedy is smoothing.
         GraphError: see `topology.validate`.
-        SpaceError: one name stands for different variables at the two ends of an edge.
+        SpaceError: one name refers to different variables at the two ends of an edge.
     """
 
     graph: "nx.DiGraph[Any]"
@@ -87,9 +87,9 @@ class Game:
         return list(self.graph)
 
     def frame(self) -> Any:
-        """A pandas frame with a row a player: its model, its rows, and to whom it listens with which weights.
+        """Returns a pandas frame with the model, variables, number of rows and neighbours of each player.
 
-        `own_weight` is α_ii, the weight of its own data; `listens_to` names the others in the order of their weights.
+        `own_weight` is α_ii, the weight of the private data. `listens_to` names the neighbours by decreasing weight.
         """
         import pandas as pd  # slow to import, and no run needs it
 
@@ -103,7 +103,7 @@ class Game:
         return pd.DataFrame(rows, columns=["player", "model", "variables", "rows", "own_weight", "listens_to"])
 
     def _heard(self, player: Hashable) -> list[Hashable]:
-        """The others to whom a player listens, those with most weight first."""
+        """Returns the other players that a player receives from, by decreasing weight."""
         alpha = {j: self.graph.edges[j, player]["alpha"] for j in self.graph.pred[player] if j != player}
         return sorted((j for j in alpha if alpha[j] > 0), key=lambda j: -alpha[j])
 
@@ -114,19 +114,19 @@ class Game:
         return f"{title}{frame.head(_MOST_SHOWN).to_html(index=False)}{more}"
 
     def space(self, player: Hashable) -> Space:
-        """The variables of a player."""
+        """Returns the variables of a player."""
         return self.specs[player].variables
 
     def edge_space(self, sender: Hashable, listener: Hashable) -> Space:
-        """The variables that travel from one player to another: S = V_listener ∩ published V_sender.
+        """Returns the variables that are sent along an edge, S = V_listener ∩ published V_sender.
 
-        The listener draws the rest of its own variables from its own conditional, x_rest ~ p_i(· | x_S), and learns
-        from the completed row. A listener that cannot complete rows needs S to be all of its variables. A variable that
-        the sender keeps private (`publish=False`) is not in S, whatever it is called.
+        The listener samples its remaining variables from its own conditional, x_rest ~ p_i(· | x_S), and trains on the
+        completed row. If it cannot complete rows, S must contain all of its variables. A variable that the sender keeps
+        private (`publish=False`) is never in S, even if the listener has one of the same name.
 
         Raises:
-            GameError: nothing is shared, or less than a listener without `complete` needs.
-            SpaceError: one name stands for different variables at the two ends.
+            GameError: no variable is shared, or a listener without `complete` would lack some.
+            SpaceError: one name refers to different variables at the two ends.
 
         Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025.
         """
@@ -160,11 +160,11 @@ class Game:
 
     @property
     def tables(self) -> dict[Hashable, Tabulated]:
-        """The models of the players that are joint tables, as made."""
+        """The untrained models that are joint tables, by player."""
         return {player: table for player, spec in self.specs.items() if (table := spec.table) is not None}
 
     def _completes(self, player: Hashable) -> bool:
-        """Whether a player's model fills in what rows lack."""
+        """Returns whether a player's model can impute the variables that rows lack."""
         traits = self.specs[player].traits
         return traits is not None and traits.completes and not self.specs[player].commons
 
@@ -234,7 +234,7 @@ class Game:
             )
 
     def _check_edge(self, sender: Hashable, listener: Hashable) -> None:
-        space, spec = self.edge_space(sender, listener), self.specs[listener]  # raises if too little travels
+        space, spec = self.edge_space(sender, listener), self.specs[listener]  # raises if too few variables are sent
         if not spec.compares:
             return
         if not spec.rows:
@@ -265,13 +265,13 @@ def lacks_fixed_equilibrium(game: Game) -> bool:
 
 
 def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> dict[str, int]:
-    """Among how many others a fan-out chooses: `listeners` if the player pushes, `neighbours` if it pulls."""
+    """Returns the number of candidates for peer sampling: `listeners` for push, and `neighbours` for pull."""
     sides = {"listeners": (gossip.pushes, graph.succ), "neighbours": (gossip.pulls, graph.pred)}
     return {name: len(side[player].keys() - {player}) for name, (used, side) in sides.items() if used}
 
 
 def _in_words(variable: Variable) -> str:
-    """What a variable is, in words: `categorical of shape () with 10 categories`."""
+    """Describes a variable for an error message, such as `categorical of shape () with 10 categories`."""
     words = f"{variable.kind} of shape {variable.shape}"
     if variable.categories is not None:
         words += f" with {variable.categories} categories"
@@ -281,10 +281,10 @@ def _in_words(variable: Variable) -> str:
 
 
 def privacy_caveats(game: Game) -> tuple[str, ...]:
-    """Sentences on what the ε of a game's players does not cover, each with its remedy; empty if there is nothing.
+    """Returns sentences that state what the ε of the players does not cover, each with its remedy.
 
-    They come from `Privacy.exclusions`, which experiments fill in. A budget without any is checked against the columns
-    of its player's table.
+    They come from `Privacy.exclusions`, which experiments fill in. A budget without exclusions is checked against the
+    columns of its player's table. The result is empty if there are no caveats.
     """
     sentences: list[str] = []
     for spec in game.specs.values():
@@ -294,7 +294,7 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
 
 
 def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
-    """Refuses what breaks a promise of privacy, before anything is released."""
+    """Raises `PrivacyError` for settings that would violate a privacy budget, before any statistic is released."""
     seeds: dict[int, Hashable] = {}
     for player, spec in specs.items():
         privacy = spec.private
@@ -325,7 +325,7 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
                 f"player {player} has privacy.noise {privacy.noise:g}, which means nothing for an exponential family: "
                 "it takes the least noise; leave it out"
             )
-        assert spec.family is not None  # without a model there is one
+        assert spec.family is not None  # a player without a model has a family
         with _naming_player(player, PrivacyError):
             row_bound(spec.family, privacy)
         if privacy.seed in seeds:
@@ -337,7 +337,7 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
 
 
 def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy) -> None:
-    """Refuses a black box that has no budget of privacy (see `agents.models.Accountant`), or another one."""
+    """Rejects a black-box model whose privacy budget is missing or differs; see `agents.models.Accountant`."""
     own = traits.budget
     if own is None:
         raise PrivacyError(
@@ -353,7 +353,7 @@ def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy)
 
 @contextmanager
 def _naming_player(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
-    """Puts the player's name before the message of an error of this kind."""
+    """Prefixes the message of an error of the given class with the player's name."""
     try:
         yield
     except kind as error:
@@ -361,7 +361,7 @@ def _naming_player(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
 
 
 def _is_part(part: Space, whole: Space) -> bool:
-    """Whether every variable of `part` is one of `whole`."""
+    """Returns whether every variable of `part` is also a variable of `whole`."""
     return all(v.name in whole and whole[v.name] == v for v in part)
 
 
@@ -369,11 +369,11 @@ def _is_part(part: Space, whole: Space) -> bool:
 
 
 ROWS_OF = "rows_of"
-"""Attribute of a node: the owner of the player's rows as the table names it, if that is not the player's name."""
+"""The node attribute with the owner of a player's rows as named in the table, if that is not the player's name."""
 
 
 def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
-    """The title of a player in reports: its name in the graph, and that in the table its rows come from.
+    """Returns a player's title in reports, which is its name in the graph followed by its name in the source table.
 
     >>> import networkx as nx
     >>> graph = nx.DiGraph()
@@ -387,17 +387,17 @@ def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
 
 
 def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
-    """Name → title of each player, see `title_of`; nothing without a graph."""
+    """Returns the `title_of` each player by name, or an empty dictionary if there is no graph."""
     return {} if graph is None else {str(player): title_of(graph, player) for player in graph}
 
 
-# --- the weights that players learn with ------------------------------------------------------------------------------
+# --- the effective training weights -----------------------------------------------------------------------------------
 
 
 def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tuple[float, dict[Hashable, float]]:
-    """What a player learns from: the weight of its private rows, and those of all whom it hears.
+    """Returns the weight of a player's private rows, and the weight of each player that it receives from.
 
-    A player with an echo is among the latter.
+    A player with an echo is one of its own senders.
 
     >>> import networkx as nx
     >>> from nashgossip.topology import attach_alpha
@@ -417,26 +417,26 @@ def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tupl
 
 
 def own_rows(game: Game) -> Array:
-    """How many private rows a move of each player learns from: `[N]`."""
+    """Returns the number of private rows that each player trains on in one move, `[N]`."""
     specs = [game.specs[player] for player in game.players]
     return np.array([spec.rows if spec.stream is None else spec.stream.rows for spec in specs], np.float64)
 
 
 def rows_held(memory: Memory, messages: float, rows: Any) -> Any:
-    """How many rows a listener has of a sender after so many messages of `rows` each."""
+    """Returns the number of rows that a memory keeps from a sender after `messages` messages of `rows` rows each."""
     if memory.window is not None:
         return min(memory.window, messages) * rows
     return messages * rows if memory.budget is None else np.minimum(memory.budget, messages * rows)
 
 
 def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
-    """α_ii, `[N]`, and W, `[N, N]`, after each player's echo e has taken its share: (1 − e) α_ii, (1 − e) W + e I."""
+    """Returns the self-weights (1 − e) α_ii, `[N]`, and the matrix (1 − e) W + e I, `[N, N]`, for the echoes e."""
     graph = game.graph
     own = topology.self_weights(graph)
     w: Any = topology.listening_matrix(graph, sparse=True) if sparse else topology.listening_matrix(graph)
     echo = np.array([game.specs[player].gossip.echo for player in graph], np.float64)
     if echo.any():
-        from scipy.sparse import diags_array  # not at import: a process that only builds players needs no SciPy
+        from scipy.sparse import diags_array  # imported late, as a process that only builds players needs no SciPy
 
         own = (1 - echo) * own
         w = (diags_array(1 - echo) @ w + diags_array(echo)).tocsr() if sparse else np.diag(1 - echo) @ w + np.diag(echo)
@@ -444,12 +444,12 @@ def weights_with_echo(game: Game, *, sparse: bool) -> tuple[Array, Any]:
 
 
 def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = False) -> tuple[Array, Any]:
-    """What the moves of all players learn from: weights of private rows, `[N]`, and of what is heard, `[N, N]`.
+    """Returns the effective training weights of the private rows, `[N]`, and of the received rows, `[N, N]`.
 
     Arguments:
-        messages: how many each player has sent so far. It matters if every row counts alike: in a memory that forgets
-            nothing the private rows are a vanishing share in the end.
-        sparse: whether to return the second as a `scipy.sparse.csr_array`.
+        messages: the number of messages that each player has sent so far. It matters if all rows have equal weight,
+            because the share of the private rows tends to 0 in a memory that keeps everything.
+        sparse: whether to return the matrix as a `scipy.sparse.csr_array`.
     """
     own, w = weights_with_echo(game, sparse=sparse)
     gossip = [game.specs[player].gossip for player in game.players]
@@ -464,7 +464,7 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
         heard = np.asarray(w[k] > 0)
         held = np.zeros(len(w))
         held[heard] = rows_held(gossip[k].keeps, messages, samples[heard])
-        if np.isinf(held).any():  # the limit: private rows vanish, and senders count by the length of their messages
+        if np.isinf(held).any():  # in the limit, private rows vanish and senders are weighted by message size
             private[k], held[heard] = 0.0, samples[heard]
         total = private[k] + held.sum()
         own[k], w[k] = private[k] / total, held / total
@@ -472,9 +472,9 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
 
 
 def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Array | None:
-    """Covariance over players of the mean of private rows that each move draws anew, a mean over statistics: `[N, N]`.
+    """Returns the covariance between players of the mean of the private rows that a move samples, `[N, N]`.
 
-    None if no player has a stream of rows.
+    It is averaged over the statistics. The result is None if no player has a stream of rows.
     """
     streams = [game.specs[player].stream for player in game.players]
     if not any(streams):
@@ -485,7 +485,7 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
 
 
 def unreached_players(game: Game) -> tuple[Hashable, ...]:
-    """The players that no real data reaches because some player hears itself alone (an echo of 1)."""
+    """Returns the players that no real data reaches because some player trains only on its own output (echo 1)."""
     if all(game.specs[player].gossip.echo < 1 for player in game.players):
         return ()
     own, w = learned_weights(game)

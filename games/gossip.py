@@ -1,4 +1,4 @@
-"""The gossip policy of a player."""
+"""The gossip policy of a player, and its memory of received messages."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -12,17 +12,18 @@ from .space import require_count
 
 @dataclass(frozen=True)
 class Memory:
-    """What a listener keeps of each neighbour: its newest messages, or rows of everything that it has said.
+    """The data that a listener keeps from each neighbour: the newest messages, or a sample of all received rows.
 
-    All rows that are kept of a neighbour count alike. Without a window and a budget nothing is forgotten, and the
-    memory grows with time.
+    All rows that are kept from a neighbour have equal weight. Without a window or a budget everything is kept, and the
+    memory grows over time.
 
     Arguments:
-        window: messages kept, the newest ones.
-        budget: rows kept, drawn evenly from everything heard (Vitter, *Random sampling with a reservoir*, 1985).
+        window: the number of newest messages to keep.
+        budget: the number of rows to keep, sampled uniformly from all received rows (Vitter, *Random sampling with a
+            reservoir*, 1985).
 
     Raises:
-        ValueError: a number below 1, or a window and a budget.
+        ValueError: a number is below 1, or both a window and a budget are given.
     """
 
     window: int | None = None
@@ -37,7 +38,7 @@ class Memory:
 
     @staticmethod
     def of(given: "Memory | int | str") -> "Memory":
-        """The memory that a setting stands for.
+        """Converts a setting into a `Memory`.
 
         >>> Memory.of("replace"), Memory.of("accumulate"), Memory.of(10)
         (Memory(window=1, budget=None), Memory(window=None, budget=None), Memory(window=10, budget=None))
@@ -56,25 +57,26 @@ class Memory:
 @compatible
 @dataclass(frozen=True)
 class Gossip:
-    """A player's gossip policy.
+    """A player's gossip policy: push or pull, fan-out, peer sampling, interval and memory.
 
     Arguments:
-        style: `push`: tell listeners after a move; `pull`: ask neighbours after a move, which send a fresh batch;
-            `push-pull`: both.
-        fan_out: listeners told, and neighbours asked, each time; None for all of them.
+        style: with `push` the player sends to its listeners after a move. With `pull` it asks its neighbours, which
+            reply with a new batch. `push-pull` does both.
+        fan_out: the number of listeners that it sends to, and of neighbours that it asks, each time; None for all.
         order: the peer sampler that chooses them: `random` (without replacement), `round-robin`, or your own function
             or object, which gets a `PeerContext`. Your own sampler is also called if there is no fan-out.
-        every: tells and asks after every `every`-th move only; None for once, before the first move.
-        fresh: whether every listener gets a batch of its own instead of one batch for all.
-        memory: what is kept of each neighbour: `replace` (its newest message alone), `accumulate` (everything), a
-            number of messages, or a `Memory`; None for `replace`, and for `accumulate` at a commons.
-        echo: share of its own last message in what it learns from, as of a single model that is trained on its own
-            output. The rest goes by α.
-        weights: `alpha`, or `rows`: every row that it has counts alike, private ones too, and α only selects senders.
+        every: the number of moves between two exchanges; None for a single exchange before the first move.
+        fresh: whether a separate batch is generated for each listener, instead of one batch for all.
+        memory: what is kept from each neighbour: `replace` (only the newest message), `accumulate` (everything), a
+            number of messages, or a `Memory`. None means `replace`, or `accumulate` for a commons.
+        echo: the weight of the player's own last message in its training mixture, as for a model that is trained on its
+            own output. The remaining weight is divided according to α.
+        weights: `alpha` to weight the sources by α, or `rows` to give all rows equal weight, including the private
+            ones. With `rows`, α only selects the senders.
 
     Raises:
-        ValueError: a number below 1, a share outside [0, 1], or an unknown style or weights.
-        UnknownNameError: an unknown order.
+        ValueError: a number is below 1, the echo is outside [0, 1], or the style or the weights are unknown.
+        UnknownNameError: the order is unknown.
 
     Source: Demers et al., *Epidemic algorithms for replicated database maintenance*, 1987.
     """
@@ -104,17 +106,17 @@ class Gossip:
 
     @property
     def keeps(self) -> Memory:
-        """What is kept of each neighbour."""
+        """The memory that applies to each neighbour."""
         return Memory.of("replace" if self.memory is None else self.memory)
 
     @property
     def pushes(self) -> bool:
-        """Whether listeners are told."""
+        """Whether the player sends to its listeners without being asked."""
         return self.style != "pull"
 
     @property
     def pulls(self) -> bool:
-        """Whether neighbours are asked."""
+        """Whether the player requests messages from its neighbours."""
         return self.style != "push"
 
 

@@ -15,39 +15,39 @@ from .step_size import StepSize
 
 @runtime_checkable
 class Tabulated(Protocol):
-    """A model that is a joint table and learns by p ← (1 − η_t) p + η_t F(p), F the map of `TableGame`."""
+    """A joint probability table that is trained by p ← (1 − η_t) p + η_t F(p), where F is the map of `TableGame`."""
 
     @property
     def space(self) -> Space:
-        """Its variables."""
+        """The variables of the table."""
         ...
 
     @property
     def probabilities(self) -> NDArray[np.float64]:
-        """p, `[cells]`."""
+        """The cell probabilities p, `[cells]`."""
         ...
 
     @property
     def step(self) -> StepSize:
-        """η_t."""
+        """The step size η_t."""
         ...
 
     @property
     def smoothing(self) -> float:
-        """Pseudo-count λ of a uniform table beside the private rows."""
+        """The pseudo-count λ of a uniform table that is added to the private rows."""
         ...
 
 
 @dataclass(frozen=True, eq=False)
 class ModelTraits:
-    """What a game must know of a black box.
+    """The properties of a black-box model that are needed to validate and analyse a game.
 
     Arguments:
-        name: of its class.
+        name: the name of the model's class.
         space: its variables.
-        completes: whether it fills in variables that rows lack (`agents.HasCompletion`).
-        table: the model itself, as made, if it is a joint table.
-        budget: the budget of privacy that it learns with; None for a model that learns without privacy.
+        completes: whether it imputes variables that rows lack (`agents.HasCompletion`).
+        table: the untrained model itself if it is a joint table, and otherwise None.
+        budget: the privacy budget with which it trains; None for a model without differential privacy.
     """
 
     name: str
@@ -58,7 +58,7 @@ class ModelTraits:
 
     @staticmethod
     def of(model: Any) -> "ModelTraits":
-        """The traits of a model that has not learned yet."""
+        """Returns the traits of an untrained model."""
         return ModelTraits(
             name=type(model).__name__,
             space=model.space,
@@ -70,11 +70,11 @@ class ModelTraits:
 
 @final
 class ModelFactory:
-    """Makes a player's black boxes, and caches their traits.
+    """Creates a player's black-box models, and caches their traits.
 
     Arguments:
-        make: a function without arguments that makes one.
-        traits: of the models; None to build one and see, which takes long where models are large.
+        make: a function without arguments that creates a model.
+        traits: the traits of the models. With None they are read from a new model, which is slow for large models.
     """
 
     def __init__(self, make: Callable[[], Any], traits: ModelTraits | None = None) -> None:
@@ -87,7 +87,7 @@ class ModelFactory:
 
     @cached_property
     def traits(self) -> ModelTraits:
-        """What a game must know of the models; one is built to see it, and only once."""
+        """The traits of the models. Unless they were given, one model is built on first use to read them."""
         return ModelTraits.of(self.make())
 
     def __reduce__(self) -> tuple[Any, ...]:

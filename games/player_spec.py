@@ -21,19 +21,19 @@ from .space import Batch, Space, require_count
 from .step_size import StepSize
 
 MAX_ROWS = 100_000
-"""The longest message that players accept, in rows."""
+"""The maximum number of rows in a message that players accept."""
 
 
 @dataclass(frozen=True)
 class Stream:
-    """Real rows that are new in each move: drawn at random from all that a player has, which stand for their source.
+    """A stream of real data, simulated by sampling new rows from the player's private rows at each move.
 
     Arguments:
-        rows: how many a move learns from.
-        shared: whether players with the same rows draw the same ones in the n-th move.
+        rows: the number of rows that each move trains on.
+        shared: whether players with the same private rows draw the same sample in their n-th move.
 
     Raises:
-        ValueError: fewer rows than 1.
+        ValueError: `rows` is below 1.
     """
 
     rows: int
@@ -46,50 +46,48 @@ class Stream:
 @compatible
 @dataclass(frozen=True, eq=False)
 class PlayerSpec:
-    """What one player brings to the game.
+    """The model, data and behaviour of one player.
 
     Arguments:
-        family: the exponential family that the player learns; None for another black box.
-        model: a function without arguments that makes the black box; None for the family's own model.
-        data: private rows to learn from; None for a player that has none. Besides a batch it may be a dictionary of
-            arrays by variable, `[n, *shape]` each, or the array of the only variable; `parts` has the batch. Rows that
-            lack different variables (a label, a modality) come as several batches, each over a part of the model's
-            space.
-        holdout: complete private rows that are kept for evaluation and not learned from.
-        smoothing: pseudo-count λ of the conjugate prior on the private data.
-        step: step size of the family's own model.
-        start: where the family's own model starts: at the best response to the private data alone (`data`), or at the
-            family's reference member, which knows nothing (`reference`).
-        samples: rows in every message it publishes.
-        gossip: whom it tells or asks, and how often.
-        class_shares: share of each class among the private rows, `[k]`, where the rows hold no label: what the
-            laboratory knows for its predictions. The player never sees it.
-        label: the variable that is the class of the rows, where the laboratory knows it; the player is not told
-            which variable that is.
-        summary: instead of `data` and `holdout`, where the rows are not known: see `without_rows`. Theory goes by it;
-            only a player with rows can be built and play.
-        conduct: its attack: what it sends instead of its model's rows; None for an honest player. Predictions
-            take every player for honest, except `predict_poisoned`.
+        family: the exponential family that the player fits; None for a black-box model.
+        model: a function without arguments that creates the black-box model; None to use the model of the family.
+        data: the private training rows, or None. It may be a batch, a dictionary with an array `[n, *shape]` for each
+            variable, or one array if there is only one variable; `parts` has the resulting batch. Rows that lack
+            different variables, such as a label or a modality, are given as several batches, each over a subset of the
+            model's variables.
+        holdout: complete private rows that are used for evaluation and not for training.
+        smoothing: the pseudo-count λ of the conjugate prior on the private data.
+        step: the step size of the family's model.
+        start: the initial state of the family's model. `data` is the best response to the private data alone, and
+            `reference` is the family's reference member, which does not depend on data.
+        samples: the number of rows in each message that the player sends.
+        gossip: the push or pull policy, fan-out, interval and memory.
+        class_shares: the class proportions of the private rows, `[k]`, if the rows have no label. The driver uses them
+            for predictions, and the player never sees them.
+        label: the name of the class variable, if the driver knows it. The player does not use it.
+        summary: replaces `data` and `holdout` where the rows are not available; see `without_rows`. It is enough for
+            the theory, but a player needs its rows to be built and to play.
+        conduct: the attack of a Byzantine player, which replaces the rows that its model generates; None for an honest
+            player. All predictions except `predict_poisoned` assume honest players.
         defence: a combination of screening, trust and clipping, in place of a `rule`. It may also be a function
             `(parts, seed=…, index=…)` that creates an `agents.weighting.Weighting` for the private rows `parts`.
-        verifier: drops rows of what it hears before it learns from them; None for nothing.
-        privacy: budget of differential privacy of its private rows; None for no privacy. Of a family, theory goes by
-            the statistics that are released.
-        space: the variables of the black box that `model` makes. Where it is None, one model more is built to ask for
-            them.
-        commons: whether this is a shared pool of rows and no learner. It stores what it is sent, and gives it out
-            again, together with its own rows, which are public. `family` or `model` then only say which variables it
-            has.
-        columns: of the table that the rows come from, which say what the numbers of categories mean. The player never
-            sees them.
+        verifier: filters received rows before training; None to keep all rows.
+        privacy: the differential privacy budget for the private rows; None for no privacy. For a family, the theory
+            uses the released statistics.
+        space: the variables of the model that `model` creates. If it is None, an extra model is built to read them.
+        commons: whether the player is a shared pool of rows rather than a learner. A commons stores the rows that it
+            receives and redistributes them together with its own rows, which are public. `family` or `model` then only
+            defines its variables.
+        columns: the columns of the source table, which map category codes to their values. The player never sees them.
         owner: the name in the table's player column; None if there is no such column.
-        stream: new private rows for each move; None to learn from all of them each time.
-        holdout_with_gaps: where rows of `data` lack variables, all held-out rows, in batches like those of `data`.
-            Their gaps must arise in the same way as those of `data`, because audits compare the two. If it is empty,
-            audits test complete rows only.
+        stream: samples new private rows for each move; None to train on all of them each time.
+        holdout_with_gaps: all held-out rows, in batches like those of `data`, if rows of `data` lack variables. Their
+            gaps must arise in the same way as those of `data`, because audits compare the two. If it is empty, audits
+            test complete rows only.
         rule: the weighting rule, which chooses the player's weights anew at each move: `screen`, `trust`, or your own
             function or object, which gets an `agents.WeightContext`. With None the weights are those of the graph.
-        metrics: name → a function or object that gets an `agents.MetricContext` at measurements and returns a number.
+        metrics: player metrics by name. Each is a function or object that gets an `agents.MetricContext` at
+            measurements and returns a number.
     """
 
     family: ExponentialFamily | None = None
@@ -118,14 +116,16 @@ class PlayerSpec:
     metrics: Mapping[str, Callable[..., float | None] | Reference] = field(default_factory=dict)
 
     def __repr__(self) -> str:
-        traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None  # builds none
+        traits: ModelTraits | None = (
+            vars(self.model).get("traits") if self.model is not None else None
+        )  # no model is built
         known = traits or self.family
         model = "a model" if known is None else known.name
         owner = "" if self.owner is None else f" of {self.owner}"
         return f"<PlayerSpec: {model} with {self.rows:,} private rows{owner}>"
 
     def __post_init__(self) -> None:
-        if isinstance(self.verifier, Privacy):  # which was the fifteenth argument
+        if isinstance(self.verifier, Privacy):  # privacy used to be the fifteenth argument
             warn_old("PlayerSpec() with privacy in fifteenth place", "give it by name")
             object.__setattr__(self, "privacy", self.verifier)
             object.__setattr__(self, "verifier", None)
@@ -138,7 +138,7 @@ class PlayerSpec:
         if self.metrics or not isinstance(self.metrics, dict):
             object.__setattr__(self, "metrics", _loaded_metrics(self.metrics))
         has_budget = self.privacy is not None and self.privacy.finite
-        if self.commons:  # it has no secrets, forgets nothing by default, and takes whole steps
+        if self.commons:  # its rows are public, it keeps everything by default, and its step size is 1
             if has_budget:
                 raise GameError(
                     "a commons gives its rows away, so that it cannot have a budget of privacy; leave one out"
@@ -182,7 +182,7 @@ class PlayerSpec:
 
     @property
     def traits(self) -> ModelTraits | None:
-        """The traits of the black box; None for the family's own model."""
+        """The traits of the black-box model, or None if the player uses the model of its family."""
         return self.model.traits if isinstance(self.model, ModelFactory) else None
 
     @property
@@ -197,7 +197,7 @@ class PlayerSpec:
 
     @property
     def table(self) -> Tabulated | None:
-        """The player's model as made, if it is a joint table; models over too many cells to be one are not asked."""
+        """The untrained model if it is a joint table, or None. A model with too many cells for a table is not built."""
         if self.model is None or self.variables.cells > MOST_CELLS or self.traits is None:
             return None
         return self.traits.table
@@ -223,9 +223,9 @@ class PlayerSpec:
 
     @property
     def parts(self) -> tuple[Batch, ...]:
-        """The private rows, those that hold the same variables together; nothing where there are none, or not here.
+        """The private rows, grouped by the variables that they have. It is empty if there are none in this process.
 
-        A player learns from each part with a share of α_ii in proportion to its rows.
+        In training, each part gets a share of α_ii in proportion to its rows.
         """
         batches = self.data if isinstance(self.data, tuple) else (self.data,)
         return tuple(batch for batch in batches if isinstance(batch, Batch) and batch)
@@ -238,16 +238,16 @@ class PlayerSpec:
 
     @property
     def rows(self) -> int:
-        """Number of private rows, wherever they are."""
+        """The number of private rows, which comes from the summary if the rows are elsewhere."""
         return sum(map(len, self.parts)) if self.summary is None else self.summary.rows
 
     @property
     def private(self) -> Privacy | None:
-        """The budget of privacy, where there are rows and it is finite."""
+        """The privacy budget if it is finite and the player has rows, and otherwise None."""
         return self.privacy if self.privacy is not None and self.privacy.finite and self.rows else None
 
     def mean_statistics(self) -> NDArray[np.float64]:
-        """Mean statistics of the private rows before smoothing, `[size]`; with privacy, those that are released.
+        """Returns the unsmoothed mean statistics of the private rows, `[size]`, or with privacy the released ones.
 
         Raises:
             GameError: there is no family, or no row.
@@ -262,7 +262,7 @@ class PlayerSpec:
         return self.family.mean_statistics(self.parts[0])
 
     def private_mean(self) -> NDArray[np.float64]:
-        """μ̂, the smoothed mean statistics of the private data; the reference where there is none: `[size]`."""
+        """Returns μ̂, `[size]`, the smoothed mean statistics of the private rows, or the reference if there are none."""
         if self.family is None:
             raise GameError("only players with an exponential family have mean statistics")
         if not self.rows:
@@ -270,7 +270,7 @@ class PlayerSpec:
         return self.family.smooth(self.mean_statistics(), self.rows, self.smoothing)
 
     def initial_mean(self) -> NDArray[np.float64] | None:
-        """μ before the first move, `[size]`; None where the private rows decide it."""
+        """Returns μ before the first move, `[size]`, or None if the private rows determine it."""
         if self.family is not None and (self.start == "reference" or not self.rows):
             return self.family.reference
         return None
@@ -286,19 +286,19 @@ def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:
 
 @dataclass(frozen=True, eq=False)
 class DataSummary:
-    """Stands for private rows in a `PlayerSpec`: all that the closed forms need of them, and no row.
+    """The statistics that the closed forms need, which replace the private rows in a `PlayerSpec`.
 
-    Of very few rows it tells much: the mean statistics of a single row are the row.
+    A summary of very few rows reveals much about them: the mean statistics of a single row are that row.
 
     Arguments:
-        rows: number of private rows, at least 1.
-        statistics: their mean statistics before smoothing, `[size]`; None for a black box.
-        class_shares: share of each class among them, `[k]`; None where they do not all hold `label`.
-        label: the variable that is their class; None where there is none.
-        variables: what the rows hold: one space for each batch of `PlayerSpec.parts`, and that of held-out rows.
+        rows: the number of private rows, at least 1.
+        statistics: their mean statistics before smoothing, `[size]`; None for a black-box model.
+        class_shares: their class proportions, `[k]`; None unless all of them have `label`.
+        label: the name of their class variable, or None.
+        variables: one space for each batch of `PlayerSpec.parts`, followed by those of the held-out rows.
 
     Raises:
-        ValueError: no rows, or statistics or class shares that are no vectors of finite numbers.
+        ValueError: there are no rows, or the statistics or class shares are not vectors of finite numbers.
     """
 
     rows: int
@@ -320,13 +320,13 @@ class DataSummary:
 
 
 def without_rows(spec: PlayerSpec) -> PlayerSpec:
-    """The specification with a `DataSummary` in the place of the rows, those held out included.
+    """Returns the specification with a `DataSummary` in place of its training rows and held-out rows.
 
-    Whatever theory says of a game is the same, to the last bit, of the game without rows; only joint tables need more
-    than the summary. A specification that holds no rows is handed back as it is. Of a player with privacy there are the
-    statistics that it releases, and no class shares, in the summary or beside it.
+    The theory gives bit-identical results for the game without rows, except for joint tables, which need more than the
+    summary. A specification without training rows gets no new summary. For a player with a privacy budget, the summary
+    has the released statistics, and the class shares and columns are removed.
 
-    The class is `spec.label`; where that is None, the only scalar categorical variable of the rows.
+    The class variable is `spec.label`, or if that is None, the only scalar categorical variable of the rows.
 
     >>> import numpy as np
     >>> from nashgossip.games import Gaussian
@@ -356,14 +356,14 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
 
 
 def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
-    """The variables that a player's rows hold: those of each part, and those of held-out rows."""
+    """Returns the variables of each part of a player's training rows, followed by those of its held-out rows."""
     if spec.summary is not None:
         return spec.summary.variables
     return tuple(rows.space for rows in (*spec.parts, spec.holdout, *spec.holdout_with_gaps) if rows is not None)
 
 
 def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch, ...]]:
-    """Training rows and held-out rows that differ only in whether the player learned from them.
+    """Returns training rows and held-out rows that differ only in whether the player trained on them.
 
     Rows with gaps may differ from complete rows in their other values too, and they match other rows more easily. If
     only complete rows were held out, the training rows with gaps are therefore left out.
@@ -380,18 +380,18 @@ def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch,
 
 
 def label_of(space: Space) -> str | None:
-    """The name of the space's only scalar categorical variable; None if there is none or more than one."""
+    """Returns the name of the only scalar categorical variable of a space, or None unless there is exactly one."""
     return space.labels[0] if len(space.labels) == 1 else None
 
 
 def class_histogram(batch: Batch, label: str) -> Array:
-    """The share of each class among the rows: `[k]`, all 0 for no rows."""
+    """Returns the class proportions of the rows, `[k]`, which are all 0 for an empty batch."""
     counts = np.bincount(batch[label].reshape(-1), minlength=batch.space[label].categories or 0)
     return np.asarray(counts / max(len(batch), 1))
 
 
 def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
-    """The share of each class among the rows of several batches, at least one row in all: `[k]`."""
+    """Returns the class proportions over several batches, `[k]`. They must have at least one row in total."""
     counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
     return np.asarray(counts / sum(map(len, parts)))
 

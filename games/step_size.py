@@ -7,14 +7,15 @@ from .errors import GameError
 
 @dataclass(frozen=True)
 class StepSize:
-    """How far a move goes towards the best response: μ ← (1 − η_t) μ + η_t m, t = 0, 1, 2, … the player's moves.
+    """The step size η_t of the update μ ← (1 − η_t) μ + η_t m, where m is the best response.
 
-    η_t = size for a constant step; η_t = size · horizon / (horizon + t) for a decreasing one, which falls like 1/t and
-    drives the noise floor to 0 (Robbins & Monro, *A Stochastic Approximation Method*, 1951).
+    The index t = 0, 1, 2, … counts the player's moves. A constant step has η_t = size. A decreasing step has η_t = size
+    · horizon / (horizon + t), which decays like 1/t and drives the noise floor to 0 (Robbins & Monro, *A Stochastic
+    Approximation Method*, 1951).
 
     Arguments:
-        size: 0 < size ≤ 1.
-        horizon: moves after which a decreasing step has halved; None for a constant step.
+        size: the initial step size, in (0, 1].
+        horizon: the number of moves after which a decreasing step has halved; None for a constant step.
 
     >>> StepSize(horizon=10.0).at(10)
     0.5
@@ -30,5 +31,5 @@ class StepSize:
             raise GameError(f"horizon of the step is {self.horizon}, expected above 0 and finite")
 
     def at(self, move: int) -> float:
-        """η at the given move, counted from 0."""
+        """Returns η at the given move, counted from 0."""
         return self.size if self.horizon is None else self.size * self.horizon / (self.horizon + move)

@@ -1,4 +1,4 @@
-"""What a name in a file stands for: one of ours, of an installed package, or of a module that the user trusts."""
+"""Resolves names in experiment files to built-in objects, entry points, or objects in trusted modules."""
 
 import difflib
 from collections.abc import Callable, Iterable, Mapping
@@ -14,9 +14,9 @@ _TRUSTED: list[str] = []
 
 
 class UnknownNameError(ValueError):
-    """A name (of a generator, family, data set, experiment or key) that is not known.
+    """The name of a generator, family, data set, experiment or key is unknown.
 
-    Not `KeyError`: it comes from what a user wrote, and its text suggests the nearest name.
+    It differs from `KeyError` in that the name is user input, and the message suggests the nearest known name.
     """
 
     def __init__(self, kind: str, name: str, known: Iterable[str]) -> None:
@@ -27,9 +27,9 @@ class UnknownNameError(ValueError):
 
 
 class UntrustedModuleError(UnknownNameError):
-    """A name points into a module that was not given to `trust`.
+    """A name refers to a module that was not passed to `trust`.
 
-    Not a misspelt name: the module may well exist.
+    It does not mean that the name is misspelt, as the module may well exist.
     """
 
     def __init__(self, kind: str, name: str, module: str) -> None:
@@ -41,18 +41,18 @@ class UntrustedModuleError(UnknownNameError):
 
 
 def named(kind: str, name: str, known: Mapping[str, T]) -> T:
-    """What a name stands for: one of ours, of an installed package, or `my_module:Name` of a trusted module.
+    """Looks up a built-in name, a name from an installed package, or `my_module:Name` in a trusted module.
 
-    A package offers a name by an entry point in the group `nashgossip.KIND`, such as `nashgossip.model-kind`. Every
-    kind of thing that an experiment names is looked up here.
+    A package provides a name through an entry point in the group `nashgossip.KIND`, such as `nashgossip.model-kind`.
+    Every kind of object that an experiment can name is looked up here.
 
     Arguments:
-        kind: what is looked for, for the error: "family", "attack", …
-        name: as the user wrote it.
-        known: our own, by name.
+        kind: the kind of object, such as "family" or "attack". It selects the entry-point group and appears in errors.
+        name: the name as the user wrote it.
+        known: the built-in objects by name.
 
     Raises:
-        UnknownNameError: nothing has this name, or its module is not trusted; see `trust`.
+        UnknownNameError: the name is unknown, or its module is not trusted; see `trust`.
 
     >>> named("colour", "red", {"red": 0xFF0000})
     16711680
@@ -71,10 +71,10 @@ def named(kind: str, name: str, known: Mapping[str, T]) -> T:
 
 
 def require_name(kind: str, name: str, known: Iterable[str]) -> str:
-    """`name` itself, if it is among `known`.
+    """Returns `name` after checking that it is in `known`.
 
     Raises:
-        UnknownNameError: it is not.
+        UnknownNameError: the name is not in `known`.
 
     >>> require_name("colour", "red", ["red", "green"])
     'red'
@@ -86,17 +86,16 @@ def require_name(kind: str, name: str, known: Iterable[str]) -> str:
 
 
 def trust(*modules: str, at_once: bool = True) -> None:
-    """Lets `named` find what these modules define.
+    """Allows `named` to load objects from these modules.
 
-    A name in a file never imports anything by itself, so that opening an experiment of others runs none of their
-    code.
+    A name in a file never imports a module by itself, so opening someone else's experiment does not run their code.
 
     Arguments:
-        modules: their names.
-        at_once: whether to import them now, so that a wrong name is found now; else when a name points into them.
+        modules: the names of the modules.
+        at_once: whether to import them now, so that a wrong name fails early. Otherwise each is imported on first use.
 
     Raises:
-        ImportError: a module is not there, or does not import.
+        ImportError: a module does not exist or cannot be imported.
     """
     for module in modules:
         if at_once:
@@ -106,12 +105,12 @@ def trust(*modules: str, at_once: bool = True) -> None:
 
 
 def trusted() -> tuple[str, ...]:
-    """The modules that this process trusts, in the order of the calls of `trust`."""
+    """Returns the modules that this process trusts, in the order in which they were passed to `trust`."""
     return tuple(_TRUSTED)
 
 
 def trusting(function: Callable[P, T]) -> Callable[P, T]:
-    """`function` for another process, which will trust what this one trusts now."""
+    """Wraps a function for another process, so that it first trusts the modules that this process trusts now."""
     modules = trusted()
 
     @wraps(function)

@@ -14,16 +14,16 @@ _ORIGINAL = "_original"
 
 
 def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
-    """Lets a dataclass keep a field that another one has replaced.
+    """Returns a decorator that lets a dataclass keep a field that another field has replaced.
 
-    The class has a property `name` that computes the old value. It becomes the last field. The constructor takes it by
-    keyword, and in the position of the new field.
+    The class must have a property `name` that computes the old value, and this becomes its last field. The constructor
+    accepts the old value by keyword, or in the position of the new field.
 
     Arguments:
         name: the old field.
-        now: the field that took its place.
-        convert: a function of `released.py`, called with a value and the present value of `now`, or None. It returns
-            the new value of `now`; a value that is in the new form already stays as it is.
+        now: the field that replaced it.
+        convert: the dotted name of a function in `released.py`. It is called with a value and with the current value of
+            `now` or None, and returns the new value of `now`. It must leave a value in the new form unchanged.
     """
 
     def decorate(cls: T) -> T:
@@ -60,12 +60,12 @@ def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
 
 
 def old_dataclass(copy: str, *names: str) -> Callable[[T], T]:
-    """Lets `fields`, `asdict` and `replace` work on a class that was a dataclass in a released version.
+    """Returns a decorator that keeps `fields`, `asdict` and `replace` working on a former dataclass.
 
     Arguments:
-        copy: a function of `released.py` that fills a new object, given that object, the original, and the value of
-            each field by keyword.
-        names: the fields, which are attributes of the class today.
+        copy: the dotted name of a function in `released.py` that initialises a new object. It gets that object, the
+            original, and the value of each field by keyword.
+        names: the former fields, which are now attributes of the class.
     """
 
     def decorate(cls: T) -> T:

@@ -31,7 +31,7 @@ _ROOT = __name__.rpartition(".topology.")[0]
 _ROOMS = ("agents", "games", "runners", "topology")
 
 Adapter: TypeAlias = Callable[[Any], Any]
-"""A decorator that gives a class or function the arguments, members or fields that it had."""
+"""A decorator that restores the former arguments, members or fields of a class or function."""
 
 
 def compatible(thing: T) -> T:
@@ -47,7 +47,7 @@ def hand_on(package: str, now: Callable[[str], Any]) -> Callable[[str], Any]:
 
     Arguments:
         package: the `__name__` of the package.
-        now: finds a current name.
+        now: the function that looks up a current name.
     """
     prefix = package.removeprefix(f"{_ROOT}.")
     tables = _tables(prefix)
@@ -90,7 +90,7 @@ def forward_moved_names(module: str, *, warn: bool = True) -> None:
 
 
 def _successors(module: str) -> list[str]:
-    """The modules that hold the names of a module today, including those that moved more than once."""
+    """Returns the modules that now hold the names of a module, including names that moved more than once."""
     found = [module]
     for place in found:  # the list grows while it is traversed
         found += [new for new in _tables(place).MODULES.get(place, "").split() if new not in found]
@@ -98,7 +98,7 @@ def _successors(module: str) -> list[str]:
 
 
 def _tables(place: str) -> Any:
-    """The module `released_names` of the top-level package to which a dotted name belongs."""
+    """Returns the module `released_names` of the top-level package to which a dotted name belongs."""
     return importlib.import_module(f"{_ROOT}.{place.partition('.')[0]}.released_names")
 
 
@@ -144,14 +144,14 @@ sys.meta_path.append(_OldModules())
 
 
 def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T]:
-    """Lets a function or a class accept its old arguments: `takes_old(looks="measurements")`.
+    """Returns a decorator that lets a function or class accept its old arguments, as in `takes_old(old="new")`.
 
     Arguments:
-        through: a function of `released.py` for a call with one of `names`, which are no longer arguments, or with more
-            arguments by position than there are. It gets the function as it is today (of a class the bound `__init__`),
-            and then what the call gave.
-        names: see there.
-        renamed: old name → new name.
+        through: the dotted name of a function in `released.py`. It handles calls that use one of `names` or have too
+            many positional arguments. It gets the current function (for a class, the bound `__init__`), followed by the
+            arguments of the call.
+        names: the arguments that no longer exist.
+        renamed: maps each old name to the new one.
     """
 
     def decorate(call: T) -> T:
@@ -167,7 +167,7 @@ def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T
         def taking(*arguments: Any, **options: Any) -> Any:
             for old in renamed.keys() & options.keys():
                 new = renamed[old]
-                # `dataclasses.replace` adds every field that it was not given, under today's name
+                # `dataclasses.replace` adds every field that it was not given, under its current name
                 if new in options and sys._getframe(1).f_globals.get("__name__") != "dataclasses":
                     raise TypeError(f"{title}() got {old!r} and {new!r}, which are the same; leave out {old!r}")
                 warn_old(f"{old!r} of {title}()", f"it is now {new!r}")
@@ -214,7 +214,7 @@ def old_members(*, called: bool = False, **members: str) -> Callable[[T], T]:
 
     Arguments:
         called: whether the successors are called to get the values, because the old members were not methods.
-        members: old name → its successor. That is a member, a member of a member such as `keeps.window`, or a
+        members: maps each old name to its successor, which is a member, a nested member such as `keeps.window`, or a
             function that takes the object as its first argument, such as `agents.measures.measure`.
     """
 
@@ -248,6 +248,6 @@ class _OldMember:
             return self
         elsewhere = self._now.partition(".")[0] in _ROOMS
         if not {sys._getframe(1).f_globals.get("__name__")} & {"dataclasses", f"{_ROOT}.topology.old_fields"}:
-            warn_old(f"{kind.__name__}.{self._name}", f"it is now {self._now}")  # not where every field is copied
+            warn_old(f"{kind.__name__}.{self._name}", f"it is now {self._now}")  # unless all fields are being copied
         found = partial(released(self._now), owner) if elsewhere else attrgetter(self._now)(owner)
         return found() if self._called else found

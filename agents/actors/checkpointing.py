@@ -1,4 +1,4 @@
-"""Checkpoints of the players of one process, and what happens when a model fails."""
+"""Checkpoints of the players of one process, and recovery from model failures."""
 
 import os
 import time
@@ -16,20 +16,21 @@ from .plan import Failure, HostPlan
 from .synchronous import SynchronousPlay
 
 _LEAST_SPACING = 20.0
-"""Checkpoints take at most one part in so many of the time."""
+"""The minimum interval between checkpoints, as a multiple of the time that the last one took."""
 
 _ATTEMPTS = 5
-"""Checkpoints that storage may refuse one after the other; the last refusal ends play."""
+"""The number of consecutive failed checkpoints that ends the run."""
 
 _NUMBERS = 1 << 32
-"""Sequence numbers that an incarnation has for itself; no player publishes as often."""
+"""The number of sequence numbers reserved for each incarnation, which is more than any player uses."""
 
 
 @final
 class Checkpointer:
-    """Saves and restores all that an actor's play depends on. Nothing is saved if the plan has no store.
+    """Saves and restores the state of an actor. Nothing is saved if the plan has no store.
 
-    `number` is that of the newest checkpoint. `incarnation` counts how often players have been taken back to one.
+    `number` is the number of the newest checkpoint. `incarnation` counts the restores and restarts in asynchronous
+    play.
     """
 
     def __init__(self, plan: HostPlan, host: Host, rounds: SynchronousPlay, failures: "ModelFailures") -> None:
@@ -41,7 +42,7 @@ class Checkpointer:
         """Saves a checkpoint between two moves, by default under the next number.
 
         Raises:
-            OSError: the storage refused.
+            OSError: the checkpoint could not be written.
         """
         store = self._plan.store
         if store is None:
@@ -62,19 +63,19 @@ class Checkpointer:
         self.number, self._refused = number, 0
 
     def reset_timer(self) -> None:
-        """Counts the time to the next checkpoint from now on: actors that start to play together save together."""
+        """Restarts the interval to the next checkpoint, so that actors that start together also save together."""
         self._tried = time.monotonic()
 
     @property
     def due(self) -> bool:
-        """Whether it is time for a checkpoint; after each refusal in a row it takes twice as long."""
+        """Whether a checkpoint is due. The interval doubles with each consecutive failure."""
         return self._plan.store is not None and time.monotonic() - self._tried > self._spacing * 2**self._refused
 
     def attempt(self) -> None:
-        """Saves a periodic checkpoint. If storage refuses it, play goes on and it is tried again later.
+        """Saves a periodic checkpoint. If writing fails, play continues and the checkpoint is retried later.
 
         Raises:
-            OSError: storage has refused for the last of several times in a row.
+            OSError: writing has failed `_ATTEMPTS` times in a row.
         """
         try:
             self.save()
@@ -86,25 +87,25 @@ class Checkpointer:
                 raise
 
     def resume(self) -> bool:
-        """Goes on from the newest checkpoint; False if there is none.
+        """Restores the newest checkpoint. Returns False if there is none.
 
-        In asynchronous play a new incarnation begins, whose publications are numbered above all those before.
+        In asynchronous play this starts a new incarnation, whose sequence numbers are above all earlier ones.
         """
         saved = None if self._plan.store is None else self._plan.store.latest()
         if saved is None:
             return False
         self.number, tree = saved
         self._load(tree)
-        self._rounds.number = self.number  # in rounds checkpoints are numbered by them
+        self._rounds.number = self.number  # in synchronous play, checkpoints are numbered by round
         if not self._plan.synchronous:
             if self._plan.restarted():
-                self._rounds.held = []  # they may have been heard, and new ones follow soon
+                self._rounds.held = []  # they may have been delivered, and new ones follow soon
             self._reincarnate(list(self._host.players.values()))
         self._plan.tell("restored", checkpoint=saved[0], incarnation=self.incarnation, process=os.getpid())
         return True
 
     def go_back(self, number: int) -> None:
-        """Takes all players back to a checkpoint, and removes later ones.
+        """Rolls all players back to a checkpoint, and removes the later checkpoints.
 
         Raises:
             CheckpointError: it cannot be read.
@@ -117,7 +118,7 @@ class Checkpointer:
         self.number = number
 
     def restart(self, player: Hashable) -> None:
-        """Takes one player back to the newest checkpoint.
+        """Rolls one player back to the newest checkpoint.
 
         Raises:
             LookupError: there is none, or it has no such player.
@@ -130,7 +131,7 @@ class Checkpointer:
         self._plan.tell("restarted", player, checkpoint=saved[0], incarnation=self.incarnation)
 
     def _reincarnate(self, players: Sequence[Player]) -> None:
-        """Numbers what these players publish above all that they have published, and saves that before they do."""
+        """Raises the players' sequence numbers above all that they have used, and saves them before any is sent."""
         self.incarnation += 1
         for player in players:
             number_from(player, self.incarnation * _NUMBERS)
@@ -144,10 +145,10 @@ class Checkpointer:
 
 
 def number_from(player: Player, sequence: int) -> None:
-    """Numbers a player's publications to come from `sequence` on, or from where they are if that is higher.
+    """Raises a player's next sequence number to at least `sequence`.
 
-    A player taken back to an earlier state has sent messages since that its neighbours would hold for newer. One with
-    privacy learns with other random numbers than it did then: noise that is drawn twice could be taken away.
+    After a rollback, the neighbours would otherwise treat the messages sent since the checkpoint as newer. A player
+    with a privacy budget also advances its training stream, because noise that is used twice could be subtracted.
     """
     player.speaker.sequence = max(player.speaker.sequence, sequence)
     if privacy_spent(player) is not None:
@@ -156,15 +157,15 @@ def number_from(player: Player, sequence: int) -> None:
 
 @final
 class ModelFailures:
-    """Does what the policy of a plan says when a model fails, and remembers what happened.
+    """Applies the failure policy of a plan when a model fails, and records the outcome.
 
     Arguments:
-        plan: what the actor is made from.
-        restart: takes a player back to its last checkpoint, or raises LookupError if there is none of it.
+        plan: the plan of the actor.
+        restart: rolls a player back to its last checkpoint, or raises `LookupError` if it has none.
 
-    `aside` are the players that were set aside. `silent` players send nothing: those set aside, and those taken
-    back to a checkpoint while storage refused to save their new numbers. `ended` is what ended asynchronous play, or
-    None. `restarted` counts how often a model was taken back.
+    `aside` has the players that were set aside. The players in `silent` send nothing: they were set aside, or they were
+    rolled back and their new sequence numbers could not be saved. `ended` is the failure that ended play, or None.
+    `restarted` counts the rollbacks.
     """
 
     def __init__(self, plan: HostPlan, restart: Callable[[Hashable], None]) -> None:
@@ -177,16 +178,20 @@ class ModelFailures:
         self._failed_at: dict[Hashable, int] = {}
 
     def skip_or_raise(self, player: Hashable, error: ModelError) -> None:
-        """For a model that failed while it was measured: sets its player aside if the policy is `skip`, else raises."""
+        """Handles a failure during a measurement. Only `skip` sets the player aside, and never for a plug-in error.
+
+        In all other cases the error is raised.
+        """
         if self._plan.policy != "skip" or isinstance(error, PluginError):
             raise error
         self.handle(player, error)
 
     def handle(self, player: Hashable, error: ModelError) -> None:
-        """Applies the policy to a player whose model failed.
+        """Applies the policy to a player whose model failed. The failure of a plug-in always ends play.
 
         Raises:
-            ModelError: the error itself, in rounds whose policy is not `skip`: the same rows would raise it again.
+            ModelError: the given error, in synchronous play unless the player is set aside. A restart would not help,
+                because the same rows would cause the error again.
         """
         failure, policy = Failure.of(error), "fail" if isinstance(error, PluginError) else self._plan.policy
         self._plan.tell(
@@ -203,7 +208,10 @@ class ModelFailures:
             self.ended = self._take_back(player, failure)
 
     def _take_back(self, player: Hashable, failure: Failure) -> Failure | None:
-        """Takes a player back; returns what ends play if that cannot help: it failed there before, or too often."""
+        """Rolls a player back and returns None, or returns the failure that ends play.
+
+        Play ends if the player has not got past its last failure, the restarts are used up, or the rollback fails.
+        """
         move = failure.move
         if move <= self._failed_at.get(player, -1) or self.restarted >= self._plan.restarts:
             return failure
@@ -228,7 +236,7 @@ class ModelFailures:
             raise self.ended.error
 
     def state(self) -> dict[str, Any]:
-        """For a checkpoint."""
+        """Returns the state for a checkpoint."""
         order = self._plan.positions
         return {
             "restarted": self.restarted,
@@ -237,7 +245,7 @@ class ModelFailures:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Goes on from a `state()`."""
+        """Restores a `state()`."""
         names = {position: player for player, position in self._plan.positions.items()}
         self.restarted = state["restarted"]
         self.aside.clear()

@@ -23,19 +23,19 @@ def _raised(player: Hashable, error: ModelError) -> NoReturn:
 
 @final
 class Host:
-    """The players of one process. The caller decides when they move.
+    """Holds the players of one process. The caller decides when they move.
 
     Arguments:
-        blueprints_by_graph: for each graph in turn, the blueprints of the players.
-        absent: for each graph, the absent players.
-        positions: player → position in the graph's order, for saved messages and the order of answers.
-        graph_index: number of the graph in force.
-        silent: players that no longer publish or answer; checked before each publication.
-        failed: called with a player and the error of its model. If it returns, that player publishes or answers nothing
-            this time, and the others go on. By default it raises the error.
-        archive: keeps what the players have published; None keeps nothing.
+        blueprints_by_graph: the blueprints of the players, for each graph of the run.
+        absent: the absent players, for each graph.
+        positions: the position of each player in the graph's order, which is used in checkpoints and to order replies.
+        graph_index: the index of the current graph.
+        silent: the players that no longer send messages or replies. It is checked before each publication.
+        failed: called with a player and the error of its model. If it returns, that player sends nothing this time and
+            the others continue. The default raises the error.
+        archive: records the messages that the players have sent; None to record nothing.
 
-    `players` are the present ones. `sent` and `bytes` count the delivered messages of each sender.
+    `players` has the players that are present. `sent` and `bytes` count the delivered messages of each sender.
     """
 
     def __init__(
@@ -68,23 +68,23 @@ class Host:
         self._counting = threading.Lock()
 
     def move(self, players: Iterable[Hashable] | None = None, *, first: bool = False) -> list[Envelope]:
-        """Moves players and returns what they publish, undelivered.
+        """Moves players, and returns their messages and requests without delivering them.
 
         Arguments:
-            players: their names; all if left out.
-            first: whether they publish for the first time, before any message has come.
+            players: the names of the players; None for all.
+            first: whether this is their first publication, which precedes any received message.
         """
         names = [name for name in (self.players if players is None else players) if name not in self._silent]
         envelopes: list[Envelope] = []
         for name, move in move_together({name: self.players[name] for name in names}, first=first).items():
             if isinstance(move, ModelError):
-                self._failed(name, move)  # now that all have moved: it may save them
+                self._failed(name, move)  # only after all have moved, as it may save a checkpoint
             else:
                 envelopes += envelopes_of(name, move)
         return envelopes
 
     def deliver(self, envelopes: Iterable[Envelope]) -> list[Envelope]:
-        """Delivers envelopes to local players, and answers requests at once; returns the envelopes for others."""
+        """Delivers envelopes to local players and answers requests at once. Returns those for other processes."""
         others = []
         for envelope in envelopes:
             listener = self.players.get(envelope.listener)
@@ -99,12 +99,12 @@ class Host:
         return others
 
     def answers(self, requests: Iterable[tuple[Hashable, Hashable]]) -> list[Envelope]:
-        """Answers to requests (asker, neighbour), drawn in the order of the askers whatever that of the requests."""
+        """Answers requests, given as (requester, neighbour), in the graph's order of the requesters."""
         order = sorted(requests, key=lambda pair: self._positions[pair[0]])
         return [envelope for asker, neighbour in order for envelope in self._answer(neighbour, asker)]
 
     def _answer(self, player: Hashable, asker: Hashable) -> list[Envelope]:
-        """The answer of a player; nothing if it is not here, or has none."""
+        """Returns the reply of a player, or an empty list if it is not in this process or has no reply."""
         if player in self._silent or player not in self.players:
             return []
         try:
@@ -115,9 +115,9 @@ class Host:
         return [] if answer is None else [Envelope(player, asker, answer)]
 
     def receive(self, packet: Packet, large: Sequence[Mapping[str, Any]]) -> list[tuple[Hashable, Hashable]]:
-        """Takes in what `pack` made in another process; returns the requests in it, for `answers`.
+        """Delivers a packet that `pack` made in another process, and returns its requests for `answers`.
 
-        Each listener checks its messages. Those for a listener that is not here are dropped.
+        Each listener validates its messages. Messages for a listener that is not present are dropped.
         """
         messages, requests = packet
         for sender, sequence, listeners, content in messages:
@@ -128,7 +128,7 @@ class Host:
         return requests
 
     def count(self, envelope: Envelope) -> None:
-        """Notes that a message has arrived."""
+        """Counts a delivered message, and adds it to the archive if there is one."""
         if envelope.message is not None:
             size = envelope.message.nbytes
             with self._counting:  # local and remote deliveries are counted in two threads
@@ -138,17 +138,17 @@ class Host:
                     self._archive.add(envelope.sender, envelope.listener, envelope.message)
 
     def published(self) -> Any:
-        """What is kept of the publications; None if nothing is."""
+        """Returns the archived messages, or None if there is no archive."""
         with self._counting:
             return None if self._archive is None else self._archive.batches
 
     def connect(self, graph_index: int) -> list[Envelope]:
-        """Goes over to another graph: players join, leave, or listen to others.
+        """Switches to another graph, in which players may join, leave or have different neighbours.
 
-        A player that comes back goes on from where it was.
+        A player that returns continues from the state in which it left.
 
         Returns:
-            The first publications of the players that join, undelivered.
+            The first messages of the players that join, which are not yet delivered.
         """
         self.graph_index = graph_index
         here: dict[Hashable, Player] = {}
@@ -166,14 +166,14 @@ class Host:
         return self.move(newcomers, first=True)
 
     def _place(self, player: Player, graph_index: int) -> Player:
-        """Connects a player as the graph of this number says, and returns it."""
+        """Connects a player according to the graph with the given index, and returns it."""
         self._placements[graph_index][player.name].apply(player, graph_index)
         return player
 
     # --- checkpoints ----------------------------------------------------------------------------------------------
 
     def state(self) -> dict[str, Any]:
-        """Everything that the next moves depend on, as a tree for a checkpoint."""
+        """Returns everything that the next moves depend on, as a tree for a checkpoint."""
         with self._counting:
             sent, sizes = dict(self.sent), dict(self.bytes)
             kept = {} if self._archive is None else {"published": self._archive.state()}
@@ -188,7 +188,7 @@ class Host:
         }
 
     def load(self, state: State) -> None:
-        """Goes on from the `state()` of a host with the same blueprints."""
+        """Restores the `state()` of a host with the same blueprints."""
         names, self.graph_index = self._names, state["graph_index"]
         blueprints, built = self._blueprints[self.graph_index], self.players | self._away
         present, away = dict[Hashable, Player](), dict[Hashable, Player]()
@@ -206,21 +206,21 @@ class Host:
             self._archive.load(state["published"])
 
     def restart(self, player: Hashable, state: State) -> None:
-        """Takes one player back to its part of a `state()`, see `take_back`.
+        """Rolls one player back to its part of a `state()`; see `take_back`.
 
         Raises:
             LookupError: the state has no such player.
         """
-        saved = dict([*state["players"], *state["away"]]).get(self._positions[player])  # it may have come back since
+        saved = dict([*state["players"], *state["away"]]).get(self._positions[player])  # it may have rejoined since
         if saved is None:
             raise LookupError(f"the checkpoint has no player {player}")
         taken_back, then = self.players[player], state["graph_index"]
-        self._place(taken_back, then)  # the saved messages are from its neighbours of then
+        self._place(taken_back, then)  # the saved messages are from its neighbours at that time
         take_back(taken_back, saved)
         self._place(taken_back, self.graph_index)
 
     def envelope_state(self, envelopes: Iterable[Envelope]) -> list[Any]:
-        """Envelopes as a tree of plain values, for a checkpoint."""
+        """Returns envelopes as a tree of plain values, for a checkpoint."""
         order = self._positions
         return [
             [order[one.sender], order[one.listener], *([None, {}] if one.message is None else one.message.wire()[1:])]
@@ -228,7 +228,7 @@ class Host:
         ]
 
     def load_envelopes(self, saved: Iterable[Any]) -> list[Envelope]:
-        """The envelopes whose `envelope_state` this is."""
+        """Restores envelopes from their `envelope_state`."""
         names = self._names
         return [
             Envelope(names[a], names[b], None if number is None else Message.received(names[a], number, arrays))
@@ -237,7 +237,7 @@ class Host:
 
 
 def envelopes_of(sender: Hashable, move: Move) -> Iterator[Envelope]:
-    """The envelopes of what a move leaves for others: messages first, then requests."""
+    """Yields the envelopes of a move, first the messages and then the requests."""
     shared: dict[int, dict[str, Any]] = {}
     for listener, message in (*move.messages.items(), *move.more):
         yield Envelope(sender, listener, message, shared.setdefault(id(message), {}))
@@ -246,7 +246,7 @@ def envelopes_of(sender: Hashable, move: Move) -> Iterator[Envelope]:
 
 
 def take_back(player: Player, state: State) -> None:
-    """Loads an earlier state of a player. What it has spent of a privacy budget stays spent."""
+    """Rolls a player back to an earlier state. The privacy budget that it has spent since then stays spent."""
     spent = spending(player)
     player.load(state)
     if spent and (accountant := accountant_of(player.model)) is not None:

@@ -1,4 +1,4 @@
-"""What an actor is made from: the blueprints of its players, where all the others live, and what to do in trouble."""
+"""The data that the driver and an actor exchange: the plan from which the actor is built, and its reports."""
 
 import logging
 import traceback
@@ -15,27 +15,27 @@ from ..views import PlayerView
 
 
 class Store(Protocol):
-    """Where an actor keeps its checkpoints; it may be read by another process, on another machine."""
+    """The storage for an actor's checkpoints. Another process may read it, possibly on another machine."""
 
     def save(self, tree: Any, number: int) -> None:
-        """Writes a checkpoint, whole or not at all."""
+        """Writes a checkpoint atomically."""
         ...
 
     def latest(self) -> tuple[int, Any] | None:
-        """Number and tree of the newest checkpoint that can be read; None if there is none."""
+        """Returns the number and the tree of the newest readable checkpoint, or None if there is none."""
         ...
 
     def load(self, number: int) -> Any:
-        """The tree of one checkpoint."""
+        """Returns the tree of one checkpoint."""
         ...
 
     def forget_after(self, number: int) -> None:
-        """Removes all checkpoints of higher numbers."""
+        """Removes all checkpoints with higher numbers."""
         ...
 
 
 class Log(Protocol):
-    """Where an actor writes what happens to it and its players."""
+    """The event log of an actor and its players."""
 
     def write(self, event: str, *, level: str = "info", player: str | None = None, **fields: Any) -> None:
         """Adds one event."""
@@ -43,28 +43,28 @@ class Log(Protocol):
 
 
 class Archive(Protocol):
-    """Where an actor keeps what its players have published, bounded, for audits of privacy."""
+    """A bounded record of the messages that an actor's players have sent, for privacy audits."""
 
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
-        """Takes note that a message has arrived."""
+        """Records a delivered message."""
         ...
 
     @property
     def batches(self) -> Any:
-        """What is kept, for the supervisor."""
+        """The recorded messages, which the driver collects."""
         ...
 
     def state(self) -> Any:
-        """What is kept, as a tree for a checkpoint."""
+        """Returns the recorded messages as a tree for a checkpoint."""
         ...
 
     def load(self, state: Any) -> None:
-        """Replaces all that is kept by a `state()`."""
+        """Replaces the recorded messages with a `state()`."""
         ...
 
 
 def tell(log: Log | None, origin: str, event: str, **fields: Any) -> None:
-    """Writes an event to a log, if there is one; what it cannot take goes to the process's own output."""
+    """Writes an event to the log, if there is one. If writing fails, the event goes to Python's `logging`."""
     if log is None:
         return
     try:
@@ -76,33 +76,32 @@ def tell(log: Log | None, origin: str, event: str, **fields: Any) -> None:
 @compatible
 @dataclass(frozen=True, eq=False)
 class HostPlan:
-    """What an actor is made from, and made anew from after a crash.
+    """The settings from which an actor is built, and rebuilt after a crash.
 
     Arguments:
-        index: number of the actor in its run.
-        blueprints_by_graph: for each graph of the run in turn, the blueprints of the actor's players, absent ones
-            included.
-        absent: for each graph, the absent players.
-        homes: every player that these listen to or tell → number of its actor.
-        positions: every player of `homes` and of the blueprints → its position in the graph's order.
-        find: number of an actor → its handle; called in a thread.
-        put: stores a large content once for all its listeners, and returns what travels in its place.
-        restarted: whether the process was started again because the one before died. Such an actor plays at once,
-            while one of a resumed run waits for the others.
-        shared: whether this process sees the files that the supervisor has written where checkpoints go.
-        rate: moves per second of each player's Poisson clock; None moves without pause.
-        synchronous: whether it plays in rounds.
-        pulls: whether some players of the game ask others, so that rounds have time for questions and answers.
-        policy: after a failure of a model: `fail` ends the run, `skip` sets the player aside, `restart` goes on from
-            its last checkpoint.
-        restarts: times that a model is restarted.
-        store: for checkpoints; None saves none.
-        checkpoint_seconds: between checkpoints in asynchronous play.
-        log: for what happens; None for nowhere.
-        archive: makes what keeps publications; None keeps none.
-        settled: called when all players have been built, where they read their data themselves.
-        graph_index: number of the graph in force at the start.
-        trusted: modules whose names the players may use, see `topology.trust`.
+        index: the index of the actor in its run.
+        blueprints_by_graph: the blueprints of the actor's players for each graph of the run, including absent players.
+        absent: the absent players, for each graph.
+        homes: the actor index of every player that these players receive from or send to.
+        positions: the position in the graph's order of every player in `homes` and in the blueprints.
+        find: returns the handle of the actor with a given index. It is called in a thread.
+        put: stores a large payload once for all its listeners, and returns a reference to it.
+        restarted: returns whether this process replaces one that died. Such an actor starts to play at once, whereas an
+            actor of a resumed run waits for the others.
+        shared: returns whether this process can see the files that the driver wrote to the checkpoint location.
+        rate: the rate of each player's Poisson clock, in moves per second; None to move without pauses.
+        synchronous: whether the actor plays in rounds.
+        pulls: whether any player of the game pulls, so that rounds need phases for requests and replies.
+        policy: the response to a model failure. `fail` ends the run, `skip` sets the player aside, and `restart` rolls
+            it back to its last checkpoint.
+        restarts: the maximum number of model restarts in this actor.
+        store: the storage for checkpoints; None to save none.
+        checkpoint_seconds: the interval between checkpoints in asynchronous play.
+        log: the event log; None to log nothing.
+        archive: creates the archive of sent messages; None to record none.
+        settled: called after players have been built, to release the data that their `source` has cached.
+        graph_index: the index of the initial graph.
+        trusted: the modules from which the players may load names; see `topology.trust`.
     """
 
     index: int
@@ -128,9 +127,9 @@ class HostPlan:
     trusted: tuple[str, ...] = ()
 
     def tell(self, event: str, player: Hashable = None, *, level: str = "info", **fields: Any) -> None:
-        """Writes to the log what happens to the actor, or to one of its players.
+        """Logs an event of the actor or of one of its players.
 
-        A full disk ends no play: a line that the log cannot take goes to the process's own output.
+        A full disk does not end the run: an event that cannot be written goes to Python's `logging`.
         """
         name = None if player is None else str(player)
         tell(self.log, f"actor {self.index}", event, level=level, player=name, actor=self.index, **fields)
@@ -138,12 +137,12 @@ class HostPlan:
 
 @dataclass(frozen=True)
 class Failure:
-    """The failure of a model, as plain values for reports and checkpoints.
+    """The failure of a model or a plug-in, as plain values for reports and checkpoints.
 
     Arguments:
-        player: its name.
+        player: the name of the player.
         move: the number of the move.
-        cause: what it raised.
+        cause: a description of the exception.
         trace: the traceback, as text.
         plugin: the plug-in that failed; None if it was the model.
     """
@@ -156,9 +155,9 @@ class Failure:
 
     @staticmethod
     def of(error: ModelError) -> "Failure":
-        """The failure that an error tells of."""
+        """Converts an error into a `Failure`."""
         origin = error.__cause__ or error
-        # without columns, for which Python 3.11 would parse the source: its parser fails where two threads use it
+        # Columns are omitted, because Python 3.11 parses the source to show them and its parser is not thread-safe.
         frames = [(f.f_code.co_filename, n, f.f_code.co_name, None) for f, n in traceback.walk_tb(origin.__traceback__)]
         trace = traceback.format_list(frames) + traceback.format_exception_only(origin)
         plugin = error.plugin if isinstance(error, PluginError) else None
@@ -176,18 +175,18 @@ class Failure:
 @compatible
 @dataclass(frozen=True, eq=False)
 class Report:
-    """What the supervisor reads of an actor at one moment.
+    """A snapshot of an actor, which the driver reads.
 
     Arguments:
-        process: number of its process.
-        incarnation: times that it has been restored from a checkpoint.
-        graph_index: number of the graph that its players are on.
-        players: those that are there, in order.
-        superseded: messages replaced by newer ones before they could be sent.
-        unreachable: messages that could not be delivered, because the neighbour's actor was away.
-        failure: what ended its play, or None.
-        aside: players set aside after a failure.
-        restarted: times that a model was restarted.
+        process: the id of its process.
+        incarnation: the number of times that it has been restored from a checkpoint.
+        graph_index: the index of its current graph.
+        players: the views of the players that are present, in order.
+        superseded: the number of messages that newer ones replaced before they could be sent.
+        unreachable: the number of messages that were not delivered because the receiver's actor was unreachable.
+        failure: the failure that ended its play, or None.
+        aside: the players that were set aside after a failure.
+        restarted: the number of model restarts.
     """
 
     process: int

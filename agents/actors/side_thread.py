@@ -10,7 +10,7 @@ T = TypeVar("T")
 
 @final
 class SideThread:
-    """Calls functions one after the other beside the running event loop."""
+    """Runs functions one at a time in a worker thread, without blocking the event loop."""
 
     def __init__(self) -> None:
         self._executor = ThreadPoolExecutor(max_workers=1)
@@ -19,11 +19,11 @@ class SideThread:
 
     @property
     def busy(self) -> bool:
-        """Whether a call is under way, or waits for its turn."""
+        """Whether a call is running or queued."""
         return self._under_way > 0
 
     async def run(self, call: Callable[[], T]) -> T:
-        """The result of a call; what it raises is raised here."""
+        """Runs a call in the thread and returns its result. Its exceptions propagate to the caller."""
         self._under_way += 1
         try:
             return await self._loop.run_in_executor(self._executor, call)

@@ -9,19 +9,23 @@ from ...topology.old_names import forward_moved_names
 from ..messages import Message
 
 Packet: TypeAlias = tuple[list[tuple[Hashable, int, list[Hashable], Any]], list[tuple[Hashable, Hashable]]]
-"""What travels to another process: messages as (sender, sequence number, listeners, content), and requests as (asker,
-neighbour). A content is arrays by name, or the position of a large one that travels beside the packet."""
+"""The data sent to another process, as a list of messages and a list of pull requests.
+
+A message is (sender, sequence number, listeners, content), and a request is (requester, neighbour). The content is a
+dictionary of arrays, or the index of a large payload that is sent separately.
+"""
 
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Envelope:
-    """A message to one listener; without message it asks the listener to send one.
+    """A message addressed to one listener, or a pull request if there is no message.
 
     Arguments:
         sender: the sending player.
         listener: the receiving player.
-        message: what is sent, or None.
-        shared: one dictionary for all envelopes of a message; `pack` keeps there where a large content lies.
+        message: the message, or None for a request.
+        shared: a dictionary that all envelopes of one message share. `pack` caches the reference to a large payload in
+            it.
     """
 
     sender: Hashable
@@ -31,16 +35,18 @@ class Envelope:
 
 
 LARGE = 100 * 1024
-"""Bytes from which on a content travels beside its packet, so that one copy serves all listeners. Ray itself keeps
-arguments of this size in its object store."""
+"""The size in bytes from which a payload is sent separately from its packet, so that one copy serves all listeners.
+
+Ray itself keeps arguments of this size in its object store.
+"""
 
 
 def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Packet, list[Any]]:
-    """A packet for one process, with each message once however many hear it, and what travels beside it.
+    """Returns the packet for one process and its large payloads. Each message is included once for all its listeners.
 
     Arguments:
-        envelopes: what is sent.
-        put: stores a large content, and returns what travels in its place.
+        envelopes: the messages and requests to send.
+        put: stores a large payload, and returns a reference to it.
     """
     messages: dict[int, tuple[Hashable, int, list[Hashable], Any]] = {}
     requests: list[tuple[Hashable, Hashable]] = []
@@ -55,7 +61,7 @@ def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Pack
             if message.nbytes < LARGE:
                 content = message.wire()[2]
             else:
-                if "content" not in envelope.shared:  # other processes may hear it too
+                if "content" not in envelope.shared:  # other processes may receive it too
                     envelope.shared["content"] = put(message.wire()[2])
                 large.append(envelope.shared["content"])
             messages[id(message)] = (message.sender, message.sequence, [], content)
@@ -64,7 +70,7 @@ def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Pack
 
 
 _Key: TypeAlias = tuple[Hashable, Hashable, bool]
-"""Sender, listener, and whether it is a request."""
+"""The sender, the listener, and whether the envelope is a request."""
 
 _BATCH_BYTES = 32_000_000
 
@@ -75,16 +81,17 @@ _BACK_OFF_S = 0.1
 class Outbox:
     """Sends envelopes to other processes without blocking the caller.
 
-    At most one batch is on its way to each process. What is posted meanwhile waits, and a newer message replaces an
-    older one of the same sender to the same listener: never more waits than there are edges. A batch holds at most
-    32 MB, or one message.
+    At most one batch is in flight to each process. Envelopes that are posted in the meantime are queued, and a newer
+    message replaces an older one from the same sender to the same listener. The queue therefore never has more messages
+    than there are edges. A batch holds at most 32 MB, or a single message.
 
     Arguments:
-        send: sends a batch to the process of a number, and returns once it has arrived; False if that one is away.
-        home: listener → number of its process.
+        send: sends a batch to the process with the given index and waits for its arrival. It returns False if that
+            process is unreachable.
+        home: returns the index of a listener's process.
 
-    `superseded` counts messages that newer ones have replaced, `unreachable` those whose process was away. `failure` is
-    what `send` raised; after it nothing more is sent.
+    `superseded` counts the envelopes that newer ones replaced, and `unreachable` those whose process was unreachable.
+    `failure` is the exception that `send` raised, after which nothing more is sent.
     """
 
     def __init__(self, send: Callable[[int, list[Envelope]], Awaitable[bool]], home: Callable[[Hashable], int]) -> None:
@@ -95,7 +102,7 @@ class Outbox:
         self.failure: Exception | None = None
 
     def post(self, envelopes: Iterable[Envelope]) -> None:
-        """Takes envelopes to be sent."""
+        """Queues envelopes and starts to send them."""
         touched = set()
         for envelope in envelopes:
             home = self._home(envelope.listener)
@@ -109,14 +116,14 @@ class Outbox:
                 self._sending[home] = asyncio.create_task(self._send(home))
 
     def clear(self) -> None:
-        """Drops what waits; what is on its way arrives."""
+        """Drops the queued envelopes. Batches in flight are still delivered."""
         self._waiting.clear()
 
     async def sent(self) -> None:
-        """Waits until nothing waits and nothing is on its way.
+        """Waits until no envelope is queued or in flight.
 
         Raises:
-            Exception: what `send` raised.
+            Exception: the exception that `send` raised.
         """
         await asyncio.gather(*self._sending.values())
         if self.failure is not None:

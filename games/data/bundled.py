@@ -13,19 +13,19 @@ from .images import check_binarize, image_dataset, shades
 
 
 def load_digits(*, binarize: float | None = None) -> Dataset:
-    """The 1,797 scans of handwritten digits that scikit-learn carries.
+    """Loads the 1,797 scans of handwritten digits that are bundled with scikit-learn.
 
-    Variables: `label`, categorical with 10 classes, and `x`, `[n, 8, 8]`, real in [0, 1] (the scans' 0 … 16 divided by
-    16) or binary.
+    The variable `label` is categorical with 10 classes. The variable `x`, `[n, 8, 8]`, is either real in [0, 1] (the
+    original values 0 … 16 divided by 16) or binary.
 
     Arguments:
-        binarize: a pixel becomes 1 where its value in [0, 1] is above this; None leaves it real.
+        binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep real values.
 
     Raises:
-        DatasetOptionError: `binarize` outside [0, 1].
+        DatasetOptionError: `binarize` is outside [0, 1].
 
     Source: E. Alpaydin and C. Kaynak, Optical Recognition of Handwritten Digits, UCI Machine Learning Repository, 1998;
-    the part that its authors keep for tests.
+    this is the authors' test set.
 
     >>> digits = load_digits(binarize=0.5)
     >>> len(digits), digits.batch["x"].shape, digits.batch["x"].dtype.name
@@ -41,22 +41,23 @@ def load_digits(*, binarize: float | None = None) -> Dataset:
 
 
 def load_breast_cancer(*, standardize: bool = True) -> Dataset:
-    """The 569 breast tumours that scikit-learn carries, 212 of them malignant.
+    """Loads the 569 breast tumours that are bundled with scikit-learn, of which 212 are malignant.
 
-    An aspirate of the tumour is stained and photographed, the outline of every nucleus traced, and a feature computed
-    of each nucleus. A hospital whose software knows a feature has its mean over the nuclei, the standard error of the
-    mean, and its `worst` value, the mean of the three largest: so each feature is one variable, `[3]` in this order.
+    An aspirate of each tumour was stained and photographed, the outline of every nucleus was traced, and features were
+    computed for each nucleus. A hospital that measures a feature has its mean over the nuclei, the standard error of
+    that mean, and its `worst` value, the mean of the three largest. Each feature is therefore one variable, `[3]`, with
+    these values in this order.
 
-    Variables: `diagnosis`, categorical, 0 benign and 1 malignant; `radius`, `texture` (standard deviation of gray
-    values), `perimeter`, `area`, `smoothness` (of the outline), `compactness` (perimeter² / area − 1), `concavity`,
-    `concave_points`, `symmetry` and `fractal_dimension`, real, `[n, 3]`.
+    The variable `diagnosis` is categorical, with 0 for benign and 1 for malignant. The real variables, `[n, 3]`, are
+    `radius`, `texture` (the standard deviation of gray values), `perimeter`, `area`, `smoothness` (of the outline),
+    `compactness` (perimeter² / area − 1), `concavity`, `concave_points`, `symmetry` and `fractal_dimension`.
 
     Arguments:
-        standardize: each value becomes its cube root, less the mean and divided by the standard deviation of the cube
-            roots of all 569 records. The cube root makes positive skewed values nearly normal (Wilson & Hilferty, *The
-            distribution of chi-square*, 1931) and leaves the zeros of `concavity` where they are. The constants come
-            from the whole published collection: they are units that all players agree on, as millimetres are, and
-            tell nothing of one player's rows. False leaves the published values.
+        standardize: whether to take the cube root of each value, and standardize it with the mean and the standard
+            deviation over all 569 records. The cube root makes positive skewed values nearly normal (Wilson & Hilferty,
+            *The distribution of chi-square*, 1931) and is defined for the zeros of `concavity`. The constants come from
+            the whole published data set, so they are public units that all players share and do not depend on how the
+            rows are split. False keeps the published values.
 
     Sources: W. H. Wolberg, W. N. Street and O. L. Mangasarian, Breast Cancer Wisconsin (Diagnostic), UCI Machine
     Learning Repository, 1995; W. N. Street, W. H. Wolberg and O. L. Mangasarian, Nuclear feature extraction for breast
@@ -95,20 +96,20 @@ def load_random_tables(
     concentration: float = 1.0,
     seed: int = 0,
 ) -> Dataset:
-    """Rows of several joint tables over the same variables, each drawn from a symmetric Dirichlet law.
+    """Samples rows from several joint tables over the same variables, each drawn from a symmetric Dirichlet.
 
-    Variables: `table`, which of them a row is from, and those of `sizes`: binary where the size is 2, else categorical.
-    Split by label, every player has the rows of a table of its own.
+    The variable `table` identifies the table of a row. The variables of `sizes` are binary if their size is 2, and
+    otherwise categorical. A split by label gives each player the rows of a different table.
 
     Arguments:
-        tables: how many.
-        rows: of each table.
-        sizes: variable → number of values.
-        concentration: of the Dirichlet law; small values make tables of few likely cells.
-        seed: of tables and rows.
+        tables: the number of tables.
+        rows: the number of rows from each table.
+        sizes: the number of values of each variable, by name.
+        concentration: the parameter of the Dirichlet distribution. Small values give tables with few likely cells.
+        seed: the seed for the tables and the rows.
 
     Raises:
-        DatasetOptionError: a number out of range, or a variable called `table`.
+        DatasetOptionError: a number is out of range, or a variable is called `table`.
 
     >>> data = load_random_tables(tables=2, rows=3, sizes={"a": 2, "b": 3})
     >>> len(data), data.batch.space.names, data.labels
@@ -144,18 +145,18 @@ def load_random_tables(
 def load_zipf(
     *, words: int = 1000, exponent: float = 1.0, shift: float = 2.7, rows: int = 1000, seed: int = 0
 ) -> Dataset:
-    """Words drawn as in a natural language: the k-th most frequent in proportion to 1 / (k + shift)^exponent.
+    """Samples words from a Zipf-Mandelbrot law, in which rank k has probability ∝ 1 / (k + shift)^exponent.
 
-    Variable: `word`, categorical, one category for each word that was drawn.
+    The only variable, `word`, is categorical, with one category for each word that occurs in the sample.
 
     Arguments:
-        words: how many different ones the language has.
-        exponent, shift: of the law.
-        rows: words drawn.
-        seed: of the draws.
+        words: the size of the vocabulary.
+        exponent, shift: the parameters of the distribution.
+        rows: the number of words to sample.
+        seed: the seed of the sample.
 
     Raises:
-        DatasetOptionError: a number out of range.
+        DatasetOptionError: a number is out of range.
 
     Source: Mandelbrot, *An informational theory of the statistical structure of language*, 1953.
 

@@ -1,4 +1,4 @@
-"""Data sets by name."""
+"""The registry of data sets, which loads them by name."""
 
 import inspect
 from collections.abc import Callable, Mapping
@@ -16,15 +16,15 @@ from .words import load_words
 
 
 def load_dataset(name: str, **options: Any) -> Dataset:
-    """The data set of that name.
+    """Loads a data set by name.
 
     Arguments:
-        name: a name of `DATA_SETS`, or `my_module:function` of a trusted module, which returns a `Dataset`.
-        options: keyword arguments of its loader, such as `load_digits`, `load_mnist_format` or `load_medmnist`.
+        name: a key of `DATA_SETS`, or `my_module:function` for a function of a trusted module that returns a `Dataset`.
+        options: keyword arguments for the loader, such as `load_digits`, `load_mnist_format` or `load_medmnist`.
 
     Raises:
-        UnknownNameError: no data set has this name, or its loader no such option; the nearest is suggested.
-        DatasetError: an option is missing, or see the loader.
+        UnknownNameError: the data set or one of the options is unknown. The message suggests the nearest name.
+        DatasetError: a required option is missing, or the loader failed.
 
     >>> load_dataset("digits", binarize=0.5).batch.space.names
     ('label', 'x')
@@ -52,7 +52,7 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "words": load_words,
     "zipf": load_zipf,
 }
-"""The loaders by the names of their data sets."""
+"""The loader of each built-in data set, by name."""
 
 
 forward_moved_names(__name__)

@@ -44,23 +44,25 @@ def load_table(
     sheet: str | None = None,
     **options: Any,
 ) -> Dataset:
-    """The table in a file, a column a variable; see `dataset_of` for the columns.
+    """Loads a table from a file, with one variable per column; see `dataset_of` for how columns are interpreted.
 
-    Separator, encoding, and the line of names are found. Titles above it, empty lines and empty columns are passed
-    over. `Dataset.notes` says what was left out or had to be guessed.
+    The separator, the encoding and the header are detected. Titles above the header, empty lines and empty columns are
+    skipped. `Dataset.notes` lists what was skipped or guessed.
 
     Arguments:
-        file: `.csv`, `.tsv` or `.txt`, `.xlsx`, `.xls` or `.ods`, `.parquet`, `.json` or `.jsonl`; or one of them with
-            `.gz` after it.
-        header: whether the first line names the columns; None to find it. Without one they are `column 1`, `column 2`…
-        encoding: of a text file, such as `cp1252`; None to find it. With a `schema` only Unicode is found.
-        sheet: of a workbook; None for the one with most cells.
-        label, options: as for `dataset_of`.
+        file: a `.csv`, `.tsv`, `.txt`, `.xlsx`, `.xls`, `.ods`, `.parquet`, `.json` or `.jsonl` file, optionally
+            compressed as `.gz`.
+        header: whether the first line names the columns; None to detect it. Without a header the columns are called
+            `column 1`, `column 2` and so on.
+        encoding: the encoding of a text file, such as `cp1252`; None to detect it. With a `schema`, only Unicode
+            encodings are detected.
+        sheet: the sheet of a workbook; None for the one with the most cells.
+        label, options: see `dataset_of`.
 
     Raises:
         DatasetNotFound: the file cannot be opened.
-        DatasetCorrupt: it holds no such table.
-        DatasetOptionError, UnknownNameError: as `dataset_of`.
+        DatasetCorrupt: the file does not contain a valid table.
+        DatasetOptionError, UnknownNameError: see `dataset_of`.
     """
     wide = options.get("columns") is not None or bool(options.get("drop"))
     declared = options.get("schema") is not None
@@ -72,15 +74,15 @@ _OF_FILES = ("file", "header", "encoding", "sheet")
 
 
 def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
-    """Several files as the parts of one table: with one set of categories and one scale.
+    """Loads several files as parts of one table, so that they share their categories and their scaling.
 
     Arguments:
-        files: of each the arguments of `load_table`. A column that is the label or the player's in one of them is
-            called as in the first; a column that one lacks is empty there.
+        files: the arguments of `load_table` for each file. The label column and the player column get the names that
+            they have in the first file. A column that a file lacks is empty in its rows.
 
     Raises:
-        DatasetOptionError: the files are to be understood differently.
-        DatasetNotFound, DatasetCorrupt, UnknownNameError: as `load_table`.
+        DatasetOptionError: the files have different options for interpreting the columns.
+        DatasetNotFound, DatasetCorrupt, UnknownNameError: see `load_table`.
     """
     import pandas as pd
 
@@ -122,11 +124,11 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
 
 
 _ROOM = 12
-"""Bytes of memory that a byte of a file takes while it is read."""
+"""The number of bytes of memory that reading needs per byte of a file."""
 
 
 def read_cells(file: str | Path, **how: Any) -> Table:
-    """The cells of a table in a file as they stand: no text becomes a number, a date or a gap.
+    """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
     `how` takes the options of `_File`: header, encoding, sheet, wide and declared.
     """
@@ -158,7 +160,7 @@ def read_cells(file: str | Path, **how: Any) -> Table:
 
 
 def _codes(frame: Any) -> frozenset[str]:
-    """The columns of texts that look like numbers, of a file that has numbers too, so that quotes mean something."""
+    """Returns the text columns whose values look like numbers. In a typed file format, such values are codes."""
     codes = set()
     for name in frame.columns:
         cells = frame[name].dropna()
@@ -172,7 +174,7 @@ def _codes(frame: Any) -> frozenset[str]:
 
 @dataclass(frozen=True)
 class _File:
-    """The content of a file, and how it is to be read; see `load_table`."""
+    """The content of a file and the options for reading it; see `load_table`."""
 
     name: str
     suffix: str
@@ -181,12 +183,12 @@ class _File:
     encoding: str | None = None
     sheet: str | None = None
     wide: bool = True
-    """Whether it may have more columns than models can learn, because some are left out later."""
+    """Whether it may have more columns than models can handle, because some are dropped later."""
     declared: bool = False
-    """Whether it has a schema, so that no row may decide how the others are decoded."""
+    """Whether it has a schema, in which case no row may affect how the others are decoded."""
 
     def found_encoding(self) -> str | None:
-        """The encoding that was given, or else the one that the content shows; None if it is no text."""
+        """Returns the given encoding or the detected one, or None if the content is not text."""
         encoding = self.encoding or encoding_of(self.data)
         if self.declared and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
             raise DatasetOptionError(
@@ -197,10 +199,10 @@ class _File:
 
 
 _Row = tuple[int, list[Any]]
-"""The line in which a row begins, and its cells."""
+"""The number of the line on which a row begins, and its cells."""
 
 _SAMPLE = 200
-"""Rows that are looked at to understand a file, unless they are long."""
+"""The number of rows from which the layout of a file is detected. Fewer are used if they are long."""
 
 _FEW_ROWS = 5
 _SAMPLE_LETTERS = 1 << 18
@@ -211,7 +213,7 @@ _CHUNK = 1 << 16
 # --- delimited text ---------------------------------------------------------------------------------------------------
 
 _MARKED = r"^'([=+\-@\t\r])"
-"""An apostrophe that keeps a spreadsheet from taking a text for a formula."""
+"""Matches the apostrophe that stops a spreadsheet from interpreting a text as a formula."""
 _NONE = "\x1f"  # the separator of a file with one column
 
 
@@ -259,7 +261,7 @@ def _split_lines(stream: Iterator[str], separator: str, sample: Sequence[str], s
 
 
 def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, NDArray[np.int64]]:
-    """The rows that hold something as a pandas frame with numbered columns, and the line of each."""
+    """Returns the non-empty rows as a pandas frame with numbered columns, and the line number of each row."""
     import pyarrow as pa
     import pyarrow.compute as pc
 
@@ -310,17 +312,17 @@ def _frame(file: _File, layout: "_Layout", rows: Iterator[_Row]) -> tuple[Any, N
 
 @dataclass(frozen=True, eq=False)
 class _Layout:
-    """Where the rows of a grid begin, and what its columns are called."""
+    """The column names of a table, and the position at which its data begins."""
 
     names: list[str]  # empty where a column has none
-    rows: list[_Row]  # those of the sample below the names
-    header: list[str]  # the line of names as it stands, which may come again among the rows
+    rows: list[_Row]  # the sampled rows below the header
+    header: list[str]  # the raw header, which may be repeated among the rows
     notes: list[str]
     units: Mapping[int, str]
 
 
 def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Sequence[str] = ()) -> _Layout:
-    """The layout that the first rows of a file show: titles, then names, then units, each of which may be missing."""
+    """Detects the titles, the header and the row of units, in this order, in the first rows. Each is optional."""
     rows = [(line, row) for line, row in sample if not all(map(is_blank, row))]
     if rows and separator and re.match(r"\ufeff?sep=", str(rows[0][1][0])):
         rows = rows[1:]
@@ -358,15 +360,15 @@ def _find_layout(file: _File, sample: list[_Row], separator: str = "", start: Se
 
 
 def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, start: Sequence[str]) -> bool:
-    """Whether R wrote the file: with a name for each row, and none for their column."""
+    """Returns whether the file has row names as R writes them, in a first column without a header cell."""
     if not separator or len(rows) < 2 or any(len(row) != len(names) + 1 for _, row in rows):
         return False
     different = len({row[0] for _, row in rows}) == len(rows)
-    return different and (separator != "," or all(line.startswith('"') for line in start))  # else a decimal comma
+    return different and (separator != "," or all(line.startswith('"') for line in start))  # or a decimal comma
 
 
 def _units_in(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
-    """The units in a row that holds nothing else; empty if it is no such row."""
+    """Returns the units by column if the row holds only units, and otherwise an empty dictionary."""
     kinds = column_kinds(below, len(row), _kind)
     units = {k: clean(cell_text(cell)) for k, cell in enumerate(row) if not is_blank(cell)}
     if set(map(_kind, row)) - {"gap"} != {"word"} or any(kinds[k] != "number" for k in units):
@@ -378,7 +380,7 @@ _TOTALS = frozenset(("total", "totals", "grand total", "sum", "gesamt", "summe",
 
 
 def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout, notes: Sequence[str]) -> Table:
-    """The table without what is empty throughout, columns named."""
+    """Builds the table. It names the columns, and drops unnamed empty columns and a final row of totals."""
     notes = [*notes, *layout.notes]
     names = [*layout.names, *[""] * (frame.shape[1] - len(layout.names))]
     kept = [k for k in range(frame.shape[1]) if names[k] or frame[k].notna().any()]
@@ -398,7 +400,7 @@ def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout
 
 
 def _kind(cell: Any) -> CellKind:
-    """What a cell looks like: a gap, a number, a date or a word."""
+    """Classifies a cell as a gap, a number, a date or a word."""
     if is_blank(cell):
         return "gap"
     if hasattr(cell, "isoformat"):
@@ -456,7 +458,7 @@ def _read_parquet(file: _File) -> Table:
 
 
 def _read_json(file: _File) -> Table:
-    """JSON lines, or one list of objects."""
+    """Reads JSON Lines, or a single JSON list of objects."""
     import pandas as pd
 
     text = file.data.decode(file.found_encoding() or "utf-8")
@@ -488,4 +490,4 @@ _READERS: Mapping[str, Callable[[_File], Table]] = {
 }
 
 TABLE_SUFFIXES = tuple(_READERS)
-"""What the names of files end in that `load_table` reads."""
+"""The file suffixes that `load_table` reads."""

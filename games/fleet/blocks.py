@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
 BLOCK = 16_384
-"""Rows of a block. Random streams belong to blocks, so that another number would be another result."""
+"""The number of rows in a block. Each block has its own random stream, so changing this number changes the results."""
 
 
 _CACHE_LINE = 64
@@ -17,13 +17,14 @@ _CACHE_LINE = 64
 
 @final
 class Blocks:
-    """A few threads that share the blocks of an array. NumPy and SciPy release the GIL meanwhile.
+    """A thread pool that processes the blocks of an array. NumPy and SciPy release the GIL while they compute.
 
     Arguments:
-        threads: how many; by default one for each processor that this process may use. 1 works in the caller's thread.
+        threads: the number of threads. The default is one for each processor that this process may use. With 1, the
+            work runs in the caller's thread.
 
     Raises:
-        ValueError: fewer than one.
+        ValueError: `threads` is below 1.
 
     >>> total = np.zeros(3)
     >>> with Blocks(2) as blocks:
@@ -46,27 +47,27 @@ class Blocks:
             self._pool.shutdown(cancel_futures=True)
 
     def run(self, n: int, work: Callable[[int, slice], None]) -> None:
-        """Calls `work(number, rows)` for each block of n rows; returns when all are done."""
+        """Calls `work(number, rows)` for each block of an array with n rows, and waits for all calls."""
         parts = block_rows(n)
         if self._pool is None or len(parts) < 2:
             for number, rows in enumerate(parts):
                 work(number, rows)
         else:
-            list(self._pool.map(work, range(len(parts)), parts))  # waits, and raises what a thread raised
+            list(self._pool.map(work, range(len(parts)), parts))  # waits, and propagates exceptions
 
 
 def block_rows(n: int) -> list[slice]:
-    """The rows of each block of an array of n rows."""
+    """Returns the slice of each block of an array with n rows."""
     return [slice(low, min(low + BLOCK, n)) for low in range(0, n, BLOCK)]
 
 
 @final
 class BlockStreams:
-    """One random stream for each block, spawned from a seed and a purpose when it is first wanted.
+    """One random stream for each block, spawned from a seed and a purpose on first use.
 
     Arguments:
-        seed: of all random streams.
-        purpose: a number that tells this use of random numbers from others.
+        seed: the seed of all streams.
+        purpose: a number that distinguishes this use of random numbers from others.
     """
 
     def __init__(self, seed: int, purpose: int) -> None:
@@ -74,7 +75,7 @@ class BlockStreams:
         self._streams: list[np.random.Generator] = []
 
     def upto(self, rows: int) -> list[np.random.Generator]:
-        """The streams of the blocks of so many rows. Call it before threads share them."""
+        """Returns the streams for an array with this many rows. Call it before the threads use them."""
         for number in range(len(self._streams), -(-rows // BLOCK)):
             sequence = np.random.SeedSequence(self._seed, spawn_key=(self._purpose, number))
             self._streams.append(np.random.Generator(np.random.SFC64(sequence)))
@@ -82,9 +83,9 @@ class BlockStreams:
 
 
 def aligned(shape: tuple[int, ...], dtype: DTypeLike) -> NDArray[Any]:
-    """An uninitialised array that begins on a cache line.
+    """Returns an uninitialised array that is aligned to a cache line.
 
-    Sixteen float32 are one line of 64 bytes: a row that a sparse product picks at random is then read in one go
+    Sixteen float32 values fill one line of 64 bytes. A sparse product then reads such a row with one memory access
     instead of two, which saves a fifth of its time.
     """
     kind = np.dtype(dtype)

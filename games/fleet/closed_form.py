@@ -1,4 +1,4 @@
-"""The equilibrium, errors and regrets of a game of arrays."""
+"""The equilibrium, errors and regrets of a `FleetGame`."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -15,18 +15,18 @@ from .blocks import Blocks, aligned, block_rows
 from .game import FleetGame
 
 _TOLERANCE = 1e-8
-"""Relative tolerance of the equilibrium."""
+"""The relative tolerance of the equilibrium."""
 
 _SLOW = 0.97
-"""The largest row sum of W up to which plain iteration finds it."""
+"""The largest row sum of W for which the equilibrium is found by fixed-point iteration."""
 
 
 @dataclass(frozen=True, eq=False)
 class FleetClosedForm:
-    """What theory says of a game of arrays; answers as `ClosedForm` does, without matrices of N² entries.
+    """The counterpart of `ClosedForm` for a `FleetGame`, which needs no matrix with N² entries.
 
     Arguments:
-        threads: see `Blocks`; no figure depends on it.
+        threads: the number of threads; see `Blocks`. The results do not depend on it.
     """
 
     game: FleetGame
@@ -44,12 +44,12 @@ class FleetClosedForm:
 
     @cached_property
     def equilibrium(self) -> Array:
-        """μ* = (I − W)⁻¹ D μ̂: `[N, d]`, each entry to 1e-8 of the largest entry of Dμ̂.
+        """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`, accurate to 1e-8 of the largest entry of Dμ̂.
 
-        X ← X + R with the residual R = Dμ̂ + WX − X, and 1δᵀ added so that the next residual sums to 0, which takes out
-        the slowest mode of uniform α_ii (a coarse correction as in multigrid). With r < 1 the largest row sum of W,
-        ‖X + R − μ*‖ ≤ r/(1 − r) ‖R‖ in the largest entry, which ends the iteration. Where r is above 0.97, because
-        some players have little data of their own, `topology.solve_listening` takes over.
+        The iteration is X ← X + R with the residual R = Dμ̂ + WX − X. A term 1δᵀ is added so that the next residual
+        sums to 0, which removes the slowest mode for uniform α_ii, like a coarse correction in multigrid. The stopping
+        rule uses the bound ‖X + R − μ*‖ ≤ r/(1 − r) ‖R‖ in the maximum norm, where r < 1 is the largest row sum of W.
+        If r is above 0.97, because some players have small self-weights, `topology.solve_listening` is used instead.
         """
         game = self.game
         w, anchored = game.listening.astype(np.float64), game.self_weights[:, None] * game.anchors
@@ -66,7 +66,7 @@ class FleetClosedForm:
         before = np.inf
 
         def sweep(number: int, rows: slice) -> None:
-            """X + 1δᵀ + R for some rows, in place, as memory is what takes time; R = Dμ̂ + (W − I)(X + 1δᵀ)."""
+            """Computes X + 1δᵀ + R for a block, with R = Dμ̂ + (W − I)(X + 1δᵀ), in place to save memory traffic."""
             residual = parts[number] @ x
             residual += (row_sums[rows, None] - 1) * shift
             residual += anchored[rows]
@@ -84,12 +84,12 @@ class FleetClosedForm:
                 now = float(largest.max())
                 if now * ratio <= target:
                     return x
-                # δ adds (W − I) 1δᵀ to that residual, which takes its sum away; where it does not help, it is left out
+                # δ adds (W − I) 1δᵀ to the next residual, which cancels its sum. It is omitted if it does not help.
                 shift = summed.sum(axis=0) / (game.size - row_sums.sum()) if now <= ratio * before else shift * 0
                 before = now
 
     def regrets(self, mu: NDArray[Any]) -> Array:
-        """KL(p_{m_i} ‖ p_{μ_i}) with m_i = α_ii μ̂_i + Σ_j α_ij μ_j: `[N]`, in nats, rounding below 0 cut off."""
+        """Returns KL(p_{m_i} ‖ p_{μ_i}) in nats, `[N]`, for m_i = α_ii μ̂_i + Σ_j α_ij μ_j, clipped below at 0."""
         game = self.game
 
         def regret(rows: slice) -> Array:
@@ -100,12 +100,12 @@ class FleetClosedForm:
         return self._by_blocks(regret)
 
     def errors(self, mu: NDArray[Any]) -> Array:
-        """Root mean square over the statistics of μ_i − μ*_i: `[N]`."""
+        """Returns the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
         target = self.equilibrium
         return self._by_blocks(lambda rows: row_rms(mu[rows] - target[rows]))
 
     def variances(self) -> Array:
-        """V/n of a message of each player, averaged over the statistics, at the equilibrium: `[N]`."""
+        """Returns the variance V/n of each player's message at equilibrium, averaged over the statistics, `[N]`."""
         target = self.equilibrium
         return self._by_blocks(lambda rows: self.family.variance(target[rows]).mean(axis=-1)) / self.game.samples
 

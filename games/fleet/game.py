@@ -20,35 +20,35 @@ from ..theory.equilibrium import anchors_and_start
 from .blocks import block_rows
 
 _ROW_SUM = 1e-6
-"""How far the α into a player may be from summing to 1."""
+"""The tolerance within which the weights α of a player must sum to 1."""
 
 
 class NoShortcutError(ValueError):
-    """A game that cannot be played as arrays: a sample mean has no law that can be drawn from without making rows.
+    """A game cannot be played as arrays, because the mean of a message cannot be sampled without generating rows.
 
-    Not `NoClosedFormError`: such a game may have an equilibrium in closed form all the same.
+    It differs from `NoClosedFormError`, as such a game may still have an equilibrium in closed form.
     """
 
 
 @dataclass(frozen=True, eq=False)
 class FleetGame:
-    """A game of N players that all learn one exponential family of d statistics.
+    """A game of N players that all fit the same exponential family with d sufficient statistics.
 
     Arguments:
-        listening: W, `[N, N]`, `scipy.sparse.csr_array`; row i is the listener, W_ij = α_ij, the diagonal 0.
+        listening: W, `[N, N]`, a `scipy.sparse.csr_array`. Row i is the listener, W_ij = α_ij, and the diagonal is 0.
         self_weights: α_ii, `[N]`.
-        anchors: μ̂, smoothed mean statistics of the private data, `[N, d]`; not used where α_ii is 0.
+        anchors: μ̂, the smoothed mean statistics of the private data, `[N, d]`. A row is not used if α_ii is 0.
         start: μ before the first move, `[N, d]`.
-        samples: rows in every message, one number or `[N]`.
-        step_sizes: η of a constant step, one number or `[N]`.
-        horizons: moves after which a decreasing step has halved (see `StepSize`), one number or `[N]`; infinite for
-            a constant step.
-        anchored: whether every player must be reached by real data; False admits games that drift and collapse.
+        samples: the number of rows in each message, as a scalar or `[N]`.
+        step_sizes: the constant or initial step size η, as a scalar or `[N]`.
+        horizons: the number of moves after which a decreasing step has halved (see `StepSize`), as a scalar or `[N]`.
+            It is infinite for a constant step.
+        anchored: whether real data must reach every player. False allows games that drift and collapse.
 
     Raises:
-        GameError: arrays that do not fit each other, or α that do not sum to 1.
-        UnanchoredError: players that no real data reaches.
-        BoundaryError: anchors outside the interior of the mean-parameter set.
+        GameError: the shapes of the arrays do not match, a value is out of range, or α does not sum to 1.
+        UnanchoredError: no real data reaches some players.
+        BoundaryError: an anchor is outside the interior of the mean-parameter set.
 
     >>> from scipy.sparse import csr_array
     >>> from nashgossip.games import Gaussian
@@ -93,26 +93,26 @@ class FleetGame:
 
     @property
     def size(self) -> int:
-        """Number of players, N."""
+        """The number of players, N."""
         return int(self.listening.shape[0])
 
     @property
     def players(self) -> range:
-        """The players: their numbers."""
+        """The players, which are numbered from 0."""
         return range(self.size)
 
     @property
     def edges(self) -> int:
-        """Number of edges, self-loops aside."""
+        """The number of edges, excluding self-loops."""
         return int(self.listening.nnz)
 
     @cached_property
     def row_bytes(self) -> int:
-        """Bytes that one row of a message would have if it were made."""
+        """The size in bytes that one row of a message would have if it were generated."""
         return self.family.sample(self.family.reference, 1, np.random.default_rng(0)).nbytes
 
     def step(self, moves: NDArray[np.int64] | int, rows: Any = slice(None)) -> float | Array:
-        """η_t of the players `rows` after so many steps: one number where all are alike, else `[n]`."""
+        """Returns η_t of the players `rows` after `moves` moves, as a scalar if all share it and otherwise `[n]`."""
         sizes = self.step_sizes if np.ndim(self.step_sizes) == 0 else np.asarray(self.step_sizes)[rows]
         horizons = self.horizons if np.ndim(self.horizons) == 0 else np.asarray(self.horizons)[rows]
         if np.ndim(horizons) == 0 and np.isinf(horizons):
@@ -122,11 +122,11 @@ class FleetGame:
 
     @staticmethod
     def of(game: Game) -> "FleetGame":
-        """The arrays of an ordinary game, players numbered in the order of its graph.
+        """Converts an ordinary game to arrays. The players are numbered in the order of its graph.
 
         Raises:
-            NoShortcutError: a player is a black box, or players have different families, or a family whose sample
-                means have no law of their own. The message names the families that can be played.
+            NoShortcutError: a player has a black-box model or a setting that needs rows, the families differ, or the
+                family cannot sample means directly. The message names the families or settings to use instead.
         """
         specs = [game.specs[p] for p in game.players]
         if any(s.gossip.echo or s.gossip.weights == "rows" or s.stream is not None for s in specs):
@@ -150,7 +150,7 @@ class FleetGame:
         )
 
     def _require_anchored(self) -> None:
-        """Refuses players that no real data reaches: a search from the anchored players, one edge further each pass."""
+        """Rejects players that no real data reaches, found by a breadth-first search from the anchored players."""
         reached = self.self_weights > 0
         while not reached.all():
             more = reached | (self.listening @ reached.astype(np.float32) > 0)
@@ -176,7 +176,7 @@ class FleetGame:
 
 
 def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFamily:
-    """The family that all players learn, if messages of it need not be made."""
+    """Returns the family that all players share, provided that their messages can be simulated without rows."""
     remedy = f"the fleet plays players that all learn one of these families: {', '.join(FAMILIES)}; take runner rounds"
     first = specs[0].family
     for player, spec in zip(players, specs, strict=True):
@@ -202,12 +202,12 @@ def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFa
 
 
 def _scalar_if_equal(values: NDArray[Any]) -> Any:
-    """A number where all are equal, which spares a pass over an array in each round."""
+    """Returns a scalar if all values are equal, which saves a pass over an array in each round."""
     return values[0].item() if (values == values[0]).all() else values
 
 
 _ROWS = 4
-"""Rows of which a random member is made, as by `synthetic_anchor`."""
+"""The number of rows from which a random member of a family is estimated, as in `synthetic_anchor`."""
 
 
 def synthetic_fleet(
@@ -224,26 +224,27 @@ def synthetic_fleet(
     horizon: float | None = None,
     start: Literal["data", "reference", "common"] = "reference",
 ) -> FleetGame:
-    """A game in which every player has `rows` private rows of a random member of the family of its own.
+    """Creates a game in which each player has private rows from its own random member of the family.
 
-    The rows are not made: their mean statistics are drawn from their exact law. Members are those of
-    `synthetic_anchor`.
+    The rows are not generated. Their mean statistics are sampled from their exact distribution, and the members are
+    drawn as in `synthetic_anchor`.
 
     Arguments:
-        shares: P, `[N, N]`, rows that sum to 1; W = (1 − a) P.
-        self_weight: a = α_ii of all players.
-        samples: rows of a message.
-        rows: private rows of a player.
-        spread: how much members differ.
-        smoothing: pseudo-count of the conjugate prior.
-        step_size: η.
-        horizon: of a decreasing step; None for a constant one.
-        start: from the own data, from the reference member, or all from one random member in `common`, which is far
-            from the equilibrium in the same direction for all, so that the speed can be measured.
+        shares: P, `[N, N]`, whose rows sum to 1, such as `array_graph` returns. The game has W = (1 − a) P.
+        self_weight: a, the weight α_ii of every player.
+        samples: the number of rows in a message.
+        rows: the number of private rows of a player.
+        spread: how much the members differ.
+        smoothing: the pseudo-count of the conjugate prior.
+        step_size: the step size η.
+        horizon: the number of moves after which the step has halved; None for a constant step.
+        start: players start from their own `data`, from the `reference` member, or from one `common` random member. The
+            last is far from the equilibrium in the same direction for all players, so that the convergence rate can be
+            measured.
 
     Raises:
-        GameError: a self-weight outside (0, 1], or an unknown start.
-        BoundaryError: without smoothing, private rows may lie on the boundary.
+        GameError: the self-weight is outside (0, 1], or the start is unknown.
+        BoundaryError: the statistics of a player lie on the boundary, which can happen without smoothing.
     """
     if not 0 < self_weight <= 1:
         raise GameError(f"self_weight is {self_weight}, expected above 0 and at most 1")

@@ -15,18 +15,19 @@ _TRIES = 1000
 
 
 def array_graph(name: str, rng: np.random.Generator, **arguments: Any) -> Any:
-    """P, `[N, N]`: the shares of each listener's neighbours, in rows that sum to 1, as a `csr_array` of float32.
+    """Generates P, `[N, N]`, the weights of each listener's neighbours, as a row-stochastic float32 `csr_array`.
 
     Arguments:
-        name: `array_k_out` (n, k): each player listens to k others at random; `array_regular` (n, d): d/2 random
-            cycles through all players, undirected, so that each has d neighbours; `array_small_world` (n, k, p): each
-            listens to its k nearest on a ring, where every edge is led to a random player instead with probability p;
-            or `my_module:function` of a trusted module, which takes `rng` and the arguments.
-        arguments: of the graph, as above.
+        name: the generator. With `array_k_out` (n, k), each player receives from k random others. `array_regular` (n,
+            d) is the undirected union of d/2 random cycles through all players, so that each has degree d. With
+            `array_small_world` (n, k, p), each player receives from its k nearest neighbours on a ring, and each edge
+            is rewired to a random player with probability p. `my_module:function` names a function of a trusted module,
+            which takes `rng` and the arguments.
+        arguments: the arguments of the generator, as listed above.
 
     Raises:
-        UnknownNameError: no such name.
-        GeneratorError: arguments from which no graph can be made.
+        UnknownNameError: the generator is unknown.
+        GeneratorError: no graph can be generated from the arguments.
 
     Source: Kim & Wormald, *Random matchings which induce Hamilton cycles*, 2001, for the regular graph (contiguous to
     the uniform one); Watts & Strogatz, *Collective dynamics of small-world networks*, 1998.
@@ -72,13 +73,13 @@ def _regular(rng: np.random.Generator, n: int, d: int) -> Any:
 
 
 def _others(rng: np.random.Generator, n: int, listeners: NDArray[np.int64], k: int) -> NDArray[np.int64]:
-    """For each listener, k of the n − 1 other players, drawn with replacement."""
+    """Samples k of the n − 1 other players for each listener, with replacement."""
     drawn = rng.integers(0, n - 1, size=(len(listeners), k))
     return drawn + (drawn >= listeners[:, None])
 
 
 def _equal_shares(rng: np.random.Generator, heard: NDArray[np.int64]) -> Any:
-    """P of players that each listen to a row of `heard`, `[n, k]`; a sender that is there twice is drawn again."""
+    """Returns P with equal weights for the senders in each row of `heard`, `[n, k]`. Duplicates are resampled."""
     n, k = heard.shape
     heard.sort(axis=1)
     for _ in range(_TRIES):
@@ -108,7 +109,7 @@ _GRAPHS: Mapping[str, Callable[..., Any]] = {
 }
 
 ARRAY_GRAPHS: tuple[str, ...] = tuple(_GRAPHS)
-"""The names that `array_graph` takes."""
+"""The names of the built-in generators of `array_graph`."""
 
 
 forward_moved_names(__name__)

@@ -11,17 +11,21 @@ from ..families.discrete import Poisson
 from ..families.real import Exponential, Gaussian
 
 Law: TypeAlias = Callable[[NDArray[Any], Any, np.random.Generator, NDArray[Any]], None]
-"""`law(mu, n, rng, out)`: fills `out` `[m, d]` with means of φ over n rows of p_μ; `mu` `[m, d]`, n one or `[m]`."""
+"""A sampler `law(mu, n, rng, out)` that fills `out`, `[m, d]`, with means of φ over n rows of p_μ.
+
+`mu` is `[m, d]`, and n is a scalar or `[m]`.
+"""
 
 
 def law_of(family: ExponentialFamily, dtype: DTypeLike) -> Law:
-    """The law of the family's sample means, into arrays of the given precision.
+    """Returns a sampler of the family's sample means, which writes into arrays of the given precision.
 
-    Gaussian of known variance: μ + σξ/√n. Exponential: μ·Gamma(n)/n. Poisson: Poisson(nμ)/n. All others go through
-    `family.sample_mean` in float64: Bernoulli and categorical Binomial and Multinomial(n, μ)/n; a Gaussian of unknown
-    variance its mean and an independent χ² (Wishart); products and class-conditional families block by block.
+    The mean is μ + σξ/√n for a Gaussian of known variance, μ·Gamma(n)/n for the exponential distribution, and
+    Poisson(nμ)/n for the Poisson distribution. All other families use `family.sample_mean` in float64. It draws
+    Binomial or Multinomial(n, μ)/n for Bernoulli and categorical variables, and a mean with an independent χ² (Wishart)
+    variable for a Gaussian of unknown variance. Products and class-conditional families are sampled block by block.
 
-    The law is exact, up to the rounding of `dtype`: numbers drawn in float32 lie on a grid of 2⁻²⁴ of their size.
+    The distribution is exact up to the rounding of `dtype`. In float32 the relative resolution is 2⁻²⁴.
     """
     kind: Any = np.dtype(dtype)
     sigma = np.sqrt(family.variance(family.reference)).astype(kind) if isinstance(family, Gaussian) else None
@@ -45,15 +49,15 @@ def law_of(family: ExponentialFamily, dtype: DTypeLike) -> Law:
 
 
 def _as_column(n: Any, kind: Any) -> Any:
-    """Numbers of rows, one or `[m]`, in the precision of arrays `[m, d]`, which they scale."""
+    """Converts row counts, a scalar or `[m]`, to the given type and to a shape that broadcasts against `[m, d]`."""
     return np.asarray(n, kind)[:, None] if np.ndim(n) else np.dtype(kind).type(n)
 
 
 def edge_noise(family: ExponentialFamily, w: Any, samples: Any, dtype: DTypeLike) -> NDArray[Any] | None:
-    """`[N, d]`, σ√(Σ_j w_ij²/n_j): the noise in what a listener makes of a batch of its own from each neighbour.
+    """Returns σ√(Σ_j w_ij²/n_j), `[N, d]`, the noise in each listener's aggregate if every edge has its own batch.
 
-    A weighted sum of normal variables is normal, so that for a Gaussian of known variance one draw does for all edges
-    of a listener. None for other families, where each edge needs a draw.
+    A weighted sum of normal variables is normal, so for a Gaussian of known variance one draw covers all edges of a
+    listener. The result is None for other families, which need one draw per edge.
     """
     if not isinstance(family, Gaussian):
         return None
@@ -64,5 +68,5 @@ def edge_noise(family: ExponentialFamily, w: Any, samples: Any, dtype: DTypeLike
 
 
 def fresh_variances(w: Any, noise: Array) -> Array:
-    """Σ_j w_ij² v_j, `[N]`: the variance of what each listener hears, where messages have the variances v, `[N]`."""
+    """Returns Σ_j w_ij² v_j, `[N]`, the variance of each listener's aggregate for message variances v, `[N]`."""
     return np.asarray(w.multiply(w) @ noise).reshape(-1)

@@ -1,4 +1,4 @@
-"""The closed-form equilibrium of a game of exponential families, and how far a state is from it."""
+"""The closed-form equilibrium of a game of exponential families, and the distance of a state from it."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -16,27 +16,27 @@ from ..gossip import Memory
 from ..player_spec import PlayerSpec
 
 _DENSE = 2000
-"""The most players whose W is a dense array."""
+"""The largest number of players for which W is a dense array."""
 
 _ROWS, _NUMBERS = 20_000, 4_000_000
-"""Rows of a player from which it is estimated what a verifier lets pass, and values of all players together."""
+"""The most rows per player, and the target number of values in total, for estimating the effect of a verifier."""
 
 _MOST_RESPONSES, _SETTLED, _STILL = 2000, 20, 1e-4
-"""Repeated best responses end when so many in a row have changed less than this share."""
+"""The limit on best-response iterations, and the window and relative change by which convergence is detected."""
 
 _POOLED = 2000
-"""Rounds after which players that pool all rows agree, up to an error that they have in common."""
+"""The number of rounds after which players that pool all rows agree, up to an error that they have in common."""
 
 
 class NoClosedFormError(ValueError):
-    """The game has players without an exponential family, of different ones, or not reached by any real data.
+    """The equilibrium of a game has no closed form; `ClosedForm.of` lists the causes.
 
-    Not `GameError`: such a game can be played, only its figures that need the closed form are null.
+    It differs from `GameError`, as such a game can be played. Only the metrics that need the closed form are null.
     """
 
 
 def equilibrium(game: Game) -> Array:
-    """Mean parameters at the unique Nash equilibrium, μ* = (I − W)⁻¹ D μ̂: `[N, d]`.
+    """Returns the mean parameters at the unique Nash equilibrium, μ* = (I − W)⁻¹ D μ̂, `[N, d]`.
 
     Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025, for the game.
 
@@ -47,7 +47,7 @@ def equilibrium(game: Game) -> Array:
 
 
 def regrets(game: Game, state: Array) -> Array:
-    """Regret of each player at mean parameters `state` `[N, d]`, in nats: `[N]`."""
+    """Returns the regret of each player in nats, `[N]`, at the mean parameters `state`, `[N, d]`."""
     closed_form, state = ClosedForm.of(game), np.asarray(state, np.float64)
     expected = closed_form.anchors.shape
     if state.shape != expected:
@@ -56,29 +56,29 @@ def regrets(game: Game, state: Array) -> Array:
 
 
 def nash_gap(game: Game, state: Array) -> float:
-    """The largest regret at mean parameters `state` `[N, d]`, in nats; 0 exactly at equilibrium."""
+    """Returns the largest regret in nats at the mean parameters `state`, `[N, d]`. It is 0 only at equilibrium."""
     return float(regrets(game, state).max())
 
 
 def nash_conv(game: Game, state: Array) -> float:
-    """The sum of regrets at mean parameters `state` `[N, d]`, in nats (OpenSpiel's NashConv)."""
+    """Returns the sum of the regrets in nats (OpenSpiel's NashConv) at the mean parameters `state`, `[N, d]`."""
     return float(regrets(game, state).sum())
 
 
 @dataclass(frozen=True, eq=False)
 class ClosedForm:
-    """Equilibrium, best responses and regrets of one game in closed form. Build it once and reuse it.
+    """The equilibrium, best responses and regrets of one game in closed form. Build it once and reuse it.
 
     Arguments:
         family: the family that all players share.
-        listening: W, `[N, N]`, dense or sparse; row i is the listener.
+        listening: W, `[N, N]`, dense or sparse. Row i is the listener.
         self_weights: α_ii, `[N]`.
-        anchors: μ̂, smoothed mean statistics of the private data, `[N, d]`.
+        anchors: μ̂, the smoothed mean statistics of the private data, `[N, d]`.
         start: μ before the first move, `[N, d]`.
-        verifiers: of each listener; empty where none has one.
-        drawn: covariance of the best responses that comes of private rows that each move draws anew, a mean over
-            statistics, `[N, N]`; None where none are.
-        limit: μ*, `[N, d]`, where private rows are a vanishing share in the end, so that W alone does not tell it.
+        verifiers: the verifier of each listener; empty if no player has one.
+        drawn: the covariance of the best responses that is caused by resampling private rows at each move, averaged
+            over the statistics, `[N, N]`; None if no player has a stream.
+        limit: μ*, `[N, d]`, if the share of the private rows tends to 0, so that W alone does not determine it.
     """
 
     family: ExponentialFamily
@@ -92,11 +92,11 @@ class ClosedForm:
 
     @staticmethod
     def of(game: Game) -> "ClosedForm":
-        """The closed form of a game.
+        """Returns the closed form of a game.
 
         Raises:
-            NoClosedFormError: players without a family, with different ones, or not reached by any real data; or a
-                verifier whose score is not known before play.
+            NoClosedFormError: a player has no exponential family, the families differ, no real data reaches a player, a
+                weighting rule changes the weights, or a verifier's score is not known before play.
         """
         require_fixed_weights(game)
         if not game.anchored:
@@ -128,11 +128,14 @@ class ClosedForm:
 
     @cached_property
     def equilibrium(self) -> Array:
-        """μ* = (I − W)⁻¹ D μ̂: `[N, d]`; with verifiers the fixed point of `best_response`, found from `start`."""
+        """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`.
+
+        With verifiers it is the fixed point of `best_response`, which is found by iteration from `start`.
+        """
         if self.limit is not None:
             return self.limit
         if self.verifiers:
-            # each row that a verifier drops is a jump, so that responses never quite rest: the last ones are averaged
+            # Dropping a row is discontinuous, so the responses never settle exactly. The last ones are averaged.
             mu, path = self.start, list[Array]()
             for _ in range(_MOST_RESPONSES):
                 path.append(mu := self.best_response(mu))
@@ -145,10 +148,10 @@ class ClosedForm:
         return solve_listening(self.listening, anchored)
 
     def best_response(self, mu: Array) -> Array:
-        """m_i = α_ii μ̂_i + Σ_j α_ij μ_j: `[N, d]`.
+        """Returns the best responses m_i = α_ii μ̂_i + Σ_j α_ij μ_j, `[N, d]`.
 
-        With verifiers μ_j is replaced by the mean statistics of those rows of j that pass the verifier of i. Where none
-        passes, j leaves its weight to the others.
+        With verifiers, μ_j is replaced by the mean statistics of the rows of j that pass the verifier of i. If no row
+        passes, the weight of j goes to the other sources.
         """
         response: Array = self.self_weights[:, None] * self.anchors
         if not self.verifiers:
@@ -164,21 +167,21 @@ class ClosedForm:
                 passed = ~np.isnan(heard[:, 0])
             response[listeners] += self.listening[listeners] @ np.where(passed[:, None], heard, 0.0)
             total[listeners] += self.listening[listeners] @ passed
-        weighed = total[:, None] > 0  # a player that hears none, and has no rows, stays where it is
+        weighed = total[:, None] > 0  # a player with no private or passing rows keeps its parameters
         return np.where(weighed, response / np.where(weighed, total[:, None], 1.0), mu)
 
     def regrets(self, mu: Array) -> Array:
-        """max_θ L_i − L_i(θ_i) = KL(p_{m_i} ‖ p_{μ_i}): `[N]`, ≥ 0 (rounding below 0 is cut off)."""
+        """Returns max_θ L_i − L_i(θ_i) = KL(p_{m_i} ‖ p_{μ_i}), `[N]`. Negative rounding errors are clipped to 0."""
         return np.maximum(self.family.kl(self.best_response(mu), mu), 0.0)
 
     def utilities(self, mu: Array) -> Array:
-        """U_i = ⟨θ_i, m_i⟩ − A(θ_i) with θ_i = θ(μ_i), in nats: `[N]`.
+        """Returns the utilities U_i = ⟨θ_i, m_i⟩ − A(θ_i) with θ_i = θ(μ_i), in nats, `[N]`.
 
-        Player i's expected log-likelihood of the rows that it answers, Σ_j α_ij E_j log p_i(x), up to the mean of
-        log h(x), the family's base measure, over those rows, which i cannot change. What i would win by its best
-        response is its regret: U_i = A*(m_i) − KL(p_{m_i} ‖ p_{μ_i}). It is computed from the reference member r, as
-        U(r) + KL(p_{m_i} ‖ p_r) − KL(p_{m_i} ‖ p_{μ_i}), since θ is infinite on the boundary. It is −∞ where i
-        excludes rows that it answers, and not a number where m_i leaves no randomness to compare.
+        U_i is the expected log-likelihood of player i on its training mixture, Σ_j α_ij E_j log p_i(x), without the
+        mean of the log base measure log h(x), which i cannot change. The gain from a best response is the regret, so
+        U_i = A*(m_i) − KL(p_{m_i} ‖ p_{μ_i}). Because θ is infinite on the boundary, it is computed from the reference
+        member r as U(r) + KL(p_{m_i} ‖ p_r) − KL(p_{m_i} ‖ p_{μ_i}). It is −∞ if i gives probability 0 to rows of its
+        mixture, and NaN if m_i is degenerate.
         """
         family, response = self.family, self.best_response(mu)
         theta = family.natural(family.reference)
@@ -187,7 +190,7 @@ class ClosedForm:
         return np.asarray(response @ theta - family.log_partition(theta) + gained, np.float64)
 
     def errors(self, mu: Array) -> Array:
-        """Root mean square over the statistics of μ_i − μ*_i: `[N]`."""
+        """Returns the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
         return row_rms(mu - self.equilibrium)
 
 
@@ -200,16 +203,16 @@ def require_fixed_weights(game: Game) -> None:
 
 
 def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) -> tuple[Array, Array]:
-    """μ̂, and μ before the first move, of players that all learn `family`: `[N, d]` each."""
+    """Returns μ̂ and the initial μ, each `[N, d]`, for players that all fit `family`."""
     anchors = np.stack([spec.private_mean() for spec in specs])
     from_data = np.array([spec.initial_mean() is None for spec in specs])
     return anchors, np.where(from_data[:, None], anchors, family.reference)
 
 
 def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:
-    """E[φ | the row passes] for rows of p_μ and long messages: `[size]`, estimated from n rows, always the same.
+    """Estimates E[φ | the row passes], `[size]`, for long messages from p_μ, using n rows and a fixed seed.
 
-    NaN where no row passes.
+    The result is NaN if no row passes.
 
     >>> from nashgossip.games import Gaussian
     >>> from nashgossip.games.adversaries import Near
@@ -223,13 +226,14 @@ def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: in
 
 
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
-    """The limit of μ if players forget nothing and count every row alike: `[N, d]`.
+    """Returns the limit of μ, `[N, d]`, if players keep all rows and give them equal weight.
 
-    With R_i private rows, and h_i that come in each round, μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i).
-    All come to agree. What πᵀμ still moves after t rounds, π the left eigenvector of P, is of the order of 1/t.
+    With R_i private rows and h_i rows received per round, μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i).
+    The players reach consensus. After t rounds the remaining change of πᵀμ is of order 1/t, where π is the left
+    eigenvector of P.
 
     Raises:
-        NoClosedFormError: not all players do so, or they need not come to agree.
+        NoClosedFormError: not all players pool their rows, or consensus is not guaranteed.
     """
     specs = [game.specs[player] for player in game.players]
     pools = all(s.gossip.weights == "rows" and s.gossip.keeps == Memory() for s in specs)
@@ -246,17 +250,17 @@ def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
 
 
 def is_of_bits(closed_form: ClosedForm) -> bool:
-    """Whether V(μ) = μ (1 − μ) for every statistic, as of bits and categories."""
+    """Returns whether V(μ) = μ (1 − μ) for every statistic, as for binary and categorical variables."""
     mu = closed_form.equilibrium
     return bool(np.allclose(closed_form.family.variance(mu), mu * (1 - mu)))
 
 
 def rms(values: Array | None) -> float | None:
-    """The root mean square; None for None."""
+    """Returns the root mean square, or None if `values` is None."""
     return None if values is None else float(np.sqrt((values**2).mean()))
 
 
 def row_rms(values: Array) -> Array:
-    """The root mean square over the statistics of each player: `[N, d]` → `[N]`."""
+    """Returns the root mean square over the statistics of each player, `[N]`, for values `[N, d]`."""
     roots: Array = np.sqrt((values**2).mean(axis=-1))
     return roots

@@ -1,4 +1,4 @@
-"""Tables with a line an edge, adjacency lists and matrices, as people and spreadsheets write them."""
+"""Reads graphs from edge lists, adjacency lists and adjacency matrices in delimited text."""
 
 import csv
 import re
@@ -19,10 +19,10 @@ Row: TypeAlias = tuple[int, list[str]]
 
 
 def read_edge_table(where: str, text: str, directed: bool | None = None) -> FileGraph:
-    """The graph in a table: from whom to whom, and perhaps numbers; or in a matrix, with names or without.
+    """Reads an edge list with optional numeric columns, or an adjacency matrix with or without names.
 
-    Numbers without a name are α if they are shares that add up to 1 for most listeners, else weights. Those of one-way
-    lines may lack the share of the listener's own data.
+    An unnamed third column is read as α if its values are shares that sum to 1 for at least half of the listeners, and
+    otherwise as weights. In a directed list the shares may omit the self-weight, and so sum to less than 1.
     """
     lines = _lines(where, text)
     if any(line.endswith("}") and "{" in line for _, line in lines):
@@ -64,7 +64,7 @@ def read_edge_table(where: str, text: str, directed: bool | None = None) -> File
 
 
 def read_adjacency_list(where: str, text: str) -> FileGraph:
-    """The graph in a list of neighbours, a line a player."""
+    """Reads an adjacency list, in which each line has a player followed by its neighbours."""
     if "{" in text:
         raise GraphFileError(f"{where} has attributes in braces, expected names only; call the file .edgelist")
     rows, _ = _rows(_lines(where, text))
@@ -83,12 +83,12 @@ _COMMENT = re.compile(r"\s#(?=\s+[^\s\d])")
 
 
 def _lines(where: str, text: str) -> list[tuple[int, str]]:
-    """Number and text of the lines that hold anything but a comment."""
-    text = text.replace("\0", "")  # exports of fixed width leave them
+    """Returns the number and the text of each line that is neither empty nor a comment."""
+    text = text.replace("\0", "")  # fixed-width exports leave NUL characters
     lines: list[tuple[int, str]] = []
     in_quotes, written = False, re.split(r"\r\n|\r|\n", text.rstrip("\r\n"))
     for k, line in enumerate(written, 1):
-        if in_quotes:  # a quoted cell runs on from the line before
+        if in_quotes:  # a quoted cell continues from the previous line
             lines[-1] = (lines[-1][0], f"{lines[-1][1]} {line.strip(' ')}")
             in_quotes = line.count('"') % 2 == 0
         elif not line.lstrip().startswith(("#", "%")):
@@ -105,7 +105,7 @@ def _lines(where: str, text: str) -> list[tuple[int, str]]:
 
 
 def _with_attributes(where: str, lines: Sequence[tuple[int, str]]) -> FileGraph:
-    """The lines `j i {'alpha': 0.25}` that networkx writes."""
+    """Parses lines of the form `j i {'alpha': 0.25}`, which networkx writes."""
     _require_pairs(where, [(k, line.partition("#")[0].split()) for k, line in lines])
     multigraph: Any = nx.MultiDiGraph()
     parsed = from_networkx(nx.parse_edgelist([line for _, line in lines], create_using=multigraph, data=True))
@@ -115,7 +115,7 @@ def _with_attributes(where: str, lines: Sequence[tuple[int, str]]) -> FileGraph:
 
 
 def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
-    """The cells of all lines, without columns that are empty throughout, and what separates them."""
+    """Returns the cells of the lines, without titles and empty columns, and the name of the separator."""
     if lines and declared_separator(lines[0][1].lower()) is not None:
         lines = lines[1:]
     mark = find_separator([line for _, line in lines], ragged=True)
@@ -123,7 +123,7 @@ def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
         words = [(k, re.split(r"\s#", line)[0]) for k, line in lines]
         rows = [(k, _words(line)) for k, line in words if line.strip()]
     else:
-        while len(lines) > 2 and mark not in lines[0][1]:  # a title stands above the table
+        while len(lines) > 2 and mark not in lines[0][1]:  # skips titles above the table
             lines = lines[1:]
         plain = [(k, line if '"' in line else _COMMENT.split(line)[0]) for k, line in lines]
         cells = csv.reader((line for _, line in plain), delimiter=mark, skipinitialspace=True)
@@ -172,23 +172,23 @@ _TO = re.compile(
     "empfanger|a|vers|cible|recepteur|destinataire|hasta|hacia|destino|objetivo|receptor|verso|destinazione|"
     "destinatario|para|naar|doel|til|mal|do|cel|whom|wen|wem|alter"
 )
-"""What people call the columns of speakers and listeners, without accents."""
+"""Common names of the sender column (`_FROM`) and the listener column (`_TO`), without accents."""
 _PAIRS = (("1", "2"), ("a", "b"), ("x", "y"), ("i", "j"), ("u", "v"), ("0", "1"), ("one", "two"))
-"""What two columns of players are called that have no direction: node1 and node2, hospital_a and hospital_b."""
+"""The suffixes of two player columns without a direction, as in node1 and node2, or hospital_a and hospital_b."""
 _RESERVED = ("", "alpha", "weight", "type")
 _ALIASES = {"α": "alpha", "alpha": "alpha", "type": "type"}
 _WEIGHTS = {*WEIGHTS, "w", "count", "anzahl"}
 
 
 def _parts(word: str) -> list[str]:
-    """The words in the name of a column, without accents: `FromNodeId` gives from, node, id."""
+    """Splits a column name into lower-case words without accents. `FromNodeId` gives from, node and id."""
     plain = unicodedata.normalize("NFKD", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", word))
     plain = "".join(letter for letter in plain if not unicodedata.combining(letter)).casefold()
     return re.findall(r"[^\W\d_]+|\d+", plain)
 
 
 def _ends(words: Sequence[str]) -> tuple[int, int] | None:
-    """The columns of speaker and listener, if their names say so."""
+    """Returns the positions of the sender and listener columns, or None if the names do not identify them."""
     parts = [_parts(word) for word in words]
     speakers = [k for k, name in enumerate(parts) if any(map(_FROM.fullmatch, name))]
     listeners = [k for k, name in enumerate(parts) if any(map(_TO.fullmatch, name)) and k not in speakers[:1]]
@@ -201,7 +201,7 @@ def _ends(words: Sequence[str]) -> tuple[int, int] | None:
 
 
 def _has_header(where: str, rows: Sequence[Row]) -> bool:
-    """Whether the first line names the columns; refuses one that might as well name two players."""
+    """Returns whether the first line is a header. Raises an error if it could equally be an edge."""
     (line, first), others = rows[0], [row for _, row in rows[1:]]
     cells = {cell for row in others for cell in row}
     ends = _ends(first)
@@ -217,7 +217,7 @@ def _has_header(where: str, rows: Sequence[Row]) -> bool:
     if two_names and len(others) > 1 and cells.isdisjoint(first[:2]):
         pairs = [row[:2] for row in others if len(row) > 1]
         degree = Counter(name for pair in pairs for name in set(pair))
-        if all(max(degree[name] for name in pair) > 1 for pair in pairs):  # no other edge stands apart from the rest
+        if all(max(degree[name] for name in pair) > 1 for pair in pairs):  # no other edge is isolated
             raise GraphFileError(
                 f"line {line} of {where} may name two columns or two players, {first[0]!r} and {first[1]!r}, of whom "
                 "no other line speaks; call the columns from,to, or write a line from,to above if these are players"
@@ -226,7 +226,7 @@ def _has_header(where: str, rows: Sequence[Row]) -> bool:
 
 
 def _columns(where: str, rows: Sequence[Row], header: Sequence[str]) -> tuple[list[str], tuple[int, int]]:
-    """The names of all columns, and where the two players stand."""
+    """Returns the names of all columns, and the positions of the two player columns."""
     if not header:
         longest = max(len(row) for _, row in rows)
         if longest > 3:
@@ -252,7 +252,7 @@ def _columns(where: str, rows: Sequence[Row], header: Sequence[str]) -> tuple[li
 
 
 def _numbers(where: str, rows: Sequence[Row], place: int, name: str, separator: str) -> list[float | str | None]:
-    """The cells of a column, as numbers where they are; empty ones are None."""
+    """Returns the cells of a column as numbers, or as text if it is not numeric. Empty cells are None."""
     cells = [row[place] if place < len(row) else "" for _, row in rows]
     texts = [cell for cell in cells if cell]
     plain = [re.sub(r"(?<=\d)[\s'’](?=\d{3})", "", cell) for cell in texts]
@@ -279,7 +279,7 @@ _AMBIGUOUS = re.compile(r"[1-9]\d{0,2}[.,]\d{3}")
 
 
 def _decimal_mark(cells: Sequence[str], separator: str) -> str | None:
-    """The decimal mark of a column; None where 1.234 or 1,234 may be a thousand and more."""
+    """Returns the decimal mark of a column, or None if the mark in 1.234 or 1,234 could separate thousands."""
     marks = [cell for cell in cells if re.search(r"\d[.,]\d", cell)]
     for cell in marks:
         if "," in cell and "." in cell:
@@ -296,7 +296,7 @@ def _decimal_mark(cells: Sequence[str], separator: str) -> str | None:
 
 
 def _are_shares(edges: Sequence[Edge], *, one_way: bool) -> bool:
-    """Whether numbers without a name can be α, as `read_edge_table` says."""
+    """Returns whether the values of an unnamed column can be α; see `read_edge_table`."""
     sums: Counter[str] = Counter()
     for j, i, data, _ in edges:
         for listener in {i} if one_way else {j, i}:
@@ -310,9 +310,10 @@ def _are_shares(edges: Sequence[Edge], *, one_way: bool) -> bool:
 
 
 def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
-    """The graph of an adjacency matrix, if the rows are one: names above and at the left, above alone, or none.
+    """Reads the rows as an adjacency matrix, or returns None if they are not one.
 
-    Row j, column i: how much i learns from j. Rows that add up to 1 where columns do not are those of listeners.
+    The names may be above and to the left, only above, or absent. The entry in row j and column i is the weight that i
+    gives to j. If the rows sum to 1 and the columns do not, the matrix is transposed, so that rows are listeners.
     """
     first, n = [_name(cell) for cell in rows[0][1]], len(rows) - 1
     left = [_name(row[0]) for _, row in rows[1:]]
@@ -353,7 +354,7 @@ def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
 
 
 def _matrix_row(cells: Sequence[str]) -> list[float]:
-    """The numbers among the cells, 0 for an empty one."""
+    """Returns the numeric cells as numbers, with 0 for an empty cell."""
     return [value for cell in cells if (value := as_number(cell or "0")) is not None]
 
 
@@ -362,9 +363,10 @@ def _sum_to_one(rows: Iterable[Sequence[float]]) -> bool:
 
 
 def _is_square(rows: Sequence[Row]) -> bool:
-    """Whether lines are a matrix without names, and no edges: as many numbers in each as there are lines.
+    """Returns whether the rows are an unlabelled square matrix rather than an edge list.
 
-    Three lines of three numbers may be edges with weights, two of two edges; then only what no edge list has tells.
+    A 3 × 3 or 2 × 2 table could also be a list of edges. It counts as a matrix only if it has features that are
+    unlikely in an edge list, such as a zero diagonal in a 3 × 3 table.
     """
     n = len(rows)
     if any(len(row) != n for _, row in rows):

@@ -83,12 +83,6 @@ class Blueprint:
         player.connect(self.self_weight, self.neighbours, self.listeners, graph)
 
 
-@cache
-def _cores() -> int:
-    """Returns the number of usable cores. It is cached because the look-up is slower than building a small player."""
-    return int(joblib.cpu_count())
-
-
 def model_of(spec: PlayerSpec) -> GenerativeModel:
     """Creates a new model from the specification of a player."""
     if spec.commons:
@@ -140,3 +134,9 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
             spec = without_rows(spec)
         result.append(Blueprint(player, index, seed, spec, float(weight), neighbours, listeners, reader, len(graph)))
     return result
+
+
+@cache
+def _cores() -> int:
+    """Returns the number of usable cores. It is cached because the look-up is slower than building a small player."""
+    return int(joblib.cpu_count())

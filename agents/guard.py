@@ -33,73 +33,6 @@ class EnergyTest:
     p_value: float | None
 
 
-def energy_test(
-    x: Array, y: Array, *, permutations: int = 0, rng: np.random.Generator | None = None, above: float = 0.0
-) -> EnergyTest:
-    """Compares two samples by the energy distance.
-
-    The permutation test is valid for any distribution. With B permutations, p = (1 + #{D_b ≥ D}) / (B + 1).
-
-    Arguments:
-        x: the first sample, `[n, d]`.
-        y: the second sample, `[m, d]`.
-        permutations: B. With 0 the test is skipped.
-        rng: the random generator for the permutations.
-        above: the test is skipped if the coefficient is at most this value, which saves most of the time.
-
-    Raises:
-        ValueError: a sample is empty or has the wrong shape, or permutations are requested without `rng`.
-
-    Source: Székely & Rizzo, *Energy statistics: a class of statistics based on distances*, 2013.
-
-    >>> rng = np.random.default_rng(0)
-    >>> x, y = rng.normal(size=(100, 2)), rng.normal(size=(100, 2))
-    >>> energy_test(x, y, permutations=99, rng=rng).p_value > 0.05, energy_test(x, y + 3).coefficient > 0.5
-    (True, True)
-    """
-    if x.ndim != 2 or y.ndim != 2 or x.shape[1] != y.shape[1] or not len(x) or not len(y):
-        raise ValueError(f"samples came with shapes {x.shape} and {y.shape}, expected [n, d] and [m, d] with rows")
-    if permutations and rng is None:
-        raise ValueError("permutations need a random stream; give `rng`")
-    from scipy.spatial.distance import cdist  # imported late, as only screening and trust need it
-
-    n, m = len(x), len(y)
-    pooled = np.concatenate([x, y])
-    distances = cdist(pooled, pooled)
-    between = float(distances[:n, n:].mean())
-    energy = 2 * between - float(distances[:n, :n].mean()) - float(distances[n:, n:].mean())
-    coefficient = max(energy / (2 * between), 0.0) if between > 0 else 0.0
-    if not permutations or rng is None or coefficient <= above:
-        return EnergyTest(coefficient, None)
-    mine = np.zeros((permutations, n + m))
-    np.put_along_axis(mine, np.argsort(rng.random(mine.shape), axis=1)[:, :n], 1.0, axis=1)
-    # Small products keep BLAS in one thread. More threads gain nothing here, and are slow on a busy machine.
-    size = max(1, _ONE_THREAD // distances.size)
-    reach = np.concatenate([mine[k : k + size] @ distances for k in range(0, permutations, size)])
-    inside, total = np.einsum("bi,bi->b", reach, mine), reach.sum(axis=1)
-    outside = total - inside  # the sum over pairs with one row in each permuted sample
-    rest = distances.sum() - inside - 2 * outside
-    permuted = 2 * outside / (n * m) - inside / n**2 - rest / m**2
-    return EnergyTest(coefficient, float((1 + (permuted >= energy - 1e-9 * abs(energy)).sum()) / (permutations + 1)))
-
-
-def features(batch: Batch, space: Space) -> Array:
-    """Returns the rows as vectors, `[n, d]`, with categories one-hot encoded and other values unchanged.
-
-    >>> from nashgossip.games import Variable
-    >>> space = Space((Variable("c", "categorical", categories=3), Variable("x", "real", (2,))))
-    >>> features(space.batch({"c": [1], "x": [[0.5, 2.0]]}), space)
-    array([[0. , 1. , 0. , 0.5, 2. ]])
-    """
-    columns: list[NDArray[np.float64]] = []
-    for variable in space:
-        values = batch[variable.name]
-        if variable.categories is not None:
-            values = values[..., None] == np.arange(variable.categories)
-        columns.append(values.reshape(len(batch), -1).astype(np.float64))
-    return np.concatenate(columns, axis=1)
-
-
 @compatible
 @final
 class Guard:
@@ -217,6 +150,73 @@ class Guard:
             scale[(scale == 0) | indicators] = 1.0
             self._references[heard] = space, rows[chosen] / scale, scale
         return self._references[heard]
+
+
+def energy_test(
+    x: Array, y: Array, *, permutations: int = 0, rng: np.random.Generator | None = None, above: float = 0.0
+) -> EnergyTest:
+    """Compares two samples by the energy distance.
+
+    The permutation test is valid for any distribution. With B permutations, p = (1 + #{D_b ≥ D}) / (B + 1).
+
+    Arguments:
+        x: the first sample, `[n, d]`.
+        y: the second sample, `[m, d]`.
+        permutations: B. With 0 the test is skipped.
+        rng: the random generator for the permutations.
+        above: the test is skipped if the coefficient is at most this value, which saves most of the time.
+
+    Raises:
+        ValueError: a sample is empty or has the wrong shape, or permutations are requested without `rng`.
+
+    Source: Székely & Rizzo, *Energy statistics: a class of statistics based on distances*, 2013.
+
+    >>> rng = np.random.default_rng(0)
+    >>> x, y = rng.normal(size=(100, 2)), rng.normal(size=(100, 2))
+    >>> energy_test(x, y, permutations=99, rng=rng).p_value > 0.05, energy_test(x, y + 3).coefficient > 0.5
+    (True, True)
+    """
+    if x.ndim != 2 or y.ndim != 2 or x.shape[1] != y.shape[1] or not len(x) or not len(y):
+        raise ValueError(f"samples came with shapes {x.shape} and {y.shape}, expected [n, d] and [m, d] with rows")
+    if permutations and rng is None:
+        raise ValueError("permutations need a random stream; give `rng`")
+    from scipy.spatial.distance import cdist  # imported late, as only screening and trust need it
+
+    n, m = len(x), len(y)
+    pooled = np.concatenate([x, y])
+    distances = cdist(pooled, pooled)
+    between = float(distances[:n, n:].mean())
+    energy = 2 * between - float(distances[:n, :n].mean()) - float(distances[n:, n:].mean())
+    coefficient = max(energy / (2 * between), 0.0) if between > 0 else 0.0
+    if not permutations or rng is None or coefficient <= above:
+        return EnergyTest(coefficient, None)
+    mine = np.zeros((permutations, n + m))
+    np.put_along_axis(mine, np.argsort(rng.random(mine.shape), axis=1)[:, :n], 1.0, axis=1)
+    # Small products keep BLAS in one thread. More threads gain nothing here, and are slow on a busy machine.
+    size = max(1, _ONE_THREAD // distances.size)
+    reach = np.concatenate([mine[k : k + size] @ distances for k in range(0, permutations, size)])
+    inside, total = np.einsum("bi,bi->b", reach, mine), reach.sum(axis=1)
+    outside = total - inside  # the sum over pairs with one row in each permuted sample
+    rest = distances.sum() - inside - 2 * outside
+    permuted = 2 * outside / (n * m) - inside / n**2 - rest / m**2
+    return EnergyTest(coefficient, float((1 + (permuted >= energy - 1e-9 * abs(energy)).sum()) / (permutations + 1)))
+
+
+def features(batch: Batch, space: Space) -> Array:
+    """Returns the rows as vectors, `[n, d]`, with categories one-hot encoded and other values unchanged.
+
+    >>> from nashgossip.games import Variable
+    >>> space = Space((Variable("c", "categorical", categories=3), Variable("x", "real", (2,))))
+    >>> features(space.batch({"c": [1], "x": [[0.5, 2.0]]}), space)
+    array([[0. , 1. , 0. , 0.5, 2. ]])
+    """
+    columns: list[NDArray[np.float64]] = []
+    for variable in space:
+        values = batch[variable.name]
+        if variable.categories is not None:
+            values = values[..., None] == np.arange(variable.categories)
+        columns.append(values.reshape(len(batch), -1).astype(np.float64))
+    return np.concatenate(columns, axis=1)
 
 
 @dataclass(slots=True)

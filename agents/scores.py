@@ -129,19 +129,6 @@ def score_model(
     return Scores(float(right.mean()), auc, log_class, mean, by_part=by_part)
 
 
-def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
-    """Evaluates a text model on an evenly spaced subset of the texts."""
-    if not len(rows):
-        return Scores()
-    chosen = np.unique(np.linspace(0, len(rows) - 1, _MOST_TEXTS).astype(np.int64))
-    logs = model.byte_log_density(rows.select(chosen))
-    return Scores(
-        log_density=float(np.nansum(logs, axis=1).mean()),
-        bits_per_byte=bits_per_byte(logs),
-        by_byte=logs.astype(np.float32),
-    )
-
-
 def bits_per_byte(logs: NDArray[Any]) -> float:
     """Returns −log₂ p of all texts divided by their number of bytes, which is comparable across tokenizers.
 
@@ -196,3 +183,16 @@ def model_failures(player: Player, method: str) -> Iterator[None]:
         yield
     except Exception as error:
         raise ModelError.of(player.name, player.moves, method, error) from error
+
+
+def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
+    """Evaluates a text model on an evenly spaced subset of the texts."""
+    if not len(rows):
+        return Scores()
+    chosen = np.unique(np.linspace(0, len(rows) - 1, _MOST_TEXTS).astype(np.int64))
+    logs = model.byte_log_density(rows.select(chosen))
+    return Scores(
+        log_density=float(np.nansum(logs, axis=1).mean()),
+        bits_per_byte=bits_per_byte(logs),
+        by_byte=logs.astype(np.float32),
+    )

@@ -270,16 +270,6 @@ def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -
     return {name: len(side[player].keys() - {player}) for name, (used, side) in sides.items() if used}
 
 
-def _in_words(variable: Variable) -> str:
-    """Describes a variable for an error message, such as `categorical of shape () with 10 categories`."""
-    words = f"{variable.kind} of shape {variable.shape}"
-    if variable.categories is not None:
-        words += f" with {variable.categories} categories"
-    if variable.low is not None or variable.high is not None:
-        words += f" from {variable.low} to {variable.high}"
-    return words
-
-
 def privacy_caveats(game: Game) -> tuple[str, ...]:
     """Returns sentences that state what the ε of the players does not cover, each with its remedy.
 
@@ -363,6 +353,16 @@ def _naming_player(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
 def _is_part(part: Space, whole: Space) -> bool:
     """Returns whether every variable of `part` is also a variable of `whole`."""
     return all(v.name in whole and whole[v.name] == v for v in part)
+
+
+def _in_words(variable: Variable) -> str:
+    """Describes a variable for an error message, such as `categorical of shape () with 10 categories`."""
+    words = f"{variable.kind} of shape {variable.shape}"
+    if variable.categories is not None:
+        words += f" with {variable.categories} categories"
+    if variable.low is not None or variable.high is not None:
+        words += f" from {variable.low} to {variable.high}"
+    return words
 
 
 # --- titles of players ------------------------------------------------------------------------------------------------

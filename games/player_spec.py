@@ -276,14 +276,6 @@ class PlayerSpec:
         return None
 
 
-def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:
-    if not isinstance(metrics, Mapping) or not all(isinstance(name, str) and name.isidentifier() for name in metrics):
-        raise GameError(
-            f"metrics are {metrics!r:.80}, expected a mapping from names of letters, digits and _ to functions"
-        )
-    return {name: load_plugin("player metric", metric) for name, metric in metrics.items()}
-
-
 @dataclass(frozen=True, eq=False)
 class DataSummary:
     """The statistics that the closed forms need, which replace the private rows in a `PlayerSpec`.
@@ -394,6 +386,14 @@ def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
     """Returns the class proportions over several batches, `[k]`. They must have at least one row in total."""
     counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
     return np.asarray(counts / sum(map(len, parts)))
+
+
+def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:
+    if not isinstance(metrics, Mapping) or not all(isinstance(name, str) and name.isidentifier() for name in metrics):
+        raise GameError(
+            f"metrics are {metrics!r:.80}, expected a mapping from names of letters, digits and _ to functions"
+        )
+    return {name: load_plugin("player metric", metric) for name, metric in metrics.items()}
 
 
 forward_moved_names(__name__)

@@ -175,37 +175,6 @@ class FleetGame:
                 )
 
 
-def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFamily:
-    """Returns the family that all players share, provided that their messages can be simulated without rows."""
-    remedy = f"the fleet plays players that all learn one of these families: {', '.join(FAMILIES)}; take runner rounds"
-    first = specs[0].family
-    for player, spec in zip(players, specs, strict=True):
-        if spec.model is not None or spec.family is None:
-            reason = "is a black box, whose messages cannot be left unmade"
-        elif spec.conduct is not None or spec.defence is not None or spec.verifier is not None or spec.commons:
-            reason = "has a conduct, a defence or a verifier, or is a commons, and these need rows"
-        elif spec.rule is not None or spec.metrics:
-            reason = "has a weighting rule or a metric of its own, and these need an object for each player"
-        elif spec.private is not None:
-            reason = "has a budget of privacy, which arrays do not account for"
-        elif first is not None and not first.same_as(spec.family):
-            reason = f"learns another family ({spec.family.name}) than the first ({first.name})"
-        else:
-            continue
-        raise NoShortcutError(f"player {player} {reason}; {remedy}")
-    assert first is not None  # else the first player is a black box
-    try:
-        first.sample_mean(first.reference, 1, np.random.default_rng(0))
-    except NotImplementedError:
-        raise NoShortcutError(f"family {first.name!r} has no exact law of sample means; {remedy}") from None
-    return first
-
-
-def _scalar_if_equal(values: NDArray[Any]) -> Any:
-    """Returns a scalar if all values are equal, which saves a pass over an array in each round."""
-    return values[0].item() if (values == values[0]).all() else values
-
-
 _ROWS = 4
 """The number of rows from which a random member of a family is estimated, as in `synthetic_anchor`."""
 
@@ -270,6 +239,37 @@ def synthetic_fleet(
         step_sizes=step_size,
         horizons=np.inf if horizon is None else horizon,
     )
+
+
+def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFamily:
+    """Returns the family that all players share, provided that their messages can be simulated without rows."""
+    remedy = f"the fleet plays players that all learn one of these families: {', '.join(FAMILIES)}; take runner rounds"
+    first = specs[0].family
+    for player, spec in zip(players, specs, strict=True):
+        if spec.model is not None or spec.family is None:
+            reason = "is a black box, whose messages cannot be left unmade"
+        elif spec.conduct is not None or spec.defence is not None or spec.verifier is not None or spec.commons:
+            reason = "has a conduct, a defence or a verifier, or is a commons, and these need rows"
+        elif spec.rule is not None or spec.metrics:
+            reason = "has a weighting rule or a metric of its own, and these need an object for each player"
+        elif spec.private is not None:
+            reason = "has a budget of privacy, which arrays do not account for"
+        elif first is not None and not first.same_as(spec.family):
+            reason = f"learns another family ({spec.family.name}) than the first ({first.name})"
+        else:
+            continue
+        raise NoShortcutError(f"player {player} {reason}; {remedy}")
+    assert first is not None  # else the first player is a black box
+    try:
+        first.sample_mean(first.reference, 1, np.random.default_rng(0))
+    except NotImplementedError:
+        raise NoShortcutError(f"family {first.name!r} has no exact law of sample means; {remedy}") from None
+    return first
+
+
+def _scalar_if_equal(values: NDArray[Any]) -> Any:
+    """Returns a scalar if all values are equal, which saves a pass over an array in each round."""
+    return values[0].item() if (values == values[0]).all() else values
 
 
 forward_moved_names(__name__)

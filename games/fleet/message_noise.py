@@ -48,11 +48,6 @@ def law_of(family: ExponentialFamily, dtype: DTypeLike) -> Law:
     return law
 
 
-def _as_column(n: Any, kind: Any) -> Any:
-    """Converts row counts, a scalar or `[m]`, to the given type and to a shape that broadcasts against `[m, d]`."""
-    return np.asarray(n, kind)[:, None] if np.ndim(n) else np.dtype(kind).type(n)
-
-
 def edge_noise(family: ExponentialFamily, w: Any, samples: Any, dtype: DTypeLike) -> NDArray[Any] | None:
     """Returns σ√(Σ_j w_ij²/n_j), `[N, d]`, the noise in each listener's aggregate if every edge has its own batch.
 
@@ -70,3 +65,8 @@ def edge_noise(family: ExponentialFamily, w: Any, samples: Any, dtype: DTypeLike
 def fresh_variances(w: Any, noise: Array) -> Array:
     """Returns Σ_j w_ij² v_j, `[N]`, the variance of each listener's aggregate for message variances v, `[N]`."""
     return np.asarray(w.multiply(w) @ noise).reshape(-1)
+
+
+def _as_column(n: Any, kind: Any) -> Any:
+    """Converts row counts, a scalar or `[m]`, to the given type and to a shape that broadcasts against `[m, d]`."""
+    return np.asarray(n, kind)[:, None] if np.ndim(n) else np.dtype(kind).type(n)

@@ -225,6 +225,23 @@ def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: in
     return family.mean_statistics(rows.select(kept)) if kept.any() else np.full(len(mu), np.nan)
 
 
+def is_of_bits(closed_form: ClosedForm) -> bool:
+    """Returns whether V(μ) = μ (1 − μ) for every statistic, as for binary and categorical variables."""
+    mu = closed_form.equilibrium
+    return bool(np.allclose(closed_form.family.variance(mu), mu * (1 - mu)))
+
+
+def rms(values: Array | None) -> float | None:
+    """Returns the root mean square, or None if `values` is None."""
+    return None if values is None else float(np.sqrt((values**2).mean()))
+
+
+def row_rms(values: Array) -> Array:
+    """Returns the root mean square over the statistics of each player, `[N]`, for values `[N, d]`."""
+    roots: Array = np.sqrt((values**2).mean(axis=-1))
+    return roots
+
+
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
     """Returns the limit of μ, `[N, d]`, if players keep all rows and give them equal weight.
 
@@ -247,20 +264,3 @@ def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
         total = total + listening @ mu
         mu = (share * anchors + total) / (share + t)
     return np.tile(weights @ mu / weights.sum(), (len(specs), 1))
-
-
-def is_of_bits(closed_form: ClosedForm) -> bool:
-    """Returns whether V(μ) = μ (1 − μ) for every statistic, as for binary and categorical variables."""
-    mu = closed_form.equilibrium
-    return bool(np.allclose(closed_form.family.variance(mu), mu * (1 - mu)))
-
-
-def rms(values: Array | None) -> float | None:
-    """Returns the root mean square, or None if `values` is None."""
-    return None if values is None else float(np.sqrt((values**2).mean()))
-
-
-def row_rms(values: Array) -> Array:
-    """Returns the root mean square over the statistics of each player, `[N]`, for values `[N, d]`."""
-    roots: Array = np.sqrt((values**2).mean(axis=-1))
-    return roots

@@ -25,7 +25,7 @@ class EnergyTest:
     """The result of `energy_test`.
 
     Arguments:
-        coefficient: H = (2 E|X−Y| − E|X−X'| − E|Y−Y'|) / (2 E|X−Y|), in [0, 1]; 0 for equal distributions.
+        coefficient: `H = (2 E|X−Y| − E|X−X'| − E|Y−Y'|) / (2 E|X−Y|)`, in [0, 1]; 0 for equal distributions.
         p_value: the share of permutations of the pooled rows with at least this distance; None if not tested.
     """
 

@@ -76,7 +76,7 @@ class Poisoner:
     """A data-poisoning attack. The player trains normally, but sends altered rows.
 
     Arguments:
-        how: `shift` adds `by` to real values and counts, within their bounds. It also sets a share min(|by|, 1) of the
+        how: `shift` adds `by` to real values and counts, within their bounds. It sets a share `min(|by|, 1)` of the
             binary values to 1 and of the categorical values to the first category, or to 0 and the last category if
             `by` is negative. `flip` changes each label c, a scalar categorical variable, to (c + by) mod k. `collapse`
             sends copies of one generated row, which is drawn anew for each message.

@@ -116,9 +116,8 @@ class PlayerSpec:
     metrics: Mapping[str, Callable[..., float | None] | Reference] = field(default_factory=dict)
 
     def __repr__(self) -> str:
-        traits: ModelTraits | None = (
-            vars(self.model).get("traits") if self.model is not None else None
-        )  # no model is built
+        # Only cached traits are read, so that no model is built.
+        traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None
         known = traits or self.family
         model = "a model" if known is None else known.name
         owner = "" if self.owner is None else f" of {self.owner}"
@@ -232,7 +231,7 @@ class PlayerSpec:
 
     @property
     def holdout_parts(self) -> tuple[Batch, ...]:
-        """All held-out rows for evaluation: `holdout`, unless `holdout_with_gaps` has more rows."""
+        """All held-out rows for evaluation, which are `holdout` unless `holdout_with_gaps` has more rows."""
         complete = (self.holdout,) if self.holdout else ()
         return max(complete, self.holdout_with_gaps, key=lambda parts: sum(map(len, parts)))
 

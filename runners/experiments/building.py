@@ -9,11 +9,11 @@ from ...games import FleetGame, Game, PlayerSpec
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
-from .data import Purpose, spawned_rng
+from .data import Part, Purpose, spawned_rng
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph, graph_with_alpha
 from .needs import require_game
-from .players import player_specs
+from .players import specs_and_parts
 from .private_rows import family_of_synthetic
 
 
@@ -26,15 +26,21 @@ def build_game(experiment: Experiment) -> Game | FleetGame:
         ExperimentError: `data.where` is `players`: see `build_lean_game`.
         ValueError: one of the errors of `topology` and `games`, which say what is wrong.
     """
+    return game_and_parts(experiment)[0]
+
+
+def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, Part]]:
+    """Returns the result of `build_game`, and the parts of the data sets that were loaded for it, by position."""
     if experiment.data.where == "players":
         raise ExperimentError(
             "data.where is 'players', so that rows are not read here; call build_lean_game, or set data.where=driver"
         )
     require_game(experiment)
     if experiment.topology.generator in ARRAY_GRAPHS:
-        return _array_game(experiment)
+        return _array_game(experiment), {}
     graph = bare_graph(experiment.topology)
-    return game_of(experiment, graph, player_specs(experiment, list(graph)))
+    specs, parts = specs_and_parts(experiment, list(graph), range(len(graph)))
+    return game_of(experiment, graph, specs), parts
 
 
 def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:

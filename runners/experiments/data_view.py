@@ -1,7 +1,7 @@
 """A description of how the data of an experiment was read, for `nashgossip data` and the start of a run."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -12,7 +12,7 @@ from ...games.data.splits import owner_notes
 from ...games.data.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
-from .data import LOADERS, Part, groups_of, load_data, load_groups, parts_of
+from .data import LOADERS, Part, groups_of, load_data, parts_of
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph
 from .loading import experiment_of
@@ -69,20 +69,19 @@ def view_data(plan: Experiment) -> DataView:
         shards = [shard for _, shard in synthetic_shards(plan, len(players), range(len(players))).values()]
         batch = Batch.concatenate([rows for shard in shards for rows in (shard.train, shard.holdout)])
         synthetic = Dataset(f"made for the family {plan.model.family}", batch)
-        parts = [Part(synthetic, shard) for shard in shards]
+        parts = {k: Part(synthetic, shard) for k, shard in enumerate(shards)}
     else:
-        parts = list(parts_of(plan, players, range(len(players))).values())
-    datasets = tuple({id(part.dataset): part.dataset for part in parts}.values())
+        parts = parts_of(plan, players, range(len(players)))
+    datasets = tuple({id(part.dataset): part.dataset for part in parts.values()}.values())
     unplayed = Counter(owner for dataset in datasets if dataset.owners is not None for owner in dataset.owners.tolist())
     rows = {}
-    for player, part in zip(players, parts, strict=True):
+    for player, part in zip(players, parts.values(), strict=True):
         title = player if part.shard.owner in (None, player) else f"{player} {part.shard.owner}"
         rows[title] = len(part.shard.train) + len(part.shard.holdout)
         unplayed.pop(part.shard.owner, None)
     spare = sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values())
-    return DataView(
-        datasets, _remarks(datasets, data_notes(plan)), rows, dict(unplayed), max(0, spare), plan.data.source
-    )
+    notes = _remarks(datasets, data_notes(plan, players, parts))
+    return DataView(datasets, notes, rows, dict(unplayed), max(0, spare), plan.data.source)
 
 
 def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
@@ -115,15 +114,19 @@ def _source_of(path: Path) -> str:
     return "npz" if name.endswith(".npz") else "text"
 
 
-def data_notes(experiment: Experiment) -> tuple[str, ...]:
-    """Notes on how a user's file was read; empty for other data, and with `data.where: players`."""
-    if experiment.data.source not in LOADERS or experiment.data.where != "driver":
+def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]) -> tuple[str, ...]:
+    """Returns notes on how a user's file was interpreted, or none for other data. No file is opened.
+
+    Arguments:
+        players: all nodes of the graph, in its order.
+        parts: the loaded part of every player by position, as `parts_of` and `game_and_parts` return them.
+    """
+    if experiment.data.source not in LOADERS:
         return ()
-    players = [str(player) for player in bare_graph(experiment.topology)]
-    groups = groups_of(experiment, players)
     notes: list[str] = []
-    for dataset, (_, members) in zip(load_groups(experiment, [own for own, _ in groups]), groups, strict=True):
-        notes += [*dataset.notes, *owner_notes(dataset, [players[k] for k in members])]
+    for _, members in groups_of(experiment, players):
+        dataset = parts[members[0]].dataset
+        notes += [*dataset.notes, *owner_notes(dataset, [str(players[k]) for k in members])]
         if dataset.label is not None and not dataset.classed.all():
             count = int((~dataset.classed).sum())
             notes.append(f"{count:,} rows have no {dataset.label}: players learn from them, and no class owns them")

@@ -24,7 +24,15 @@ from .experiment import Experiment, ExperimentError
 from .graph import by_player, players_named
 from .models import black_box
 from .privacy_scope import exclusions
-from .private_rows import PrivateRows, family_shards, holdouts_with_gaps, pooled_rows, private_rows
+from .private_rows import (
+    FamilyShard,
+    PrivateRows,
+    family_shards,
+    holdouts_with_gaps,
+    pooled_rows,
+    private_rows,
+    synthetic_shards,
+)
 
 
 def player_specs(
@@ -37,9 +45,24 @@ def player_specs(
     Raises:
         ValueError: one of the errors of `games` and of the models, which say what is wrong.
     """
+    return specs_and_parts(experiment, players, range(len(players)) if wanted is None else wanted)[0]
+
+
+def specs_and_parts(
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+) -> tuple[dict[Hashable, PlayerSpec], dict[int, Part]]:
+    """Returns the result of `player_specs`, and the parts of the data sets that were loaded for it, by position.
+
+    There are no parts for synthetic data, which is drawn and not loaded.
+    """
     budgets = budgets_of(experiment, players)
-    make = _black_box_specs if experiment.model.family is None else _family_specs
-    specs = make(experiment, players, range(len(players)) if wanted is None else wanted)
+    drawn = experiment.model.family is not None and experiment.data.source == "synthetic"
+    parts = {} if drawn else parts_of(experiment, players, wanted)
+    if experiment.model.family is None:
+        specs = _black_box_specs(experiment, players, parts)
+    else:
+        shards = synthetic_shards(experiment, len(players), wanted) if drawn else family_shards(experiment, parts)
+        specs = _family_specs(experiment, players, shards)
     attacks = attacks_of(experiment, players)
     verifiers = verifiers_of(experiment, players)
     defences = defences_of(experiment, players)
@@ -67,13 +90,15 @@ def player_specs(
                 specs[player], commons=True, smoothing=0.0, holdout=None, holdout_with_gaps=(), verifier=None
             )
     if experiment.data.stream is not None and experiment.data.stream.shared:
-        parts = [part for spec in specs.values() for part in spec.parts]
-        all_rows = Batch.concatenate(parts) if len({part.space for part in parts}) == 1 else tuple(parts)
+        batches = [batch for spec in specs.values() for batch in spec.parts]
+        all_rows = Batch.concatenate(batches) if len({batch.space for batch in batches}) == 1 else tuple(batches)
         specs = {player: replace(spec, data=all_rows) if spec.parts else spec for player, spec in specs.items()}
-    return plant_canaries(experiment, players, specs)
+    return plant_canaries(experiment, players, specs), parts
 
 
-def _family_specs(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[Any, PlayerSpec]:
+def _family_specs(
+    experiment: Experiment, players: Sequence[Hashable], shards: Mapping[int, FamilyShard]
+) -> dict[Any, PlayerSpec]:
     """Players of exponential families."""
     return {
         players[k]: PlayerSpec(
@@ -85,15 +110,14 @@ def _family_specs(experiment: Experiment, players: Sequence[Hashable], wanted: S
             columns=shard.columns,
             owner=shard.owner,
         )
-        for k, (family, shard) in family_shards(experiment, players, wanted).items()
+        for k, (family, shard) in shards.items()
     }
 
 
 def _black_box_specs(
-    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]
 ) -> dict[Any, PlayerSpec]:
     """Players of black boxes, each with its rows over the variables that model and data share."""
-    parts = parts_of(experiment, players, wanted)
     datasets = {k: part.dataset for k, part in parts.items()}
     factories = model_factories(experiment, players, datasets)
     try:
@@ -104,7 +128,7 @@ def _black_box_specs(
     data = [train for train, _ in rows]
     with_gaps = holdouts_with_gaps(experiment, players, parts, [holdout for _, holdout in rows])
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
-    if private := private_learning(experiment, players, dict(zip(wanted, sizes, strict=True))):
+    if private := private_learning(experiment, players, dict(zip(parts, sizes, strict=True))):
         # Made a second time: a privacy plan needs the number of rows, which depends on the model's variables.
         factories = model_factories(experiment, players, datasets, private)
     shares = _class_shares(list(parts.values()), pooled=experiment.data.pool)

@@ -11,7 +11,7 @@ from ...games import Batch, ExponentialFamily, Space, family_for
 from ...games.data.splits import Shard
 from ...games.families.registry import synthetic_data, synthetic_family
 from ...topology import require_name
-from .data import Part, Purpose, entries_of, naming_options, parts_of, spawned_rng
+from .data import Part, Purpose, entries_of, naming_options, spawned_rng
 from .experiment import Experiment, ExperimentError
 
 PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
@@ -22,14 +22,12 @@ _MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000
 """Limits of synthetic data: rows of one player, values of all players. A game of arrays only counts its rows."""
 
 
-def family_shards(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, FamilyShard]:
-    """Each player's exponential family, and its rows over the family's variables. A data set has one family."""
-    if experiment.data.source == "synthetic":
-        return synthetic_shards(experiment, len(players), wanted)
+def family_shards(experiment: Experiment, parts: Mapping[int, Part]) -> dict[int, FamilyShard]:
+    """Returns each player's exponential family and its rows over the family's variables; a data set has one family."""
     name = str(experiment.model.family)
     families: dict[int, ExponentialFamily] = {}
     shards = {}
-    for k, part in parts_of(experiment, players, wanted).items():
+    for k, part in parts.items():
         dataset, shard, space = part.dataset, part.shard, part.dataset.batch.space
         if id(dataset) not in families:
             label = dataset.label if name.startswith("class-conditional-") else None

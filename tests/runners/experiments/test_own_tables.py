@@ -4,12 +4,14 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from typer.testing import CliRunner
 
+from nashgossip.games.data import table
 from nashgossip.runners import build_game, run_experiment
-from nashgossip.runners.experiments.data_view import data_notes
+from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import Experiment, ExperimentError
-from nashgossip.runners.experiments.loading import experiment_of
-from nashgossip.runners.experiments.prepare import build_measurements
+from nashgossip.runners.experiments.loading import dump_experiment, experiment_of
+from nashgossip.runners.experiments.prepare import build_measurements, prepare
 from nashgossip.runners.experiments.remote_rows import answer_here, build_lean_game
 
 
@@ -32,12 +34,32 @@ def trees(tmp_path: Path) -> Path:
     return tmp_path / "trees.csv"
 
 
+@pytest.mark.parametrize("command", ["run", "data"])
+def test_table_is_parsed_once_and_its_notes_are_printed(trees, tmp_path, monkeypatch, command) -> None:
+    parsed, read_cells = [], table.read_cells
+
+    def counting(file, **options):
+        parsed.append(Path(file))
+        return read_cells(file, **options)
+
+    monkeypatch.setattr(table, "read_cells", counting)
+    monkeypatch.chdir(tmp_path)
+    experiment = plan({"file": str(trees), "label": "kind", "player": "wood"}, "East", "West", play={"moves": 2})
+    Path("trees.yaml").write_text(dump_experiment(experiment))
+    result = CliRunner().invoke(app, [command, "trees.yaml"])
+    assert result.exit_code == 0, result.output
+    assert parsed == [trees]
+    printed = " ".join(result.output.split())
+    assert "30 rows of 'South' are left out" in printed
+    assert "18 rows have no kind" in printed
+
+
 def test_columns_are_chosen_and_what_is_left_out_is_told(trees: Path) -> None:
     data = {"file": str(trees), "label": "kind", "player": "wood"}
     experiment = plan({**data, "drop": ["girth"]}, "east", "WEST ")
     game = build_game(experiment)
     assert game.space(game.players[0]).names == ("kind", "height")
-    notes = " | ".join(data_notes(experiment))
+    notes = " | ".join(prepare(experiment).notes)
     assert "tree: left out, as its 90 texts nearly all differ" in notes
     assert "30 rows of 'South' are left out, as no player is called so" in notes
     assert "18 rows have no kind" in notes
@@ -77,7 +99,7 @@ def test_files_of_single_players_are_read_as_one_table(tmp_path: Path) -> None:
     assert game.space("a") == game.space("b")
     assert game.space("a")["kind"].categories == 3
     assert game.specs["b"].data["height"].mean() > game.specs["a"].data["height"].mean() + 1
-    assert data_notes(experiment)[0] == "kind: 3 categories (0 ash, 1 elm, 2 oak)"
+    assert prepare(experiment).notes[0] == "kind: 3 categories (0 ash, 1 elm, 2 oak)"
     apart = plan({"label": "kind", "players": files, "where": "players"}, "a", "b", play={"runner": "ray"})
     with pytest.raises(ExperimentError, match="tables of several players are read together"):
         build_lean_game(apart, answer_here)

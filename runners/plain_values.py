@@ -6,7 +6,7 @@ from typing import Any
 
 
 def flat(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """A tree of dictionaries as one, by dotted names.
+    """Flattens nested dictionaries into one dictionary with dotted keys.
 
     >>> flat({"play": {"moves": 10}, "seed": 1})
     {'play.moves': 10, 'seed': 1}
@@ -18,7 +18,7 @@ def flat(tree: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
 
 
 def finite(value: Any) -> Any:
-    """The same tree of dictionaries and lists, with None for numbers that are not finite.
+    """Returns a copy of nested dictionaries and lists in which NaN and infinite numbers are replaced by None.
 
     >>> finite({"a": [1.5, float("inf")]})
     {'a': [1.5, None]}

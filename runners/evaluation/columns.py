@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 Number: TypeAlias = float | None
 Count: TypeAlias = int | None
-"""As `Number`, the kind of a figure that is None where it does not apply."""
+"""The type of an integer metric that, like a `Number`, is None where it does not apply."""
 
 
 def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOutcome]"]:
@@ -33,7 +33,7 @@ def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOut
 
 
 def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
-    """The figures of players as `players.json` holds them; names of owners and classes only if there are any."""
+    """Returns the rows of `players.json`. Columns with names of owners and classes are omitted if they are empty."""
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
     for name in ("owner", "own_class_names", "shares_by_class", "predicted_by_class"):
@@ -56,7 +56,7 @@ def _measure(name: str) -> Callable[["PlayerOutcome"], Number]:
 
 
 def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
-    """The players of a run; none of a game of arrays, whose players are not examined."""
+    """Returns the players of a run, or none for a game of arrays, whose players are not evaluated individually."""
     return () if isinstance(outcome.players, LazySequence) else outcome.players
 
 
@@ -65,16 +65,16 @@ Subject = TypeVar("Subject")
 
 @dataclass(frozen=True)
 class Column(Generic[Subject]):
-    """One figure of a run or of a player.
+    """One metric of a run or of a player.
 
-    The files of a run, the checks of these files, and all tables take their figures from the two lists below.
+    The result files, their validation and all tables take their metrics from `PLAYER_COLUMNS` and `RUN_COLUMNS`.
 
     Arguments:
-        name: its key in `summary.json` or `players.json`; `a.b` is the key b of the section a.
-        kind: the type of its value there.
-        meaning: what it is, in a few words, with its unit.
-        read: reads it off.
-        written: whether `players.json` holds it under this name. Tables alone have the others.
+        name: the key in `summary.json` or `players.json`. `a.b` stands for the key b in the section a.
+        kind: the type of the value in that file.
+        meaning: a short description, with the unit.
+        read: the function that extracts the value from an outcome.
+        written: whether `players.json` stores the metric under this name. Other metrics appear only in tables.
     """
 
     name: str
@@ -85,12 +85,12 @@ class Column(Generic[Subject]):
 
     @property
     def single(self) -> bool:
-        """Whether its value is one number or text, which fits into a cell of a table."""
+        """Whether the value is a single number or string, which fits into a table cell."""
         return self.kind in (str, str | None, int, Count, float, Number)
 
 
 def _fields(part: str, *, written: bool = True, **meanings: str) -> list[Column["PlayerOutcome"]]:
-    """A column for each named field of a part of `PlayerOutcome`, such as `scores`; None without that part."""
+    """Returns a column for each named field of a part of `PlayerOutcome`, such as `scores`, which may be None."""
 
     def reader(name: str) -> Callable[["PlayerOutcome"], Number]:
         return lambda player: None if (values := getattr(player, part)) is None else getattr(values, name)
@@ -173,11 +173,11 @@ PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
     *_fields("privacy", epsilon="ε spent", delta="δ spent"),
     Column("exhausted", bool | None, "budget of privacy is exhausted", lambda p: p.privacy and p.privacy.exhausted),
 )
-"""The figures of a player, in the order of `players.json`."""
+"""The metrics of a player, in the order of `players.json`."""
 
 
 def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column["Outcome"]]:
-    """The columns of a mapping that the outcome holds, by key."""
+    """Yields a column for each given key of a mapping that is an attribute of the outcome."""
 
     def reader(key: str) -> Callable[["Outcome"], Any]:
         return lambda outcome: (getattr(outcome, name) or {}).get(key)
@@ -187,7 +187,7 @@ def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column["Outcome"
 
 
 def _over_players(name: str, meaning: str) -> Iterator[Column["Outcome"]]:
-    """The largest and the mean value of an attribute of players, over those that have it."""
+    """Yields columns for the maximum and the mean of an attribute over the players that have a value."""
 
     def read(combine: Callable[[list[float]], Any], outcome: "Outcome") -> Number:
         values = [value for player in examined_players(outcome) if (value := getattr(player, name)) is not None]
@@ -198,14 +198,14 @@ def _over_players(name: str, meaning: str) -> Iterator[Column["Outcome"]]:
 
 
 def _metric_means(outcome: "Outcome") -> dict[str, Number] | None:
-    """Returns the mean of each of the user's metrics over the players that have a value; None without such metrics."""
+    """Returns the mean of each of the user's metrics over the players that have a value, or None without metrics."""
     figures = [player.figures for player in examined_players(outcome)]
     known = {name: [value for one in figures if (value := one.get(name)) is not None] for name in own_metrics(figures)}
     return {name: sum(values) / len(values) if values else None for name, values in known.items()} or None
 
 
 def _gap_estimate(outcome: "Outcome") -> tuple[Number, Number, Number]:
-    """The largest estimate of a regret, its standard error, and the mean estimate."""
+    """Returns the largest regret estimate, its standard error, and the mean regret estimate."""
     estimates = [p.regret_estimate for p in examined_players(outcome) if p.regret_estimate is not None]
     if not estimates:
         return None, None, None
@@ -268,10 +268,10 @@ RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
         predicted_rms="predicted distance of honest players",
     ),
 )
-"""The figures of a run, in the order of `summary.json`."""
+"""The metrics of a run, in the order of `summary.json`."""
 
 OPTIONAL_COLUMNS = ("metrics", "class_names", "copied_rows", "privacy.not_covered", "honest_error")
-"""Keys and sections that a summary has only where they apply."""
+"""The keys and sections that a summary contains only if they apply."""
 
 
 def metric_names(game: Game | FleetGame) -> list[str]:

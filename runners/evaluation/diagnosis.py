@@ -1,7 +1,7 @@
-"""How a run ended, in one word with its reasons, and which ways of failing it shows.
+"""Statistical tests that classify how a run ended.
 
-`diagnose` reads the trace into series of arrays (`evidence`). The tests in this file name the outcome, `confirmation`
-can object to `converged`, and `signatures` finds known ways of failing.
+`diagnose` converts the trace to time series with the module `evidence`, and the tests in this module choose the
+outcome. The module `confirmation` can object to `converged`, and `signatures` detects known failure modes.
 """
 
 from collections.abc import Sequence
@@ -28,23 +28,24 @@ OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "b
 """The names of outcomes, in the order in which they are tested."""
 
 SIGNIFICANCE = 1e-3
-"""The default probability with which one test raises a false alarm."""
+"""The default false-alarm probability of each test."""
 
 
 @dataclass(frozen=True)
 class Diagnosis:
-    """How a run ended.
+    """The outcome of a run, with the reasons for it.
 
     Arguments:
         outcome: one of `OUTCOMES`.
-        reasons: sentences that say what was tested, with the numbers.
-        signatures: the ways of failing that were recognised.
-        comparisons: rate and floor beside their predictions; their sentences are among the reasons too.
-        senders: how well each player's messages fit what its model should say; None where that is not known.
-        stationary: whether the players had stopped changing, be it at the equilibrium or not.
-        objections: what speaks against convergence besides the trend of the error; they are among the reasons too.
-        by_class_shares: whether only the class shares of generated rows were tested, as of black boxes.
-        changing_weights: whether the weights changed during play, so that the run was compared with no equilibrium.
+        reasons: sentences that state what was tested, with the numbers.
+        signatures: the failure modes that were detected.
+        comparisons: the convergence rate and the noise floor, compared with their predictions. Their sentences also
+            appear in `reasons`.
+        senders: how well each player's messages fit what its model should generate, or None if that is unknown.
+        stationary: whether the players had stopped changing, at the equilibrium or elsewhere.
+        objections: the evidence against convergence other than the trend of the error. It also appears in `reasons`.
+        by_class_shares: whether only the class shares of generated rows were tested, as for black-box models.
+        changing_weights: whether the weights changed during play, so that the run was not compared with an equilibrium.
     """
 
     outcome: str
@@ -69,19 +70,19 @@ def diagnose(
     senders: SenderScores | None = None,
     measured: bool = False,
 ) -> Diagnosis:
-    """Names how a run ended, from its trace alone; of a game of arrays, from the error of all players together.
+    """Classifies how a run ended from its trace. For a game of arrays it uses the joint error of all players.
 
     Arguments:
-        trace: records of the run, evenly spaced; at least one.
-        significance: probability with which one test may raise a false alarm.
-        tolerance: by how much the root mean square error may exceed the predicted floor besides its standard error:
-            the floor is an expansion in 1/n around the equilibrium, not exact.
-        before: for how long the players had played when the trace began, if it is not that of a whole run.
-        senders: whose messages are not what their models generate, where that is known.
-        measured: whether the records are those of measurements, which may be few however long the run was.
+        trace: the evenly spaced records of the run, at least one.
+        significance: the false-alarm probability of each test.
+        tolerance: the fraction by which the root mean square error may exceed the predicted floor, in addition to its
+            standard error. The floor is not exact, but an expansion in 1/n around the equilibrium.
+        before: how long the players had played when the trace began, if it does not cover the whole run.
+        senders: the scores that show whose messages differ from what their models generate, if they are known.
+        measured: whether the records come from measurements, of which even a long run may have few.
 
     Raises:
-        ValueError: no records, or a parameter outside (0, 1).
+        ValueError: there are no records, or `significance` or `tolerance` is outside (0, 1).
     """
     if not trace:
         raise ValueError("the trace has no records, expected at least one")
@@ -114,25 +115,26 @@ def diagnose(
 
 
 def with_objections(diagnosis: Diagnosis, objections: tuple[str, ...]) -> Diagnosis:
-    """The diagnosis with further objections. With any of them a run is not `converged`, but `budget reached`."""
+    """Returns the diagnosis with further objections. Any objection turns `converged` into `budget reached`."""
     if not objections:
         return diagnosis
     outcome = "budget reached" if diagnosis.outcome == "converged" else diagnosis.outcome
-    first = outcome == "budget reached"  # any other outcome keeps its own reason in front
+    first = outcome == "budget reached"  # any other outcome keeps its own reason first
     reasons = (*objections, *diagnosis.reasons) if first else (*diagnosis.reasons, *objections)
     return replace(diagnosis, outcome=outcome, reasons=reasons, objections=(*objections, *diagnosis.objections))
 
 
 _WIDER = 2.0
-"""Factor by which the variance of what black boxes generate must have changed to be named."""
+"""The factor by which the variance of a black-box model's rows must change to count as divergence or collapse."""
 
 
 def judge_variety(diagnosis: Diagnosis, game: Game, varieties: Sequence[float]) -> Diagnosis:
-    """Names how black boxes ended whose parameters are unknown, by the variety of what they generate.
+    """Detects divergence or collapse of black-box models, whose parameters are unknown, from their generated rows.
 
     Arguments:
-        diagnosis: that of the records.
-        varieties: variance of generated rows ÷ that of real rows, mean of the players, at each measurement.
+        diagnosis: the diagnosis based on the records.
+        varieties: at each measurement, the variance of generated rows divided by that of real rows, averaged over the
+            players.
     """
     black_boxes = all(game.specs[player].family is None for player in game.players)
     if diagnosis.outcome != "budget reached" or not black_boxes or len(varieties) < 2:
@@ -171,7 +173,10 @@ def _comparisons(
 
 
 def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -> Comparison:
-    """Does not hold an asynchronous run to a floor for instant delivery where what its moves heard is not known."""
+    """Withdraws a disagreement about the floor of an asynchronous run if message delays can explain it.
+
+    The predicted floor assumes instant delivery, and without a replay it is unknown which messages each move used.
+    """
     if comparison.figure != "floor" or comparison.verdict != "disagrees" or prediction.schedule.clock == "rounds":
         return comparison
     limits = floor_limits(game)
@@ -186,11 +191,11 @@ def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -
 
 
 _FAR_BELOW = 10.0
-"""Without a known floor, the factor by which the squared error, and with it the Nash gap, must have fallen."""
+"""The factor by which the squared error, and with it the Nash gap, must have fallen if no floor is known."""
 
 
 def _settled(run: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
-    """Whether the squared error agrees with the floor, whether it has no trend any more, and what was tested."""
+    """Returns whether the run converged, whether its squared error has no trend, and a description of the test."""
     if run.lost:
         return False, False, f"no real data reaches {names_of(run.lost)}, so that there is no equilibrium"
     if run.squares is not None:
@@ -224,7 +229,7 @@ def _settled(run: Evidence, significance: float, tolerance: float, *, measured: 
         fell = start**2 >= _FAR_BELOW * line.level
         why = f"It fell {'' if fell else 'only '}from {start:.3g} to {root:.3g}, and no floor is known for this game"
         return fell, True, f"the {what} no longer changes ({trend}). {why}"
-    margin = min(limit * line.level_error, floor**2)  # bounded, or a run would pass by being noisy
+    margin = min(limit * line.level_error, floor**2)  # bounded, so that noise alone cannot make a run pass
     allowed = float(np.sqrt(((1 + tolerance) * floor) ** 2 + margin))
     agrees = root <= allowed
     why = (
@@ -235,13 +240,15 @@ def _settled(run: Evidence, significance: float, tolerance: float, *, measured: 
 
 
 _GROWTH = 4.0
-"""Growth of the squared error over the last half that counts as diverging: the error doubles."""
+"""The growth of the squared error over the last half that counts as divergence; the error itself doubles."""
 
 
 def _diverging(run: Evidence, significance: float, tolerance: float) -> str | None:
-    """The error at least doubles over the last half, ends above start and floor, and its log has a positive slope.
+    """Returns the reason why the run counts as diverging, or None.
 
-    Where there is no closed form, the length of the step between records takes the place of the error.
+    A run diverges if its error at least doubles over the last half, ends above both its initial value and the floor,
+    and has a logarithm with a significantly positive slope. Without a closed form, the length of the step between
+    records replaces the error. Parameters that are not finite also count as divergence.
     """
     if not all(np.isfinite(values).all() for figures in (run.means, run.errors) for values in figures or ()):
         return "mean parameters are no longer finite numbers"
@@ -269,17 +276,19 @@ def _diverging(run: Evidence, significance: float, tolerance: float) -> str | No
 
 
 def _stalled(run: Evidence, significance: float) -> str | None:
-    """Players silent for the last quarter, and for so long that at their own pace it has probability `significance`.
+    """Returns a description of the players that stopped moving or receiving, or None.
 
-    At a Poisson pace of r a silence of t has probability e^(−rt). The pace of a player that never did anything is taken
-    for one move per unit of time, and as slow as the slowest of the others for what it hears.
+    A player has stalled if it was inactive for the last quarter of the run, and for so long that this has a probability
+    below `significance` at its own rate. At a Poisson rate r, a pause of length t has probability e^(−rt). A player
+    that never moved is assumed to make one move per unit of time. A player that never received anything is assumed to
+    receive at the rate of the slowest other player, or at rate 1 if that is lower.
     """
     texts = []
     for counts, verb in ((run.moves, "moved"), (run.heard, "heard anyone")):
         if counts is None or run.times[-1] <= 0:
             continue
         total, end = counts[-1], float(run.times[-1])
-        since = np.full(len(total), end)  # when each player reached its final count
+        since = np.full(len(total), end)  # the time at which each player reached its final count
         for time, count in zip(run.times, counts, strict=True):
             since = np.where(count >= total, np.minimum(since, time), since)
         pace = np.where(since > 0, total / np.maximum(since, 1e-300), 0.0)
@@ -299,11 +308,15 @@ def _stalled(run: Evidence, significance: float) -> str | None:
 
 
 _BLOCKS = 16
-"""The most blocks into which a series is cut."""
+"""The maximum number of blocks into which a series is divided."""
 
 
 def _collapsing(run: Evidence, tolerance: float) -> str | None:
-    """Real data does not reach some players, and tr V(μ) of these falls by `tolerance` from its highest level."""
+    """Returns the reason why the run counts as collapsing, or None.
+
+    A run collapses if real data does not reach some players, and their variance tr V(μ) falls by the fraction
+    `tolerance` from its highest level.
+    """
     if not run.lost or run.means is None:
         return None
     family = run.game.specs[run.game.players[0]].family
@@ -322,28 +335,29 @@ def _collapsing(run: Evidence, tolerance: float) -> str | None:
 
 
 _SHORTEST, _LONGEST = 24, 512
-"""Fewest and most records in which an oscillation is looked for."""
+"""The minimum and maximum numbers of records that are searched for an oscillation."""
 
 _LEAST_PERIODS, _COHERENT, _KEEPS, _SLOWLY = 4.0, 0.5, 0.7, 0.5
-"""The limits that `_oscillating` states: of periods, variance predicted, amplitude kept, and share of the slope."""
+"""The thresholds of `_oscillating` for periods, predicted variance, retained amplitude and fraction of the slope."""
 
 _FINER = 8
-"""Factor by which the periodogram is padded."""
+"""The factor by which the series is zero-padded for the periodogram."""
 
 
 def _oscillating(run: Evidence, significance: float, tolerance: float) -> str | None:
-    """Describes the strongest periodic component of the movement in its main direction; None if there is none.
+    """Describes the strongest periodic component of the movement in its main direction, or returns None.
 
-    Over the last half of the run: the first principal component of μ has a line in its periodogram, significant by
-    Fisher's test, of at least four periods. What tells it from noise that a negative eigenvalue of W makes alternate:
-    sine and cosine fitted to the first part predict more than half of the second part's variance, and their
-    amplitude neither falls by more than 30 % nor as much as by half the predicted slope: a slow mode with a negative
-    eigenvalue swings for long, but dies away. Where the noise floor is known, the swing must exceed it. A line of
-    period 2 is seen only if every move is recorded.
+    The test uses the last half of the run. The periodogram of the first principal component of μ must have a peak that
+    is significant by Fisher's test and spans at least four periods. Two conditions distinguish an oscillation from
+    noise that alternates because W has a negative eigenvalue. First, a sine and cosine fitted to the first part must
+    predict more than half of the variance of the second part. Second, their amplitude must neither fall by more than 30
+    % nor decay at half the predicted slope, because a slow mode with a negative eigenvalue oscillates for a long time
+    before it dies out. If the noise floor is known, the oscillation must exceed it. A period of 2 is detected only if
+    every move is recorded.
 
     Arguments:
-        significance: probability with which white noise may look like it.
-        tolerance: by how much the swing must exceed the floor.
+        significance: the probability that white noise passes Fisher's test.
+        tolerance: the fraction by which the oscillation must exceed the floor.
 
     Source: Fisher, *Tests of significance in harmonic analysis*, 1929.
     """
@@ -365,7 +379,7 @@ def _oscillating(run: Evidence, significance: float, tolerance: float) -> str | 
     peak, total = float(power.max()), float(power.sum())
     if len(power) * (1 - peak / total) ** (len(power) - 1) > significance:  # Fisher's test
         return None
-    fine = np.abs(np.fft.rfft(main, _FINER * len(main))) ** 2  # padded, for frequencies between the lines
+    fine = np.abs(np.fft.rfft(main, _FINER * len(main))) ** 2  # padding resolves frequencies between the bins
     fine[: int(_LEAST_PERIODS * _FINER) - 1] = 0.0
     frequency = float(np.argmax(fine)) / (_FINER * len(main))
     if not _LEAST_PERIODS / len(main) <= frequency:

@@ -1,4 +1,7 @@
-"""What players generate, held against real rows: class shares, variety, distances, and the columns of tables."""
+"""Evaluation of generated rows against real rows.
+
+`Examiner` computes class shares, `Variety` and `Quality`. For tables, `resemblance_of` compares the columns.
+"""
 
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -29,17 +32,17 @@ from .class_presence import ClassPresence
 
 @dataclass(frozen=True, slots=True)
 class Variety:
-    """How generated rows compare with the private rows of all players together.
+    """The diversity of generated rows, relative to the pooled private rows of all players.
 
     Arguments:
-        diversity: their variance ÷ that of real rows, summed over features in units of the real spread: 1 where they
-            are as varied, 0 where all are the same.
-        distance: energy coefficient to real rows, from 0 (alike) to 1.
-        lost: real classes that make less than a tenth of their real share; None where there are no classes. Errors of
-            an evaluation classifier can hide a lost class.
-        distinct: of texts, different pairs of words over all pairs of words: 1 where none comes twice.
-        copied: of texts, share of passages of six words that a private text holds too.
-        unknown: of texts, share that the judge takes for none of the kinds.
+        diversity: the variance of generated rows divided by that of real rows, summed over features that are scaled by
+            their real standard deviation. It is 1 if both vary equally, and 0 if all generated rows are the same.
+        distance: the energy coefficient between generated and real rows, from 0 (same distribution) to 1.
+        lost: the number of real classes with less than a tenth of their real share, or None if there are no classes.
+            Errors of an evaluation classifier can hide a lost class.
+        distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
+        copied: for texts, the share of six-word passages that also occur in a private text.
+        unknown: for texts, the share that the evaluation classifier assigns to none of the classes.
     """
 
     diversity: float
@@ -53,20 +56,20 @@ class Variety:
 @compatible
 @dataclass(frozen=True, eq=False)
 class Measurement:
-    """All players at one measurement, in the order of the graph; None where a figure does not apply.
+    """The metrics of all players at one measurement, in the order of the graph. A metric that does not apply is None.
 
     Arguments:
-        time: moves per player.
-        seconds: since the first publication.
-        players: their names.
-        shares: class shares of what each generates, `[k]`.
-        total_variations: of the shares to the predicted ones.
-        regrets: estimates of lower bounds.
-        figures: each player's figures by name, see `agents.measures`.
-        scores: how each does on test rows.
-        distance_to_expected: total variations of the shares to those expected from the messages heard until then;
-            known once the run has ended.
-        varieties: what is left of the variety of real rows; nothing of more than 200 players.
+        time: the time in moves per player.
+        seconds: the seconds since the first publication.
+        players: the names of the players.
+        shares: the class shares of each player's generated rows, `[k]`.
+        total_variations: the total variation distances between these shares and the predicted ones.
+        regrets: estimates of lower bounds on the regrets.
+        figures: each player's metrics by name; see `agents.measures`.
+        scores: each player's scores on the test set.
+        distance_to_expected: the total variation distances between the shares and those expected from the messages
+            received so far. They are known once the run has ended.
+        varieties: the diversity of each player's generated rows. It is not computed for more than 200 players.
     """
 
     time: float
@@ -81,44 +84,44 @@ class Measurement:
     varieties: tuple[Variety | None, ...] = ()
 
     def figure(self, name: str) -> tuple[float | None, ...]:
-        """One figure of all players, by its name in `agents.measures`."""
+        """Returns one metric of all players, given its name; see `agents.measures`."""
         return tuple(figures.get(name) for figures in self.figures)
 
     @property
     def held_out(self) -> tuple[float | None, ...]:
-        """Mean log-density of each private holdout, in nats a row."""
+        """The mean log-density of each player's private holdout set, in nats per row."""
         return self.figure("held_out")
 
     @property
     def bits_per_byte(self) -> float | None:
-        """Mean over players of the bits per byte of test texts; None without any."""
+        """The bits per byte on the test texts, averaged over the players, or None without test texts."""
         bits = [s.bits_per_byte for s in self.scores if s is not None and s.bits_per_byte is not None]
         return sum(bits) / len(bits) if bits else None
 
     @property
     def bits_together(self) -> float | None:
-        """The same of all players together, who average their predictions; None of a run that was read back."""
+        """The bits per byte of the ensemble that averages all players' predictions, or None for a stored run."""
         return bits_together([s.by_byte for s in self.scores if s is not None and s.by_byte is not None])
 
     @property
     def accuracies(self) -> tuple[float | None, ...]:
-        """Share of test rows whose class each player tells."""
+        """The classification accuracy of each player on the test set."""
         return tuple(None if s is None else s.accuracy for s in self.scores)
 
 
 @dataclass(frozen=True)
 class Quality:
-    """How close generated rows are to real ones, as the judge sees them.
+    """How close generated rows are to real rows, measured in the features of the evaluation classifier.
 
     Arguments:
-        frechet: squared Fréchet distance in the judge's features to the real rows of the classes that the player owns
-            (`own`), of those that it does not (`other`), and to all (`all`).
-        two_sample: accuracy with which a classifier tells generated rows from real ones of the predicted class shares:
-            0.5 if it cannot.
-        p_value: of that accuracy, were the two alike.
-        distinct: of texts, different pairs of words over all pairs of words: 1 where none comes twice.
-        similarity: of texts, how alike two of them are on average, from 0 to 1.
-        share_errors: of texts, standard errors of the class shares, `[k]`, the judge's mistakes included.
+        frechet: the squared Fréchet distance to the real rows of the player's own classes (`own`), of the other classes
+            (`other`), and of all classes (`all`).
+        two_sample: the accuracy of a classifier two-sample test between generated rows and real rows with the predicted
+            class shares. It is 0.5 if the classifier cannot distinguish them.
+        p_value: the p-value of that accuracy under the hypothesis that both have the same distribution.
+        distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
+        similarity: for texts, the mean similarity of two generated texts, from 0 to 1.
+        share_errors: for texts, the standard errors of the class shares, `[k]`, including classification errors.
     """
 
     frechet: Mapping[str, float]
@@ -130,32 +133,33 @@ class Quality:
 
 
 class Labeller(Protocol):
-    """Classifies generated rows."""
+    """A classifier of generated rows."""
 
     @property
     def carrier(self) -> str | None:
-        """The variable by which it tells them; None if whatever travels along an edge tells as much."""
+        """The variable that is classified, or None if any variables that are sent along an edge reveal the class."""
         ...
 
     def shares(self, batch: Batch) -> NDArray[np.float64] | None:
-        """The share of each class, `[k]`; None where the rows hold nothing that tells it."""
+        """Returns the share of each class, `[k]`, or None if the rows cannot be classified."""
         ...
 
     def classes(self, batch: Batch) -> NDArray[Any] | None:
-        """The class of each row, `[n]`; None where the rows hold nothing that tells it."""
+        """Returns the class of each row, `[n]`, or None if the rows cannot be classified."""
         ...
 
 
 @dataclass(frozen=True, eq=False)
 class References:
-    """Real rows for evaluation, and the judge that labels generated ones.
+    """Real reference rows, and the evaluation classifier that labels generated rows.
 
     Arguments:
-        judge: tells classes and features, as `agents.models.neural.Judge` for images and `TextJudge` for texts.
-        variable: the one it looks at.
-        features: of real rows, `[n, d]`.
-        labels: their classes, `[n]`.
-        names: of the classes; empty where they are numbers.
+        judge: the evaluation classifier, which computes classes and features, such as `agents.models.neural.Judge` for
+            images or `TextJudge` for texts.
+        variable: the variable that it classifies.
+        features: the features of the real rows, `[n, d]`.
+        labels: the classes of the real rows, `[n]`.
+        names: the names of the classes; empty if they are only numbered.
     """
 
     judge: Any
@@ -166,20 +170,20 @@ class References:
 
     @property
     def carrier(self) -> str | None:
-        """The variable that the judge looks at."""
+        """The variable that the evaluation classifier takes as input."""
         return self.variable
 
     def shares(self, batch: Batch) -> NDArray[np.float64] | None:
-        """Class shares of what the judge looks at, `[k]`; None without it, and where it is of no class."""
+        """Returns the class shares, `[k]`, or None if the batch lacks `variable` or no row is of a known class."""
         shares = np.asarray(self.judge.shares(batch[self.variable])) if self.variable in batch.space else None
         return shares if shares is not None and shares.any() else None
 
     def classes(self, batch: Batch) -> NDArray[Any] | None:
-        """The class of each row, `[n]`; None without what the judge looks at."""
+        """Returns the class of each row, `[n]`, or None if the batch lacks `variable`."""
         return np.asarray(self.judge.classes(batch[self.variable])) if self.variable in batch.space else None
 
     def view(self, batch: Batch) -> NDArray[Any] | None:
-        """The judge's features of each row, `[n, d]`; None without what the judge looks at."""
+        """Returns the classifier's features of each row, `[n, d]`, or None if the batch lacks `variable`."""
         return np.asarray(self.judge.features(batch[self.variable])) if self.variable in batch.space else None
 
     @cached_property
@@ -188,22 +192,23 @@ class References:
 
 
 _MOST_COMPARED = 200
-"""Players whose variety is compared with that of real rows."""
+"""The largest number of players for which diversity is computed."""
 
 
 @compatible
 @final
 @dataclass(frozen=True, eq=False)
 class Examiner:
-    """Examines what players generate. Without references it goes by the label that players generate themselves.
+    """Evaluates the rows that players generate. Without references it uses the labels that they generate.
 
-    Players may have different variables: of those without the label, or the image that a judge looks at, nothing is
-    known.
+    Players may have different variables. No class metrics are computed for a player that lacks the label, or the input
+    of the evaluation classifier.
 
     Arguments:
-        references: what tells the classes: real rows and a judge, or `LanguageIdentifier`, for words.
-        label: the variable that holds the class; by default the only categorical one of each player, if they all agree.
-        alphabets: variable → the letters of its words, to show them as text.
+        references: the classifier of generated rows: `References`, or a `LanguageIdentifier` for words.
+        label: the variable that holds the class. By default it is the only categorical variable of each player, if that
+            is the same for all.
+        alphabets: the alphabet of each variable that holds words, which is used to display them as text.
     """
 
     game: Game
@@ -221,38 +226,39 @@ class Examiner:
 
     @cached_property
     def predicted(self) -> NDArray[np.float64] | None:
-        """Predicted class shares of every player's equilibrium, `[N, k]`; None without classes or real data.
+        """The predicted class shares of each player at equilibrium, `[N, k]`.
 
-        NaN for players without a prediction: see `games.theory.predicted_mixtures`.
+        It is None without classes, real data or a fixed equilibrium. The row of a player without a prediction is NaN;
+        see `games.theory.predicted_mixtures`.
         """
         if lacks_fixed_equilibrium(self.game):
             return None
-        if self.label is None and self.references is None:  # nothing tells the class of what travels
+        if self.label is None and self.references is None:  # the rows that are sent cannot be classified
             return None
         if self.label is None and any(self.game.specs[p].class_shares is None for p in self.game.players):
             return None
         carrier = None if self.references is None else self.references.carrier
         try:
             return predicted_mixtures(self.game, self.label, carrier=carrier)
-        except (UnanchoredError, GameError):  # no real data somewhere, or rows of unknown class
+        except (UnanchoredError, GameError):  # some player is not reached by real data, or classes are unknown
             return None
 
     @cached_property
     def private(self) -> NDArray[np.float64] | None:
-        """Class shares of every player's private rows, `[N, k]`; None where `predicted` lacks a player."""
+        """The class shares of each player's private rows, `[N, k]`, or None if `predicted` lacks a player."""
         if self.predicted is None or np.isnan(self.predicted).any():
             return None
         carrier = None if self.references is None else self.references.carrier
         try:
             return private_mixtures(self.game, self.label, carrier=carrier)
-        except GameError:  # joint tables: rows may lack the class
+        except GameError:  # rows of joint tables may lack the class
             return None
 
     @cached_property
     def real(self) -> "RealRows | None":
-        """Private rows of all players, with which their variety is compared; None of more than 200 players.
+        """The pooled private rows against which diversity is measured, or None for more than 200 players.
 
-        With a judge these are real rows of the whole data set, compared by its features.
+        With an evaluation classifier, these are real rows of the whole data set, represented by its features.
         """
         if len(self.game.players) > _MOST_COMPARED:
             return None
@@ -268,12 +274,12 @@ class Examiner:
         return RealRows.of(self.game, class_shares_among(parts, self.label) if parts else None)
 
     def predicted_of(self, player: Hashable) -> NDArray[np.float64] | None:
-        """Predicted class shares of one player, `[k]`; None where nothing is predicted."""
+        """Returns the predicted class shares of one player, `[k]`, or None if there is no prediction."""
         shares = None if self.predicted is None else self.predicted[list(self.game.players).index(player)]
         return None if shares is None or np.isnan(shares).any() else shares
 
     def own_classes(self, player: Hashable) -> list[int]:
-        """The classes in a player's private rows."""
+        """Returns the classes in a player's private rows."""
         spec = self.game.specs[player]
         if spec.class_shares is not None:
             return [int(c) for c in np.flatnonzero(spec.class_shares)]
@@ -283,7 +289,7 @@ class Examiner:
         return [int(c) for c in np.unique(np.concatenate(labels))] if labels else []
 
     def shares(self, batch: Batch | None) -> NDArray[np.float64] | None:
-        """Class shares of generated rows, `[k]`: by the judge, else by their label."""
+        """Returns the class shares of generated rows, `[k]`, from the evaluation classifier or else their labels."""
         if not batch:
             return None
         if self.references is not None:
@@ -291,16 +297,17 @@ class Examiner:
         return class_histogram(batch, self.label) if self.label is not None and self.label in batch.space else None
 
     def classes(self, batch: Batch) -> NDArray[Any] | None:
-        """The class of each generated row, `[n]`: by the judge, else its label; None where nothing tells it."""
+        """Returns the class of each generated row, `[n]`, from the evaluation classifier or its label, or else None."""
         if self.references is not None:
             return self.references.classes(batch)
         return batch[self.label] if self.label is not None and self.label in batch.space else None
 
     def classes_present(self, batch: Batch | None) -> list[int] | None:
-        """The classes among generated rows that errors of the evaluation classifier do not explain.
+        """Returns the classes among generated rows that errors of the evaluation classifier do not explain.
 
-        See `ClassPresence` for the test. None where it does not apply: rows are classified by their own label or by a
-        `Labeller` without features, such as `LanguageIdentifier`, or they lack the variable that is classified.
+        See `ClassPresence` for the test. The result is None if the test does not apply, because the rows are classified
+        by their own label or by a `Labeller` without features, such as `LanguageIdentifier`, or because they lack the
+        variable that is classified.
         """
         references = self.references
         if not batch or not isinstance(references, References) or not len(references.labels):
@@ -309,7 +316,7 @@ class Examiner:
         return None if features is None else references._presence.present(features)
 
     def examine(self, observed: Observation) -> Measurement:
-        """The measurement of a close observation."""
+        """Computes the measurement from an observation that includes generated rows and player metrics."""
         players = tuple(self.game.players)
         samples = [observed.samples.get(p) for p in players]
         shares = tuple(map(self.shares, samples))
@@ -331,11 +338,11 @@ class Examiner:
 
     @cached_property
     def private_texts(self) -> "PrivateTexts | None":
-        """Passages of private texts; None if no player has texts."""
+        """The passages of the private texts, or None if no player has texts."""
         return PrivateTexts.of(self.game)
 
     def _variety(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
-        """What is left of the variety of real rows, and of texts how many are copied, repeated, or of no known kind."""
+        """Returns the diversity of a batch, for texts with the shares that are copied, distinct and unclassified."""
         variety = None if self.real is None else self.real.compare(batch, shares)
         text = None if batch is None else next((v.name for v in batch.space if is_text(v)), None)
         if variety is None or batch is None or text is None:
@@ -356,15 +363,15 @@ class Examiner:
         rng: np.random.Generator,
         shares: NDArray[np.float64] | None = None,
     ) -> Quality | None:
-        """How close a player's generated rows are to real ones; None without references or rows, or without torch.
+        """Measures how close a player's generated rows are to real rows.
 
-        Distances that fewer rows than features would have to give are left out. Errors of class shares are told where
-        the `shares` are given.
+        The result is None without `References`, generated rows or torchmetrics. A Fréchet distance is omitted unless
+        both samples have more rows than features. Standard errors of class shares are computed if `shares` is given.
         """
         real = self.references
         if not isinstance(real, References) or not batch or real.variable not in batch.space:
             return None
-        if find_spec("torchmetrics") is None:  # texts have a judge without it
+        if find_spec("torchmetrics") is None:  # the evaluation classifier of texts works without this package
             return None
         from ...agents.models.neural.judge import frechet_distance, two_sample_test
 
@@ -376,7 +383,7 @@ class Examiner:
         frechet = {name: frechet_distance(real.features[rows], generated) for name, rows in shown.items()}
         test = None
         if len(generated) >= enough and (predicted := self.predicted_of(player)) is not None:
-            # As many real rows, with the predicted class shares, drawn without repetition.
+            # Draw the same number of real rows, with the predicted class shares and without replacement.
             counts = rng.multinomial(len(generated), predicted)
             draws = [(np.flatnonzero(real.labels == c), count) for c, count in enumerate(counts)]
             if all(count <= len(rows) for rows, count in draws):
@@ -390,26 +397,26 @@ class Examiner:
         return replace(quality, distinct=distinct_ngrams(texts), similarity=self_similarity(texts), share_errors=errors)
 
 
-# --- variety: generated rows beside all private ones ------------------------------------------------------------------
+# --- diversity relative to the pooled private rows --------------------------------------------------------------------
 
 _ROWS = 300
-"""Real rows, and generated ones, that are compared."""
+"""The number of real rows, and the maximum number of generated rows, that are compared."""
 
 _MOST_FEATURES = 5000
-"""Numbers of a row up to which rows are compared as they are."""
+"""The maximum number of features for which rows are compared directly."""
 
 _LOST = 0.1
-"""Share of its real frequency below which a class counts as lost."""
+"""The fraction of its real share below which a class counts as lost."""
 
 
 @final
 class RealRows:
-    """Private rows of all players, which only the laboratory sees together.
+    """A sample of the private rows of all players. Only the driver has access to these together.
 
     Arguments:
-        rows: the rows, as vectors `[n, d]`.
-        view: makes such vectors of a generated batch, None where it lacks a variable.
-        classes: real share of each class, `[k]`; None where nothing tells it.
+        rows: the rows as feature vectors, `[n, d]`.
+        view: a function that converts a generated batch to such vectors, or returns None if it lacks a variable.
+        classes: the real share of each class, `[k]`, or None if the classes are unknown.
     """
 
     def __init__(
@@ -421,7 +428,7 @@ class RealRows:
 
     @staticmethod
     def of(game: Game, classes: NDArray[np.float64] | None) -> "RealRows | None":
-        """Those of the variables that all private rows have; None without any, or if rows are too long to compare."""
+        """Samples the variables that all private rows share. Returns None if there are none, or too many features."""
         parts = [part for player in game.players for part in game.specs[player].parts]
         space = parts[0].space if parts else None
         for part in parts[1:]:
@@ -430,18 +437,18 @@ class RealRows:
             return None
         rng = np.random.default_rng(0)
         sizes = np.array([len(part) for part in parts])
-        drawn = [  # every row counts alike
+        drawn = [  # every row has the same probability
             part.restrict(space).select(rng.integers(len(part), size=count))
             for part, count in zip(parts, rng.multinomial(_ROWS, sizes / sizes.sum()), strict=True)
         ]
         return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes)
 
     def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
-        """What is left of the variety; None without at least two rows over the variables that are compared.
+        """Returns the diversity of a batch, or None unless it has at least two rows with the compared variables.
 
         Arguments:
-            batch: what a player generated.
-            shares: its class shares, `[k]`.
+            batch: the rows that a player generated.
+            shares: their class shares, `[k]`.
         """
         generated = None if batch is None or len(batch) < 2 else self._view(batch.select(slice(_ROWS)))
         if generated is None:
@@ -459,12 +466,12 @@ def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
 
 
 _PASSAGE = 6
-"""Words of a passage."""
+"""The number of words in a passage."""
 
 
 @final
 class PrivateTexts:
-    """The passages in the private texts of all players, which only the laboratory sees together.
+    """The passages in the private texts of all players. Only the driver has access to these together.
 
     >>> from nashgossip.games.data.texts import encode_texts
     >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
@@ -476,13 +483,13 @@ class PrivateTexts:
 
     @staticmethod
     def of(game: Game) -> "PrivateTexts | None":
-        """Those of a game; None if no player has texts."""
+        """Collects the passages of a game, or returns None if no player has texts."""
         parts = [part for player in game.players for part in game.specs[player].parts]
         texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
         return PrivateTexts(texts) if texts else None
 
     def copied(self, texts: Sequence[str]) -> float | None:
-        """The share of passages that are among them; None of texts that are shorter than a passage."""
+        """Returns the share of the passages of `texts` that are private, or None if all texts are too short."""
         matches = [passage in self._passages for passage in _passages(texts)]
         return sum(matches) / len(matches) if matches else None
 
@@ -496,26 +503,28 @@ def _passages(texts: Sequence[str]) -> Iterator[tuple[str, ...]]:
 # --- resemblance: the columns of tables -------------------------------------------------------------------------------
 
 _BINS = 10
-"""Parts into which numbers are cut where they are compared with categories, as SDMetrics has it."""
+"""The number of bins for a numeric column that is paired with a categorical one, as in SDMetrics."""
 
 _MOST_COLUMNS = 60
-"""Columns that are compared: pairs grow with their square."""
+"""The maximum number of columns that are compared, since the number of pairs grows quadratically."""
 
 _MOST_ROWS = 10_000
 
 
 @dataclass(frozen=True, eq=False)
 class Resemblance:
-    """Scores from 0 to 1, where synthetic and real rows are alike.
+    """Similarity scores of synthetic and real tables, from 0 to 1, where 1 means that they are alike.
 
-    A column of numbers has 1 − D, D the statistic of Kolmogorov and Smirnov, and one of categories 1 − the total
-    variation. A pair of numbers has 1 − |r − r'| / 2, r being Pearson's correlation, and any other pair 1 − the total
-    variation of the joint categories, numbers cut into ten parts. They are `KSComplement`, `TVComplement`,
-    `CorrelationSimilarity` and `ContingencySimilarity` of SDMetrics. Rows that lack one of the values are left out.
+    A numeric column scores 1 − D, where D is the Kolmogorov-Smirnov statistic, and a categorical column scores 1 minus
+    the total variation distance. A pair of numeric columns scores 1 − |r − r'| / 2, where r is Pearson's correlation.
+    Any other pair scores 1 minus the total variation distance of the joint categories, with numbers divided into ten
+    bins. These are `KSComplement`, `TVComplement`, `CorrelationSimilarity` and `ContingencySimilarity` of SDMetrics.
+    Rows that lack one of the values are ignored.
 
     Arguments:
-        names: of the columns, the first 60.
-        scores: of each column and, off the diagonal, of each pair: `[k, k]`; NaN where there is nothing to compare.
+        names: the names of the columns, at most the first 60.
+        scores: `[k, k]`, with the score of each column on the diagonal and that of each pair off it. An entry is NaN if
+            there is nothing to compare.
 
     Source: Patki, Wedge & Veeramachaneni, *The Synthetic Data Vault*, 2016; its library SDMetrics.
     """
@@ -525,17 +534,17 @@ class Resemblance:
 
     @property
     def columns(self) -> float:
-        """The mean over columns."""
+        """The mean score of the columns."""
         return float(np.nanmean(np.diag(self.scores)))
 
     @property
     def pairs(self) -> float | None:
-        """The mean over pairs of columns; None for a single column, or where no pair has a score."""
+        """The mean score of the pairs of columns, or None if there is one column or no pair has a score."""
         scores = self.scores[np.triu_indices(len(self.names), 1)]
         return float(np.nanmean(scores)) if np.isfinite(scores).any() else None
 
     def frame(self) -> Any:
-        """A pandas frame with a row a column: its `score`, and the worst of its pairs."""
+        """Returns a pandas frame with one row per column, which holds its `score` and its worst pair."""
         import pandas as pd
 
         pairs = np.where(np.eye(len(self.names), dtype=bool) | np.isnan(self.scores), np.inf, self.scores)
@@ -547,17 +556,17 @@ class Resemblance:
         return pd.DataFrame(rows, columns=["column", "score", "worst_pair", "with"])
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values, for a JSON file."""
+        """Returns the names and scores as plain values for a JSON file."""
         return {"columns": list(self.names), "scores": self.scores.tolist()}
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Resemblance":
-        """The inverse of `as_json`."""
+        """Restores the scores from the result of `as_json`."""
         return cls(tuple(stored["columns"]), np.array(stored["scores"], np.float64))
 
 
 def table_columns(game: Game | FleetGame) -> tuple[Column, ...]:
-    """The columns of the tables that the players' rows come from, each once; nothing of other data."""
+    """Returns the distinct columns of the tables that the players' rows come from, or none for other data."""
     columns: dict[str, Column] = {}
     for spec in () if isinstance(game, FleetGame) else game.specs.values():
         for column in spec.columns:
@@ -566,9 +575,10 @@ def table_columns(game: Game | FleetGame) -> tuple[Column, ...]:
 
 
 def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Resemblance | None:
-    """How the rows that all players generated at the end of a run resemble all their real rows, held-out ones included.
+    """Compares the rows that all players generated at the end of a run with all real rows, including held-out ones.
 
-    Each player counts as much as it has real rows. None of other data than tables, and where one of the two is missing.
+    Each player is weighted by its number of real rows. The result is None if the data is not a table, or if real or
+    generated rows are missing.
     """
     columns = [column for column in table_columns(game) if column.variable is not None]
     if not columns:
@@ -585,7 +595,7 @@ def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Re
 
 
 def _cells(columns: Sequence[Column], batches: Sequence[Batch]) -> NDArray[np.float64]:
-    """The rows as numbers, rounded as in the table: `[n, columns]`, NaN for what a batch does not hold."""
+    """Returns the rows as numbers, `[n, columns]`, rounded as in the table, with NaN for variables a batch lacks."""
     cells = np.full((sum(map(len, batches)), len(columns)), np.nan)
     start = 0
     for batch in batches:
@@ -601,7 +611,7 @@ def _cells(columns: Sequence[Column], batches: Sequence[Batch]) -> NDArray[np.fl
 
 
 def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> Resemblance:
-    """The scores of synthetic rows, `[m, k]`, beside real ones, `[n, k]`; NaN for cells without a value.
+    """Scores synthetic rows, `[m, k]`, against real rows, `[n, k]`. Missing cells are NaN in both.
 
     >>> columns = [Column("illness", "illness", "categorical", words=("cold", "flu"))]
     >>> resemblance(columns, np.array([[0.0], [1.0]]), np.array([[0.0], [0.0], [0.0], [1.0]])).columns
@@ -628,7 +638,7 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
 
 
 def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
-    """Both as whole numbers from 0, equal where the values are, or the parts of the real range that they are in."""
+    """Encodes both columns as integers from 0, one per distinct value or, with `cut`, per bin of the real range."""
     filled, both = real[~np.isnan(real)], np.concatenate([real, synthetic])
     if cut and len(filled):
         both = np.digitize(both, np.histogram_bin_edges(filled, _BINS)[1:-1]).astype(np.float64)
@@ -637,21 +647,21 @@ def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bo
 
 
 def _kolmogorov_smirnov(real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> float:
-    """The largest difference of the two distribution functions."""
+    """Returns the largest difference between the two empirical distribution functions."""
     at = np.concatenate([real, synthetic])
     shares = [np.searchsorted(np.sort(rows), at, "right") / len(rows) for rows in (real, synthetic)]
     return float(np.abs(shares[0] - shares[1]).max())
 
 
 def _correlation(rows: NDArray[np.float64], i: int, j: int) -> float:
-    """Pearson's correlation; NaN where a column has one value alone."""
+    """Returns Pearson's correlation of two columns, or NaN if one of them is constant."""
     x, y = rows[:, i] - rows[:, i].mean(), rows[:, j] - rows[:, j].mean()
     scale = np.sqrt((x @ x) * (y @ y))
     return float(x @ y / scale) if scale > 0 else np.nan
 
 
 def _variation(real: NDArray[np.int64], synthetic: NDArray[np.int64]) -> float:
-    """The total variation between the shares of different values."""
+    """Returns the total variation distance between the empirical distributions of two samples."""
     kinds, place = np.unique(np.concatenate([real, synthetic]), return_inverse=True)
     parts = np.split(place, [len(real)])
     shares = [np.bincount(part, minlength=len(kinds)) / len(part) for part in parts]

@@ -34,37 +34,37 @@ if TYPE_CHECKING:
 
 
 CAN_GENERATE = 0.005
-"""Share from which on a class counts as one that a player can generate."""
+"""The smallest share of a player's generated rows at which a class counts as generated."""
 
 
 @compatible
 @dataclass(frozen=True, eq=False)
 class PlayerOutcome:
-    """One player at the end of a run; None where a figure does not apply.
+    """The results of one player at the end of a run. A metric that does not apply is None.
 
     Arguments:
-        player: its name.
-        moves: moves made.
-        regret: in nats, mean over the last quarter of the run.
-        error: root mean square of μ − μ*, over the last quarter of the run and the statistics.
-        floor: the predicted noise floor of `error`, for the moves that were made; see `Monitor.replayed`.
-        figures: its figures by name, see `agents.measures`.
-        mixture: class shares measured on what it generates, `[k]`.
-        predicted_mixture: class shares that the influence matrix predicts, `[k]`.
-        own_classes: classes in its private data.
-        rejected: messages refused, by reason.
-        staleness: mean age of the messages it holds, in its moves.
-        regret_estimate: of a black box, at the end.
-        scores: how it does on test rows.
-        quality: how close what it generates is to real rows.
-        present: whether it took part in the end; of one that did not only what it did before is told.
-        privacy: what it spent of its budget of privacy; None for a player without.
-        conduct: what experiment files call its conduct, such as `poisoner`; None for an honest player.
-        variety: what is left of the variety of real rows in what it generates.
-        verified: share of the rows heard that its verifier let pass; None for a player without.
-        owner: what the table calls the owner of its rows; None where that is its own name, or not known.
-        class_names: what the table calls the classes, in the order of their numbers; nothing where they have no names.
-        classes_present: see `Examiner.classes_present`; None where no evaluation classifier assigns the classes.
+        player: the name of the player.
+        moves: the number of moves that it made.
+        regret: its mean regret over the last quarter of the run, in nats.
+        error: the root mean square of μ − μ* over the last quarter of the run and over the statistics.
+        floor: the predicted noise floor of `error` for the moves that were made; see `Monitor.replayed`.
+        figures: its player metrics by name; see `agents.measures`.
+        mixture: the class shares of its generated rows, `[k]`.
+        predicted_mixture: the class shares that the influence matrix predicts, `[k]`.
+        own_classes: the classes in its private data.
+        rejected: the number of rejected messages, by reason.
+        staleness: the mean age of the messages that it holds, in its own moves.
+        regret_estimate: the estimated regret of a black-box model at the end.
+        scores: its scores on the test set.
+        quality: how close its generated rows are to real rows.
+        present: whether it took part at the end. For a player that left, metrics stop at its departure.
+        privacy: how much of its privacy budget it spent, or None if it has no budget.
+        conduct: the name of its attack in experiment files, such as `poisoner`, or None for an honest player.
+        variety: the diversity of its generated rows relative to real rows.
+        verified: the share of received rows that its verifier accepted, or None if it has no verifier.
+        owner: the name of the owner of its rows in the user's table, or None if that is unknown or the player's name.
+        class_names: the names of the classes in the user's table, by class number; empty if they have no names.
+        classes_present: see `Examiner.classes_present`. It is None if no evaluation classifier assigns the classes.
     """
 
     player: Hashable
@@ -97,50 +97,50 @@ class PlayerOutcome:
 
     @property
     def title(self) -> str:
-        """Its name, followed by its `owner` if it has one."""
+        """The name of the player, followed by its `owner` if it has one."""
         return str(self.player) if self.owner is None else f"{self.player} {self.owner}"
 
     @property
     def own_class_names(self) -> list[str] | None:
-        """`own_classes` in the table's own words; None where they have no names."""
+        """The names of `own_classes` in the user's table, or None if the classes have no names."""
         return [self.class_names[c] for c in self.own_classes] if self.class_names else None
 
     def named_shares(self, shares: NDArray[np.float64] | None) -> dict[str, float] | None:
-        """Shares of classes, `[k]`, by the names of these; None where there are no shares or names."""
+        """Returns class shares, `[k]`, by class name, or None if there are no shares or no names."""
         if shares is None or not self.class_names:
             return None
         return dict(zip(self.class_names, shares.tolist(), strict=True))
 
     @property
     def held_out(self) -> float | None:
-        """Mean log-density of its holdout, in nats a row."""
+        """The mean log-density of the player's holdout set, in nats per row."""
         return self.figures.get("held_out")
 
     @property
     def error_ratio(self) -> float | None:
-        """`error` ÷ `floor`: 1 where the error is what theory predicts."""
+        """The ratio of `error` to `floor`, which is 1 if the error is as theory predicts."""
         return self.error / self.floor if self.error is not None and self.floor else None
 
     @property
     def accuracy(self) -> float | None:
-        """Share of test rows whose class it tells."""
+        """The classification accuracy on the test set."""
         return None if self.scores is None else self.scores.accuracy
 
     @property
     def auc(self) -> float | None:
-        """Area under the curve of what it tells of two classes."""
+        """The area under the ROC curve on the test set, for binary classification."""
         return None if self.scores is None else self.scores.auc
 
     @property
     def total_variation(self) -> float | None:
-        """Distance of the measured mixture from the predicted one."""
+        """The total variation distance between the measured and the predicted class shares."""
         if self.mixture is None or self.predicted_mixture is None:
             return None
         return total_variation(self.mixture, self.predicted_mixture)
 
     @property
     def generates(self) -> list[int]:
-        """Classes that make up at least 0.5 % of what it generates, except those that classifier errors explain."""
+        """The classes with at least 0.5 % of the generated rows, except those that classifier errors explain."""
         frequent = [] if self.mixture is None else [int(c) for c in np.flatnonzero(self.mixture >= CAN_GENERATE)]
         return [c for c in frequent if self.classes_present is None or c in self.classes_present]
 
@@ -151,29 +151,29 @@ class Outcome:
     """The result of a run.
 
     Arguments:
-        runner: the engine.
-        seed: of all random streams.
-        outcome: how it ended, one of `diagnosis.OUTCOMES`.
-        nash_gap: mean over the last quarter of the largest and of the mean regret, in nats.
-        equilibrium_error: root mean square over the last quarter: of the worst player, and of all.
-        prediction: what theory said.
-        rate: measured slope of the log-error per move.
-        players: in the order of the graph.
-        trace: records, thinned to at most 2,048; see `Trace`.
+        runner: the name of the engine.
+        seed: the seed of all random streams.
+        outcome: how the run ended, one of `diagnosis.OUTCOMES`.
+        nash_gap: the largest and the mean regret in nats, each averaged over the last quarter of the run.
+        equilibrium_error: the root mean square error over the last quarter, of the worst player and of all players.
+        prediction: the prediction of theory.
+        rate: the measured slope of the log-error per move.
+        players: the results of the players, in the order of the graph.
+        trace: the records, thinned to at most 2,048; see `Trace`.
         last: the last record.
-        before: rows generated before the first move, if measured; none of a run that was resumed.
-        after: rows generated after the last, if measured.
-        states: the players' states, if asked for.
-        diagnosis: the reasons for the outcome, and the ways of failing that were recognised.
-        measurements: what the measurements showed; nothing for a game of arrays.
-        examiner: what they were examined by.
-        changes: of the players present, in turn.
-        aside: players that failed and that the run went on without → why.
-        honest_error: of the honest players alone, see `costs.honest_error`; None where all are.
-        privacy: what was spent, and the cost of it, see `costs.privacy_figures`.
-        graph: the one in force at the end, with α; None for a game of arrays.
-        privacy_caveats: a sentence for each thing that the ε of the players does not cover.
-        copying: which players' private rows were found among generated rows; None unless the data is a table.
+        before: the rows generated before the first move, if they were measured. A resumed run has none.
+        after: the rows generated after the last move, if they were measured.
+        states: the states of the players, if they were requested.
+        diagnosis: the reasons for the outcome, and the failure modes that were detected.
+        measurements: the measurements of the run. A game of arrays has none.
+        examiner: the `Examiner` that evaluated the measurements.
+        changes: the changes in the set of present players, in order of time.
+        aside: the players that failed and without which the run continued, each with the reason.
+        honest_error: the error of the honest players alone, or None if all are honest; see `costs.honest_error`.
+        privacy: the privacy budget that was spent, and its cost; see `costs.privacy_figures`.
+        graph: the graph in force at the end, with α, or None for a game of arrays.
+        privacy_caveats: one sentence for each thing that the ε of the players does not cover.
+        copying: which players' private rows were found among generated rows, or None unless the data is a table.
     """
 
     runner: str
@@ -206,12 +206,12 @@ class Outcome:
 
     @property
     def class_names(self) -> tuple[str, ...]:
-        """What the user's table calls the classes, in the order of their numbers; empty where they have no names."""
+        """The names of the classes in the user's table, by class number, or an empty tuple if they have none."""
         return class_names_of(self.examiner)
 
     @property
     def headline(self) -> str:
-        """What happened, in one sentence."""
+        """A one-sentence summary of the run."""
         if self.honest_error is not None:
             sentence = honesty_sentence({p.player: p.conduct for p in self.players}, self.honest_error)
             if sentence is not None:
@@ -237,7 +237,10 @@ class Outcome:
         return f"{ended[0].upper()}{ended[1:]}{theory}."
 
     def _learned(self) -> str | None:
-        """How many players learned all classes; None where not all of them should, or none had to learn one."""
+        """Returns a phrase on how many players learned all classes.
+
+        It is None if the players are not all predicted to generate the same classes, or if none had to learn one.
+        """
         players = [p for p in examined_players(self) if p.present]
         if not players or any(p.mixture is None or p.predicted_mixture is None for p in players):
             return None
@@ -252,7 +255,7 @@ class Outcome:
         return f"{who} players learned all {len(goal)} classes"
 
     def figures(self) -> dict[str, Any]:
-        """The metrics of `RUN_COLUMNS` by name. Those of `OPTIONAL_COLUMNS` are there only where they apply."""
+        """Returns the metrics of `RUN_COLUMNS` by name, without those of `OPTIONAL_COLUMNS` that do not apply."""
         columns = [c for c in RUN_COLUMNS if self.honest_error is not None or not c.name.startswith("honest_error.")]
         figures = {column.name: column.read(self) for column in columns}
         return {name: value for name, value in figures.items() if value is not None or name not in OPTIONAL_COLUMNS}
@@ -261,9 +264,9 @@ class Outcome:
         """Returns a table as a pandas frame.
 
         Arguments:
-            name: `outcome` has a row for each player with the columns of `players.json`, the empty ones last.
-                `weights` has the columns `time`, `player`, `source` and `weight` for the players with a weighting rule.
-                Of a long run it holds the newest 200,000 weights; a run directory holds all of them.
+            name: `outcome` has a row for each player with the columns of `players.json`, the empty ones last. `weights`
+                has the columns `time`, `player`, `source` and `weight` for the players with a weighting rule. For a
+                long run it holds the newest 200,000 weights; a run directory holds all of them.
 
         Raises:
             UnknownNameError: no table has this name.
@@ -276,7 +279,7 @@ class Outcome:
         return frame[sorted(frame, key=lambda name: bool(frame[name].isna().all()))]
 
     def summary(self) -> dict[str, Any]:
-        """The same for JSON, a dictionary for each section; null where a figure does not apply or is not finite."""
+        """Returns the metrics for JSON, with a dictionary per section. Missing and non-finite values are None."""
         sections: dict[str, Any] = {}
         for name, value in self.figures().items():
             section, dot, key = name.rpartition(".")
@@ -285,13 +288,13 @@ class Outcome:
         return cleaned
 
     def draw_convergence(self) -> "Picture | None":
-        """Error and regret over moves per player, beside their predictions; None without closed form."""
+        """Plots error and regret against moves per player, with predictions. Returns None without a closed form."""
         from .pictures import Curves, draw_curves  # matplotlib is slow to import
 
         return draw_curves(Curves.of(self.trace, self.prediction, self.changes))
 
     def __str__(self) -> str:
-        """What happened in a sentence, and the main figures, a line each."""
+        """Returns the headline and the main metrics, one per line, followed by privacy caveats and warnings."""
         texts = _main_figures(self.figures())
         width = max(map(len, texts), default=0)
         lines = [f"{meaning:{width}}  {text}" for meaning, text in texts.items()]
@@ -299,7 +302,7 @@ class Outcome:
         return "\n".join([self.headline, *lines, *self.privacy_caveats, *(f"Warning: {copy}." for copy in copies)])
 
     def _repr_html_(self) -> str:
-        """What happened, the main figures, and the curves where there is a closed form."""
+        """Returns the headline, the main metrics and, if there is a closed form, the convergence plot."""
         return short_html(self.headline, self.figures(), self.draw_convergence())
 
 
@@ -311,7 +314,7 @@ _ENDS = {
     "oscillating": "the players swing to and fro",
     "collapsing": "the models lose their variety",
 }
-"""Outcome → what the players did."""
+"""The phrase that the headline uses for each outcome."""
 
 _MAIN = (
     "players",
@@ -324,16 +327,16 @@ _MAIN = (
     "total_variation.mean",
     "accuracy.mean",
 )
-"""Figures of a run that a notebook shows."""
+"""The metrics of a run that `str` and notebooks show."""
 
 
 def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | None" = None) -> str:
-    """A run in a notebook: a sentence, the main figures as a table, and a picture.
+    """Returns the HTML that a notebook shows for a run: a headline, a table of the main metrics, and a plot.
 
     Arguments:
-        headline: the sentence.
-        figures: of `RUN_COLUMNS`, by name.
-        picture: PNG of it is put into the text.
+        headline: the one-sentence summary.
+        figures: the metrics of `RUN_COLUMNS`, by name.
+        picture: a plot, which is embedded as PNG.
     """
     import pandas as pd  # slow to import, and only a notebook needs it
 
@@ -346,13 +349,13 @@ def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | No
 
 
 def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
-    """The main figures of a run that are known, by what they mean."""
+    """Returns the main metrics that have a value, formatted and keyed by their descriptions."""
     values = {c.meaning: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
     return {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
 
 
 def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
-    """The words of a user's table for the classes, by number; empty where they are these numbers, or there are none."""
+    """Returns the names of the classes by number, or an empty tuple if they have none or are named by their numbers."""
     if examiner is not None and isinstance(examiner.references, References) and examiner.references.names:
         return examiner.references.names
     if examiner is None or examiner.label is None:
@@ -362,7 +365,7 @@ def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
     words = () if (column := next(labels, None)) is None else column.words
     if words == tuple(map(str, range(len(words)))):
         return ()
-    return words if len(words) != 1 else (*words, f"not {words[0]}")  # a single category is one of two
+    return words if len(words) != 1 else (*words, f"not {words[0]}")  # a single category implies a binary label
 
 
 forward_moved_names(__name__)

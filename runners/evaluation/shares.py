@@ -17,7 +17,7 @@ _NUMBERS_KEPT = 200_000
 
 @final
 class SharesTrace:
-    """The weights of neighbours in the newest records, at most 200,000 numbers."""
+    """The weights of neighbours in the newest records, limited to 200,000 numbers unless one record has more."""
 
     def __init__(self, players: Sequence[Hashable]) -> None:
         self._players = players
@@ -26,7 +26,7 @@ class SharesTrace:
 
     def add(self, time: float, views: Sequence[PlayerView]) -> None:
         """Adds the weights of one record, if any player has a weighting rule."""
-        if not isinstance(views, list):  # arrays of a fleet, which has no defences
+        if not isinstance(views, list):  # the players of a fleet are arrays, and have no weighting rules
             return
         shares = {(i, j): share for i, v in enumerate(views) for j, share in (v.shares or {}).items()}
         if not shares:
@@ -41,11 +41,11 @@ class SharesTrace:
             yield from ((time, self._players[i], sender, share) for (i, sender), share in shares.items())
 
     def mean(self, since: float, listening: NDArray[np.float64]) -> NDArray[np.float64] | None:
-        """Returns the mean row of α of each player since a time, `[N, N]`; None if no player has a rule.
+        """Returns the mean row of α of each player since a time, `[N, N]`, or None if no rule set weights since then.
 
         Arguments:
-            since: records before it are left out.
-            listening: `[N, N]`, the rows of the players without a rule, α_ii on the diagonal.
+            since: the time of the first record to include.
+            listening: `[N, N]`, the rows for the players without a rule, with α_ii on the diagonal.
         """
         kept = [shares for time, shares in self._kept if time >= since]
         if not kept:

@@ -20,6 +20,7 @@ T = TypeVar("T")
 
 
 def attacks_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Attack]:
+    """Returns the attack of each hostile player: those that are named, and a random `conduct.share` of all players."""
     section = experiment.conduct
     named_players = by_player(section.players, players, "conduct.players")
     attacks = {player: _attack(options, f"conduct.players.{player}") for player, options in named_players.items()}
@@ -40,6 +41,7 @@ def _attack(settings: Mapping[str, Any], key: str) -> Attack:
 
 
 def defences_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Any]:
+    """Returns the defence of each player, or None for a player without one."""
     own = by_player(experiment.defence.players, players, "defence.players")
     defences = dict.fromkeys(players, _defence(experiment.defence, "defence"))
     return defences | {player: _defence(section, f"defence.players.{player}") for player, section in own.items()}
@@ -62,9 +64,10 @@ def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., An
 
 
 def verifiers_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Verifier | None]:
+    """Returns the verifier of each player, or None for a player without one."""
     own = by_player(experiment.verifier.players, players, "verifier.players")
     verifiers = {player: _verifier(experiment, own[player], f"verifier.players.{player}") for player in own}
-    if len(verifiers) == len(players):  # the default may train a judge, which no player needs
+    if len(verifiers) == len(players):  # the unused default might train an evaluation classifier
         return verifiers
     return dict.fromkeys(players, _verifier(experiment, experiment.verifier, "verifier")) | verifiers
 
@@ -80,17 +83,17 @@ def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> 
                 f"{key}.kind is judge, which learns from all real rows, but with data.where=players the laboratory has "
                 "none; take another kind, or set data.where=driver"
             )
-        dataset = rows_to_deal(experiment)  # not those for tests
+        dataset = rows_to_deal(experiment)  # without the test rows
         score: Any = ByJudge(*judge_of(dataset), dataset.label)
     else:
         make = named("verifier", section.kind, SCORES)
-        is_class = isinstance(make, type)  # its instances score; a function scores itself
+        is_class = isinstance(make, type)  # a class is instantiated; a function is the score itself
         score = _build(make, section.options, f"{key}.options") if is_class else partial(make, **section.options)
     return Verifier(score, section.keep, section.least)
 
 
 def _build(make: Callable[..., T], options: Mapping[str, Any], key: str) -> T:
-    """Calls `make` with the options under a key of the experiment; errors name that key."""
+    """Calls `make` with the options of an experiment key, and names that key in errors."""
     for name in options:
         require_name(f"option of {key}", name, signature(make).parameters)
     try:

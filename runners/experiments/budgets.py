@@ -18,7 +18,7 @@ from .needs import require_budgets
 
 
 def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
-    """The budgets of the players with a finite ε; each player, and each seed, has its own noise."""
+    """Returns the budgets of the players with a finite ε. The noise differs between players and between seeds."""
     sections = by_player(experiment.privacy.players, players, "privacy.players")
     budgets = {}
     for k, player in enumerate(players):
@@ -32,7 +32,7 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
 
 
 def _require_whole_rows(experiment: Experiment) -> None:
-    """Refuses declared gaps beside a family, which would otherwise play or fail depending on a single row."""
+    """Rejects a schema that allows missing values for a family, because one row would decide if the run fails."""
     if experiment.model.family is None or experiment.data.schema is None:
         return
     for name, declared in Schema.of(experiment.data.schema).columns.items():
@@ -44,7 +44,7 @@ def _require_whole_rows(experiment: Experiment) -> None:
 
 
 def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
-    """The same budgets with noise of other seeds; specifications without a budget as they are."""
+    """Returns the specifications with their privacy noise reseeded. Those without a budget are unchanged."""
     renewed = dict(specs)
     for k, (player, spec) in enumerate(specs.items()):
         if spec.privacy is not None:
@@ -59,24 +59,25 @@ def _noise_seed(seed: int, position: int) -> int:
 def private_learning(
     experiment: Experiment, players: Sequence[Hashable], rows: Mapping[int, int]
 ) -> dict[int, dict[str, Any]]:
-    """The arguments `privacy` and `plan` of the networks of players with rows and a finite ε, by position.
+    """Returns the model arguments `privacy` and `plan` for each player with rows and a finite ε, by position.
 
-    The plan is to learn once from the private rows alone, then `play.moves` times. A run may turn out otherwise:
-    players move more or less often than on average, or their α change. The budget is kept then too; the plan decides
-    the noise alone.
+    The plan is to train once on the private rows alone, and then `play.moves` times. A run can deviate from it if
+    players move more or less often than average, or if their α change. The budget is still respected, because the plan
+    determines only the noise level.
 
     Arguments:
-        rows: the number of private rows of those that are wanted, by position.
+        players: all nodes of the graph, in its order.
+        rows: the number of private rows of each player that is needed, by position.
     """
     budgets = budgets_of(experiment, players)
     learners = [k for k, count in rows.items() if count and players[k] in budgets]
     if not learners:
         return {}
-    sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # how α is shared among neighbours leaves α_ii as it is
+    sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # sizes affect the neighbours' weights, but not α_ii
     graph = graph_with_alpha(bare_graph(experiment.topology), experiment.alpha, sizes)
     weights = dict(zip(graph, self_weights(graph), strict=True))
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
-    public_gaps = experiment.data.source in DATA_SETS  # their only gaps are those of data.observed and data.missing
+    public_gaps = experiment.data.source in DATA_SETS  # these lack values only by data.observed and data.missing
     arguments = {}
     for k in learners:
         weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0

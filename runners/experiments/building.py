@@ -18,13 +18,14 @@ from .private_rows import family_of_synthetic
 
 
 def build_game(experiment: Experiment) -> Game | FleetGame:
-    """The game of an experiment.
+    """Builds the game of an experiment.
 
-    Random numbers for data and split are spawned from the experiment's seed, apart from those of play.
+    The random streams for the data and the split are spawned from the experiment's seed, and are independent of those
+    used in play.
 
     Raises:
-        ExperimentError: `data.where` is `players`: see `build_lean_game`.
-        ValueError: one of the errors of `topology` and `games`, which say what is wrong.
+        ExperimentError: `data.where` is `players`; see `build_lean_game`.
+        ValueError: `topology` or `games` rejects a setting, and the message gives the reason.
     """
     return game_and_parts(experiment)[0]
 
@@ -44,7 +45,7 @@ def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, 
 
 
 def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
-    """The game of an experiment, from its bare graph and the players' specifications."""
+    """Builds the game of an experiment from its graph without weights and the players' specifications."""
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = graph.copy()
     for player, spec in specs.items():
@@ -54,7 +55,7 @@ def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec])
 
 
 def _array_game(experiment: Experiment) -> FleetGame:
-    """A game without an object for any player; the rows of the private data are not made either."""
+    """Builds a game of arrays, which creates neither player objects nor private rows."""
     play, model, data, alpha = experiment.play, experiment.model, experiment.data, experiment.alpha
     graph_rng = np.random.default_rng(experiment.topology.seed)
     shares = array_graph(experiment.topology.generator or "", graph_rng, **experiment.topology.arguments)

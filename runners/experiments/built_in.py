@@ -9,7 +9,7 @@ _KEY = "description: "
 
 
 def built_in_names(folder: str) -> dict[str, str]:
-    """The built-in `experiments` or `studies`: name → description, sorted.
+    """Returns the descriptions of the built-in `experiments` or `studies`, sorted by name.
 
     >>> built_in_names("experiments")["ring"]
     'Ten players on a ring, the smallest game.'
@@ -22,13 +22,13 @@ def built_in_names(folder: str) -> dict[str, str]:
 
 
 def built_in_list(folder: str) -> list[str]:
-    """The names alone, sorted: no file is read."""
+    """Returns the sorted names of the built-in `experiments` or `studies`, without reading any file."""
     entries = resources.files("nashgossip.runners").joinpath(folder, "library").iterdir()
     return sorted(entry.name.removesuffix(_YAML) for entry in entries if entry.name.endswith(_YAML))
 
 
 def built_in_text(folder: str, name: str) -> str:
-    """The YAML text of a built-in experiment or study."""
+    """Returns the YAML text of a built-in experiment or study."""
     return resources.files("nashgossip.runners").joinpath(folder, "library", f"{name}{_YAML}").read_text("utf-8")
 
 

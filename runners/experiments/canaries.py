@@ -11,16 +11,17 @@ from .data import Purpose, spawned_rng
 from .experiment import Experiment, ExperimentError
 
 DECOYS = 5000
-"""Canaries of each player that are not planted: enough to estimate a false-positive rate of 0.1 %, and its error."""
+"""The number of non-member canaries per player, enough to estimate a false-positive rate of 0.1 % and its error."""
 
 
 def plant_canaries(
     experiment: Experiment, players: Sequence[Hashable], specs: Mapping[Hashable, PlayerSpec]
 ) -> dict[Hashable, PlayerSpec]:
-    """The players' specifications, each with `audit.canaries` rows more at the end of its private rows.
+    """Returns the specifications with `audit.canaries` canaries appended to each player's private rows.
 
-    Each value of a canary is that of one of the player's own rows, drawn anew for every value: its columns look like
-    the player's, its rows like no other's.
+    Each value of a canary is drawn independently from the player's own rows. Canaries therefore have the player's
+    marginal distributions, but none of the dependence between its columns. `players` lists all nodes of the graph in
+    its order, and `specs` may cover only some of them.
     """
     count = experiment.audit.canaries
     if count == 0:
@@ -40,12 +41,12 @@ def plant_canaries(
 
 
 def canaries_of(experiment: Experiment, spec: PlayerSpec, index: int) -> tuple[Batch, Batch, Batch]:
-    """A player's own rows, the canaries planted among them, and `DECOYS` rows of the same law that were not.
+    """Returns a player's own rows, its inserted canaries, and `DECOYS` non-members from the same distribution.
 
     Arguments:
-        experiment: with `audit.canaries` above 0.
-        spec: as `plant_canaries` gives it.
-        index: position of the player in the graph's order.
+        experiment: an experiment with `audit.canaries` above 0.
+        spec: the specification that `plant_canaries` returned.
+        index: the position of the player in the order of the graph.
     """
     rows, count = spec.parts[0], experiment.audit.canaries
     own, planted = rows.select(slice(-count)), rows.select(slice(-count, None))
@@ -53,7 +54,7 @@ def canaries_of(experiment: Experiment, spec: PlayerSpec, index: int) -> tuple[B
 
 
 def _shuffled(own: Batch, n: int, rng: np.random.Generator) -> Batch:
-    """n rows whose every single value is that of a row of `own` drawn for it."""
+    """Returns n rows in which each value is copied from an independently drawn row of `own`."""
     arrays: dict[str, Any] = {}
     for variable in own.space:
         flat = own[variable.name].reshape(len(own), -1)

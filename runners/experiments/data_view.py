@@ -20,23 +20,23 @@ from .needs import require_game
 from .private_rows import synthetic_shards
 
 _MOST_NAMED = 12
-"""Players whose rows are counted one by one in a line."""
+"""The largest number of players whose row counts `rows_line` lists individually."""
 
 _WIDE = 79
-"""Characters in a line of `data_lines`."""
+"""The line width of `data_lines`, in characters."""
 
 
 @dataclass(frozen=True, eq=False)
 class DataView:
-    """How data was understood. It holds data sets, but prints none of their rows.
+    """A description of how data was interpreted. It holds the data sets, but never prints their rows.
 
     Arguments:
-        datasets: each once, however many share it.
-        notes: what was left out, guessed or decided, besides what `Dataset.columns` says of each column.
-        rows: player → its number of rows, held-out ones included.
-        unplayed: owner without a player → its number of rows.
-        spare: rows that are for tests, or that the split gives to no player.
-        source: `data.source`.
+        datasets: the distinct data sets.
+        notes: what was omitted, guessed or decided, beyond the description of each column in `Dataset.columns`.
+        rows: the number of rows of each player, including held-out rows.
+        unplayed: the number of rows of each owner that has no player.
+        spare: the number of rows that are test rows, or that the split assigns to no player.
+        source: the value of `data.source`.
     """
 
     datasets: tuple[Dataset, ...]
@@ -47,7 +47,7 @@ class DataView:
     source: str = ""
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values, for JSON."""
+        """Returns the description as plain values for JSON."""
         data = []
         for dataset in self.datasets:
             words = {c.name: list(c.words) for c in dataset.columns if c.kind == "categorical"}
@@ -58,7 +58,7 @@ class DataView:
 
 
 def view_data(plan: Experiment) -> DataView:
-    """How the data of an experiment is understood. No model is made."""
+    """Describes how the data of an experiment is interpreted, without building any model."""
     if plan.data.where == "players":
         raise ExperimentError("data.where is 'players', so that rows are not read here; add --set data.where=driver")
     if plan.topology.generator in ARRAY_GRAPHS:
@@ -85,15 +85,15 @@ def view_data(plan: Experiment) -> DataView:
 
 
 def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
-    """How a file or a folder of data is understood, as experiments read it.
+    """Describes how an experiment would interpret a file or a folder of data.
 
     Arguments:
         file: a table, a file of arrays, or a folder of images or texts.
-        settings: `key=value` of the section `data`, such as `data.label=illness`.
+        settings: overrides `key=value` for the `data` section, such as `data.label=illness`.
     """
     content = {
         "name": "data",
-        "topology": {"generator": "cycle_graph"},  # nothing is played, but an experiment has players and models
+        "topology": {"generator": "cycle_graph"},  # nothing is played, but a graph and a model are required
         "model": {"kind": "naive-bayes"},
         "data": {"source": _source_of(Path(file)), "file": file},
     }
@@ -105,7 +105,7 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
 
 
 def _source_of(path: Path) -> str:
-    """The `data.source` that reads a file or a folder."""
+    """Returns the `data.source` that reads a file or a folder."""
     if path.is_dir():
         return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
     name = path.name.lower().removesuffix(".gz")
@@ -134,20 +134,20 @@ def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mappi
 
 
 def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
-    """The notes, less those that only repeat the description of a column."""
+    """Returns the notes without those that only repeat the description of a column."""
     column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
     return tuple(note for note in notes if note not in column_notes)
 
 
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
-    """At most `most` lines about the data, shown before a run, and then what ε does not cover.
+    """Returns at most `most` lines about the data to show before a run, followed by the privacy caveats.
 
-    What was left out or decided comes before columns that are as one expects them.
+    If the notes do not all fit, those on omissions and decisions take precedence over descriptions of ordinary columns.
 
     Arguments:
-        game: whose players have the rows.
-        notes: as `data_notes` gives them; without any there is nothing to say.
-        more: the command that shows everything.
+        game: the game whose players hold the rows.
+        notes: the result of `data_notes`. Without notes, no lines are returned.
+        more: the command that shows the complete description.
     """
     if not notes or isinstance(game, FleetGame):
         return []
@@ -162,12 +162,12 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
 
 
 def shorten(text: str, most: int) -> str:
-    """The text, cut to `most` characters with an ellipsis."""
+    """Truncates a text to `most` characters, including an ellipsis."""
     return text if len(text) <= most else f"{text[: most - 1]}…"
 
 
 def rows_line(rows: Mapping[str, int]) -> str:
-    """The number of rows of each player, in one line.
+    """Formats the numbers of rows of the players as one line.
 
     >>> rows_line({"Bristol": 120, "Leeds": 80})
     'rows: Bristol 120, Leeds 80'

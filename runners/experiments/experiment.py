@@ -22,14 +22,14 @@ from .plain_yaml import read_yaml
 
 
 class ExperimentError(ValueError):
-    """An invalid experiment file or `--set`.
+    """An experiment file or a `--set` override is invalid.
 
-    Not `GameError`: each key is read here one by one, before there is a game.
+    Unlike `GameError`, it is raised for individual keys, before a game exists.
     """
 
 
 class Section(BaseModel):
-    """A section of an experiment file: unknown keys are refused, and nothing changes after it was read."""
+    """An immutable section of an experiment file, which rejects unknown keys."""
 
     model_config = ConfigDict(
         extra="forbid",
@@ -41,10 +41,10 @@ class Section(BaseModel):
 
 
 class TopologySection(Section):
-    """The graph: a generator of networkx with its arguments, or a graph file.
+    """The graph, given as a networkx generator with its arguments or as a graph file.
 
-    `directed` makes the lines of a file one-way (true) or two-way (false), whatever it says itself. Players without a
-    neighbour play `alone`, or are left out (`drop`).
+    `directed` makes the edges of a file one-way (true) or two-way (false), whatever the file declares. Players without
+    a neighbour either play `alone` or are removed (`drop`).
     """
 
     generator: str | None = None
@@ -62,11 +62,11 @@ class TopologySection(Section):
 
 
 class AlphaSection(Section):
-    """The α: the scheme, and the self-weight of all players or of some (`default` stands for the others).
+    """The weights α, given by a scheme and the self-weight of all players or of some (`default` covers the rest).
 
-    `anchored: false` admits games in which real data does not reach everyone: they drift and collapse.
-    Without a scheme the α of the graph file or of `edges` hold, if there are any; else they are uniform.
-    `rule` is a weighting rule that changes them during play: `screen`, `trust` or `my_module:Name`.
+    `anchored: false` allows games in which real data does not reach every player; such games drift and collapse.
+    Without a scheme, the α of the graph file or of `edges` are used if there are any, and uniform weights otherwise.
+    `rule` is a weighting rule that changes the weights during play: `screen`, `trust` or `my_module:Name`.
     """
 
     scheme: str | None = None
@@ -84,17 +84,17 @@ class AlphaSection(Section):
 
 
 class SplitSection(Section):
-    """How the rows are dealt out to the players; `options` are those of the split."""
+    """How the rows are partitioned among the players (IID or non-IID). `options` are passed to the split."""
 
     kind: str = "iid"
     options: dict[str, Any] = {}
 
 
 with warnings.catch_warnings():
-    warnings.filterwarnings("ignore", 'Field name "schema"')  # it hides a deprecated method of pydantic
+    warnings.filterwarnings("ignore", 'Field name "schema"')  # the field shadows a deprecated pydantic method
 
     class _WithSchema(Section):
-        """The key `schema`. A file is read at once, so that a stored experiment holds its content."""
+        """The key `schema`. A schema file is read immediately, so that a stored experiment includes its content."""
 
         schema: dict[str, Any] | None = None  # type: ignore[assignment]
 
@@ -114,22 +114,24 @@ with warnings.catch_warnings():
 
 
 class DataSection(_WithSchema):
-    """Private data: a data set by name with its options, a file, or `synthetic` rows of the model's family.
+    """The private data, which is a named data set with options, a file, or `synthetic` rows of the model's family.
 
-    A file is a `table`, an archive of arrays (`npz`), or a folder of `images`; `label` names the class of each row, and
-    `player` the column of a table that says whose row it is. `columns` are the only ones of a table to keep, and `drop`
-    those to leave out. `schema` declares the columns of a table, as a mapping or a YAML file.
+    A file is a `table`, an archive of arrays (`npz`), or a folder of `images` or of `text`. `label` names the class of
+    each row, and `player` names the table column that assigns rows to players. `columns` lists the only columns to
+    keep, and `drop` lists columns to remove. `schema` declares the columns of a table, as a mapping or a YAML file.
 
-    Of black boxes: `noise` is the standard deviation of Gaussian noise added to real values, once; `judge` makes the
-    laboratory train a classifier on all rows, which tells the classes of what is generated; `test` holds options that
-    load the rows on which players are tested (`part: test`), or `test_share` of the rows are set aside for that
-    before any are dealt out, and `test_groups` names a variable by whose values accuracy is told apart; `distil` adds
-    to each player's rows copies that classifiers trained on the others' rows have labelled, and `pool` adds the
-    others' rows themselves; `observed` names the variables that a player's rows hold, and `missing` the share of its
-    rows that lack a variable (`default` stands for the other players). `players` gives single players (or `default`)
-    options of a data set of their own; players with the same options split one data set. `where` says which process
-    reads the rows: the one that starts the game, or those in which the players run. With a `stream` each move draws new
-    rows from the private ones; if it is `shared`, all have the rows of all, and draw the same ones.
+    Several keys are meant for black-box models. `noise` is the standard deviation of Gaussian noise that is added once
+    to real values. With `judge`, the driver trains an evaluation classifier on all rows to classify generated rows.
+    `test` holds the options that load the test set (`part: test`); alternatively, the fraction `test_share` of the rows
+    is set aside before the rest is partitioned. `test_groups` names a variable by whose values accuracy is broken down.
+    `distil` adds to each player's rows copies that are labelled by classifiers trained on the other players' rows, and
+    `pool` adds the other players' rows themselves. `observed` names the variables that a player's rows contain, and
+    `missing` is the share of its rows that lack a variable (`default` covers the other players).
+
+    `players` gives individual players (or `default`) their own data set options; players with the same options split
+    one data set. `where` chooses whether the driver or the players' own processes read the rows. With a `stream`, each
+    move draws new rows from the private ones. If the stream is `shared`, every player has the rows of all players and
+    draws the same ones.
     """
 
     source: str = "synthetic"
@@ -165,9 +167,9 @@ class DataSection(_WithSchema):
 
 
 class ModelSection(Section):
-    """What the players learn: an exponential family, or black boxes of a `kind` with its `options`.
+    """The model that the players train, either an exponential family or a black box of a `kind` with `options`.
 
-    `players` overrides `kind` and `options` for single players.
+    `players` overrides `kind` and `options` for individual players.
     """
 
     kind: str = "family"
@@ -193,14 +195,14 @@ class ModelSection(Section):
 
 
 def _duration(value: Any) -> Any:
-    """Expands the short forms of a duration: a number is a constant time, and a text is a kind."""
+    """Expands the short forms of a duration: a number is a constant time, and a string is a kind."""
     if isinstance(value, str):
         return {"kind": value}
     return {"mean": value} if isinstance(value, int | float) and not isinstance(value, bool) else value
 
 
 class EdgeSection(Section):
-    """Another link for one edge; what is left out is as for the others."""
+    """The link settings of one edge. Omitted keys take the values of the `network` section."""
 
     sender: str
     listener: str
@@ -214,7 +216,7 @@ class EdgeSection(Section):
 
 
 class PartitionSection(Section):
-    """A time window in which messages pass inside each group only."""
+    """A network partition, which is a time window in which messages are delivered only within each group."""
 
     start: float
     end: float
@@ -222,7 +224,10 @@ class PartitionSection(Section):
 
 
 class NetworkSection(Section):
-    """The world of virtual time; see `runners.Network`. `events_file` is CSV: time, player, what."""
+    """The simulated network of the `virtual` engine; see `runners.Network`.
+
+    `events_file` is a CSV file with the columns time, player and what.
+    """
 
     compute: Duration = Duration()
     speed: dict[str, float] = {}
@@ -242,10 +247,10 @@ class NetworkSection(Section):
 
 
 class ChangesSection(Section):
-    """A graph that changes: `rewiring`, `failing-edges`, graph files that take over in turn, or a `membership`.
+    """How the graph changes: by `rewiring`, by `failing-edges`, by a sequence of graph files, or by `membership`.
 
-    `files` has pairs of a time and the graph file in force from then on, the first at time 0. `membership` takes
-    `events` of (time, player, join or leave), and the rule by which the others make up for them.
+    `files` lists pairs of a time and the graph file that applies from then on, starting at time 0. `membership` takes
+    `events` of the form (time, player, join or leave), and the `rule` by which the other players adjust their weights.
     """
 
     kind: Literal["none", "rewiring", "failing-edges", "files", "membership"] = "none"
@@ -260,10 +265,10 @@ class ChangesSection(Section):
 
 
 class ConductSection(Section):
-    """Players that do not keep to the rules: `players` by name, and a `share` of all of them with one `behaviour`.
+    """The Byzantine players, given as `players` by name and as a `share` of all players with one `behaviour`.
 
-    A behaviour has a `kind` of `games.adversaries.ATTACKS` and the options of it; `seed` draws the players of the
-    share.
+    A behaviour consists of a `kind` from `games.adversaries.ATTACKS` and its options. `seed` determines which players
+    are drawn for the share.
     """
 
     players: dict[str, dict[str, Any]] = {}
@@ -273,9 +278,10 @@ class ConductSection(Section):
 
 
 class OneDefenceSection(Section):
-    """What a listener does against bad neighbours; see `games.Defence`. `{}` is a screen, or trust, by its defaults.
+    """A player's defence against hostile neighbours; see `games.Defence`.
 
-    `kind` names a defence of one's own, `my_module:Name`, which takes `options`.
+    `{}` as the value of `screen` or `trust` enables it with its defaults. `kind` names a custom defence,
+    `my_module:Name`, which receives `options`.
     """
 
     kind: str | None = None
@@ -288,15 +294,15 @@ class OneDefenceSection(Section):
 
 
 class DefenceSection(OneDefenceSection):
-    """The defence of all players; `players` gives single ones another, `{}` none."""
+    """The defence of all players. `players` overrides it for individual players, where `{}` means no defence."""
 
     players: dict[str, OneDefenceSection] = {}
 
 
 class OneVerifierSection(Section):
-    """Which rows of a message a listener learns from: the share `keep`, the best ones, or those that score `least`.
+    """A filter on received rows, which keeps the best share `keep` of a message or the rows that score `least` or more.
 
-    `kind` is one of `games.adversaries.SCORES`, `judge`, or `my_module:Name`, and takes `options`.
+    `kind` is one of `games.adversaries.SCORES`, `judge` or `my_module:Name`, and receives `options`.
     """
 
     kind: str | None = None
@@ -306,13 +312,13 @@ class OneVerifierSection(Section):
 
 
 class VerifierSection(OneVerifierSection):
-    """The verifier of all players; `players` gives single ones another, `{}` none."""
+    """The verifier of all players. `players` overrides it for individual players, where `{}` means no verifier."""
 
     players: dict[str, OneVerifierSection] = {}
 
 
 class OnePrivacySection(Section):
-    """What a player lets others learn of its private rows; see `games.Privacy`. An infinite ε is no privacy."""
+    """A player's differential privacy budget; see `games.Privacy`. An infinite ε means no privacy."""
 
     epsilon: float = Field(float("inf"), gt=0)
     delta: float = Field(1e-5, gt=0, lt=1)
@@ -321,16 +327,17 @@ class OnePrivacySection(Section):
 
 
 class PrivacySection(OnePrivacySection):
-    """The privacy of all players; `players` gives single ones another."""
+    """The privacy budget of all players. `players` overrides it for individual players."""
 
     players: dict[str, OnePrivacySection] = {}
 
 
 class PlaySection(Section):
-    """The engine and its settings; `every` counts rounds, or seconds in asynchronous play.
+    """The engine and its settings.
 
-    `exchange` is what players give each other: `data`, or for comparison `parameters` or `fedavg`.
-    `metrics` maps names to player metrics of your own, each `my_module:Name`.
+    `every` is the interval between records, in rounds or, in asynchronous play, in seconds. `exchange` is what players
+    send each other: `data`, or the baselines `parameters` and `fedavg`. `metrics` maps names to player metrics of your
+    own, each `my_module:Name`.
     """
 
     runner: str = "rounds"
@@ -358,9 +365,10 @@ class PlaySection(Section):
 
 
 class AuditSection(Section):
-    """What `nashgossip audit` needs of a run: the newest `batches` of every sender, of every `stride`-th publication.
+    """What a run keeps for `nashgossip audit`.
 
-    `canaries` made-up rows are planted among each player's private rows.
+    The run keeps every `stride`-th batch that a sender publishes, and of these the newest `batches`. `canaries` is the
+    number of artificial rows that are inserted into each player's private rows.
     """
 
     batches: int = Field(0, ge=0, le=1000)
@@ -369,10 +377,10 @@ class AuditSection(Section):
 
 
 class ClusterSection(Section):
-    """Of the runner `ray`: where the actors live, and what happens when one dies; see `runners.Deployment`.
+    """The placement of actors and the handling of their failures on the `ray` engine; see `runners.Deployment`.
 
-    `nodes` gives single players labels of nodes of their own, `players` resources: `{big: {gpus: 1, memory: 20e9}}`.
-    `lease` has no meaning any more.
+    `nodes` gives individual players their own node labels, and `players` gives them their own resources, for example
+    `{big: {gpus: 1, memory: 20e9}}`. `lease` no longer has any effect.
     """
 
     address: str | None = None
@@ -392,7 +400,7 @@ class ClusterSection(Section):
 
 
 class _ObserverSection(Section):
-    """Keys that all observers have: `true` and `false` stand for the whole section, and other keys switch it on."""
+    """The keys that all trackers share. `true` or `false` can replace the section, and setting a key enables it."""
 
     enabled: bool = False
     series: int = Field(100, ge=0)
@@ -406,18 +414,18 @@ class _ObserverSection(Section):
 
 
 class TensorBoardSection(_ObserverSection):
-    """TensorBoard: event files in the run directory; `series` players have a curve of their own."""
+    """TensorBoard event files in the run directory. Up to `series` players get a curve of their own."""
 
 
 class MlflowSection(_ObserverSection):
-    """MLflow: a store of files in the run directory, or the store or server at the URI `tracking`."""
+    """MLflow tracking, to a file store in the run directory or to the store or server at the URI `tracking`."""
 
     experiment: str = "nashgossip"
     tracking: str | None = None
 
 
 class WandbSection(_ObserverSection):
-    """Weights & Biases: files in the run directory; sent as it is played only if `online`."""
+    """Weights & Biases logging to files in the run directory. Metrics are uploaded during the run only if `online`."""
 
     project: str = "nashgossip"
     entity: str | None = None
@@ -425,7 +433,7 @@ class WandbSection(_ObserverSection):
 
 
 class ObserveSection(Section):
-    """Experiment trackers; each needs the extra of its name."""
+    """The experiment trackers. Each requires the package extra of the same name."""
 
     tensorboard: TensorBoardSection = TensorBoardSection()
     mlflow: MlflowSection = MlflowSection()
@@ -433,7 +441,7 @@ class ObserveSection(Section):
 
 
 class Experiment(Section):
-    """A whole experiment."""
+    """A complete experiment, with one attribute for each top-level key of an experiment file."""
 
     name: str = Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
     description: str = ""
@@ -460,7 +468,7 @@ class Experiment(Section):
     @model_validator(mode="before")
     @classmethod
     def _model_of_tables(cls, value: Any) -> Any:
-        """Players of a table learn `naive-bayes` unless a model is named: it takes mixed columns with gaps."""
+        """Makes `naive-bayes` the default model for tables, because it accepts mixed columns with missing values."""
         data = value.get("data") if isinstance(value, dict) and "model" not in value else None
         own = isinstance(data, dict) and data.get("source") == "table"
         return {**value, "model": {"kind": "naive-bayes"}} if own else value
@@ -477,11 +485,11 @@ USED_BY = {
     "play.checkpoint_seconds": ("ray", "rounds", "virtual"),
     "play.precision": ("fleet",),
 }
-"""Sections and keys that not every runner uses → the runners that do."""
+"""The sections and keys that only some engines use, each with the names of these engines."""
 
 
 def given(section: Any) -> dict[str, Any]:
-    """The keys of a section that do not hold their default, with their values."""
+    """Returns the keys of a section whose values differ from their defaults, with these values."""
     if isinstance(section, BaseModel):
         defaults = {k: f.get_default(call_default_factory=True) for k, f in type(section).model_fields.items()}
     else:

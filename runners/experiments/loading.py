@@ -1,4 +1,4 @@
-"""Loading and saving of experiments."""
+"""Loading of experiments from YAML files and dictionaries, and their serialisation to YAML."""
 
 import copy
 import json
@@ -28,26 +28,26 @@ from .plain_yaml import YamlError, dump_yaml, read_yaml
 
 
 def experiment_names() -> dict[str, str]:
-    """The built-in experiments: name → description, sorted."""
+    """Returns the description of each built-in experiment, sorted by name."""
     return built_in_names("experiments")
 
 
 def load_experiment(source: str | RunPath, settings: list[str] | None = None, *, to_play: bool = True) -> Experiment:
-    """A built-in experiment by name, or one from a YAML file, with settings applied.
+    """Loads a built-in experiment or a YAML file, and applies settings to it.
 
     Arguments:
-        source: a name of `experiment_names()`, or the path or URL of a YAML file.
-        settings: `key=value` each; see `override`.
-        to_play: whether it is to be played, perhaps on the Ray cluster that it names. The owner of a cluster can run
-            code on the machines that join it, so that `settings` have to name it too. So they have to name where
-            `observe` sends the figures, unless a run goes on that was allowed to.
+        source: a name from `experiment_names()`, or the path or URL of a YAML file.
+        settings: overrides of the form `key=value`; see `override`.
+        to_play: whether the experiment will be played. The owner of a Ray cluster can run code on the machines that
+            join it, so a cluster that the file names must then be named in `settings` too. The same holds for remote
+            trackers in `observe`, unless a run that was already allowed to use them is resumed.
 
     Raises:
-        UnknownNameError: no built-in experiment has this name, and there is no such file.
-        StorageError: nothing here can reach the storage of the URL.
-        ExperimentError: the file cannot be read, or a key or value is wrong; the nearest key is suggested. Or the file
-            alone names a Ray cluster, or where figures go.
-        NewerVersionError: it is of a run that a newer version played.
+        UnknownNameError: there is neither a built-in experiment nor a file of this name.
+        StorageError: the storage of the URL cannot be reached with what is installed.
+        ExperimentError: the file cannot be read, a key or value is invalid (the nearest key is suggested), or only the
+            file names a Ray cluster or a remote tracker.
+        NewerVersionError: the file belongs to a run of a newer version.
     """
     where = run_path(source)
     source = str(source)
@@ -74,17 +74,17 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
 
 
 def parse_experiment(text: str, source: str = "the experiment", settings: list[str] | None = None) -> Experiment:
-    """The experiment that a text in YAML holds; see `experiment_of`."""
+    """Parses an experiment from YAML text; see `experiment_of`."""
     return experiment_of(_read_mapping(text, source), source, settings)
 
 
 def experiment_of(
     content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
 ) -> Experiment:
-    """The experiment of a mapping as YAML gives it, with settings applied. Errors name `source`, where it comes from.
+    """Validates a mapping of plain values as an experiment, after applying settings. Errors name `source`.
 
     Raises:
-        ExperimentError: a key or value is wrong; the nearest key is suggested.
+        ExperimentError: a key or value is invalid. The nearest key is suggested.
     """
     format_1 = is_whole_of_format_1(content)
     content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
@@ -126,17 +126,17 @@ def plain_content(value: Any) -> Any:
 
 
 def dump_experiment(experiment: Experiment) -> str:
-    """The experiment with every default written out, as YAML."""
+    """Returns the experiment as YAML, with every default written out."""
     return dump_yaml(experiment.model_dump(mode="json"))
 
 
 def file_name(where: RunPath) -> str:
-    """The default name of an experiment, made from the name of its file."""
+    """Returns the default name of an experiment, which is derived from the name of its file."""
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
 
 
 def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
-    """Pins a stored experiment to the rows that it held out: without `data.holdout_gaps` those with gaps were not."""
+    """Preserves the holdout of a stored experiment. Runs without `data.holdout_gaps` held out complete rows only."""
     data = content.get("data")
     if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
         return content
@@ -144,7 +144,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
 
 
 def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
-    """Pins a stored experiment to the columns that its run used: a later version might choose others."""
+    """Pins a stored experiment to the columns that its run used, because a later version might choose others."""
     data = content.get("data")
     if not file.is_file() or not isinstance(data, dict):
         return content
@@ -158,9 +158,9 @@ def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
 
 
 def _require_consent(plan: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:
-    """Refuses a Ray cluster or a remote tracker that only the file names, and not the settings.
+    """Rejects a Ray cluster or a remote tracker that the file names and the settings do not.
 
-    `plan` has `settings` applied; `observed` says that the figures of this run went to its trackers already.
+    `plan` has `settings` applied. `observed` is true if this run has already sent metrics to the same trackers.
     """
     allowed: dict[str, Any] = {}
     for setting in settings:
@@ -202,7 +202,7 @@ def _read_mapping(text: str, source: str, *, stored: bool = False) -> dict[str, 
 
 
 def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
-    """The mapping with its dotted keys, such as `play.moves`, in their sections."""
+    """Returns the mapping with its dotted keys, such as `play.moves`, moved into their sections."""
     dotted = [key for key in content if isinstance(key, str) and "." in key]
     if not dotted:
         return content
@@ -221,9 +221,10 @@ def _runner(content: dict[str, Any]) -> Any:
 
 
 def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
-    """The mapping of an experiment without the keys that `runner` does not use.
+    """Returns the mapping of an experiment without the keys that `runner` does not use.
 
-    An unused `network` stays, to be refused, unless `network` is true: runs of format 1 passed over it.
+    An unused `network` section is kept, so that it is rejected later, unless the argument `network` is true. That is
+    for runs of format 1, which ignored the section.
     """
     unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
     kept = {key: value for key, value in content.items() if key not in unused}
@@ -233,7 +234,7 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
 
 
 def _explain(error: Any) -> str:
-    """One error of pydantic as a sentence that names the key."""
+    """Converts a pydantic error to a sentence that names the key."""
     key = ".".join(str(part) for part in error["loc"] if part not in ("float", "dict[str,float]"))
     if error["type"] in ("extra_forbidden", "unexpected_keyword_argument"):
         return unknown_key(key)

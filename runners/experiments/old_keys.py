@@ -14,19 +14,19 @@ _NEW_KEYS = {
     "gossip.keep": "gossip.memory",
     "play.looks": "play.measurements",
 }
-"""Old key → today's, in the same section."""
+"""Maps each old key to its current name, which is in the same section."""
 
 _NEW_VALUES = {
     "cluster.placement": {"pack": "default"},
     "model.kind": {"conditionals": "dependency-network"},
 }
-"""Key → its old values → today's. `model.players.NAME.kind` has those of `model.kind`."""
+"""Maps the old values of each key to the current ones. `model.players.NAME.kind` uses the entry of `model.kind`."""
 
 
 def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
-    """The mapping of an experiment file with today's keys and values; the old one is not modified.
+    """Returns a copy of the mapping of an experiment file with the current keys and values.
 
-    A warning names the new key once in a process, unless a run of format 1 wrote the file.
+    A warning names each new key once per process, unless a run of format 1 wrote the file.
 
     >>> renewed({"play": {"moves": 10, "measurements": 5}, "model": {"kind": "hvae"}})
     {'play': {'moves': 10, 'measurements': 5}, 'model': {'kind': 'hvae'}}
@@ -36,16 +36,16 @@ def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
     if "variants" in current:
         current["variants"] = renewed_variants(current["variants"], warn=not whole)
     if whole and isinstance(topology := current.get("topology"), dict) and topology.get("directed") is False:
-        topology["directed"] = None  # the default then; what GraphML says of itself held all the same
+        topology["directed"] = None  # False was the default, and did not override the direction in a GraphML file
     cluster, play = current.get("cluster"), current.get("play")
     elsewhere = not (isinstance(play, dict) and play.get("runner") == "ray")
     if elsewhere and isinstance(cluster, dict) and cluster.get("players_per_actor") == 1:
-        del cluster["players_per_actor"]  # the default then, which runs name whatever plays them
+        del cluster["players_per_actor"]  # 1 was the default, which runs stored on every engine
     return current
 
 
 def renewed_variants(variants: Any, *, warn: bool = True) -> Any:
-    """The section `variants` of an experiment or a study: name → choice → settings."""
+    """Migrates the `variants` section of an experiment or study, which maps names to choices to settings."""
     if not isinstance(variants, dict):
         return variants
     return {
@@ -57,14 +57,14 @@ def renewed_variants(variants: Any, *, warn: bool = True) -> Any:
 
 
 def renewed_settings(settings: Any, *, warn: bool = True) -> Any:
-    """A mapping from dotted keys, or short ones, to values or lists of values."""
+    """Migrates a mapping from dotted or short keys to values or lists of values."""
     if not isinstance(settings, dict):
         return settings
     return _renewed({_old_key(str(key), value): value for key, value in settings.items()}, "", warn=warn)
 
 
 def renewed_column(name: Any, varied: Container[str]) -> Any:
-    """The current name of a study column that is named after a varied key.
+    """Returns the current name of a study column that is named after a varied key.
 
     >>> renewed_column("play.looks", {"play.measurements"}), renewed_column("trial", {"play.measurements"})
     ('play.measurements', 'trial')
@@ -76,15 +76,15 @@ def renewed_column(name: Any, varied: Container[str]) -> Any:
 
 
 def is_whole_of_format_1(content: Mapping[str, Any]) -> bool:
-    """Whether a run or study of format 1 wrote an experiment: these write out every default, all old keys included."""
+    """Returns whether a run or study of format 1 wrote an experiment. Such files contain all of the old keys."""
     sections = (key.split(".") for key in _NEW_KEYS)
     return all(isinstance(content.get(section), dict) and key in content[section] for section, key in sections)
 
 
 def _old_key(key: str, value: Any = None) -> str:
-    """The old key that a short one stands for; else the key itself.
+    """Expands the short form of an old key, and returns any other key unchanged.
 
-    Only one of today's keys ends in `keep`, and it is a share: whole numbers above 1 are of `gossip.keep`.
+    The only current key that ends in `keep` is a fraction, so integers above 1 belong to `gossip.keep`.
     """
     if key == "keep":
         counts = value if isinstance(value, list) else [value]
@@ -93,7 +93,7 @@ def _old_key(key: str, value: Any = None) -> str:
 
 
 def _renewed(tree: Mapping[str, Any], prefix: str, *, warn: bool) -> dict[str, Any]:
-    """The mapping below a dotted `prefix` with today's keys and values; `warn` says whether to warn of old ones."""
+    """Migrates the mapping below the dotted `prefix`, and warns about old keys and values if `warn` is true."""
     current: dict[str, Any] = {}
     for name, value in tree.items():
         key = f"{prefix}{name}"
@@ -102,7 +102,7 @@ def _renewed(tree: Mapping[str, Any], prefix: str, *, warn: bool) -> dict[str, A
             if warn:
                 _tell(f"{key} is called {_NEW_KEYS[key]} now; it is read as that")
         if key == "gossip.keep" and value == 1:
-            value = None  # the default, by whatever name
+            value = None  # the old default becomes the new default
         elif isinstance(value, list):  # a study varies the key
             value = [_renewed_value(key, each, warn=warn) for each in value]
         else:
@@ -123,9 +123,10 @@ def _renewed_value(key: str, value: Any, *, warn: bool) -> Any:
 
 
 def _graph_files(file: Any) -> list[Any]:
-    """The times and graph files in a JSON list of `{"time": 0, "file": "ring.graphml"}`, named from its folder.
+    """Reads the times and graph files from a JSON list of entries such as `{"time": 0, "file": "ring.graphml"}`.
 
-    An unreadable list is treated as a graph file: playing then reports the error, and stored runs still open.
+    File names are relative to the folder of the list. An unreadable list is treated as a graph file, so that playing
+    reports the error and stored runs still open.
     """
     if file is None:
         return []

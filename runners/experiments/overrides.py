@@ -14,17 +14,20 @@ from .old_keys import renewed_settings
 from .plain_yaml import YamlError, read_yaml
 
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics"}
-"""Short keys that were unambiguous in a released version, and keep their meaning."""
+"""Short keys that were unambiguous in a released version, and that keep their meaning."""
 
 _REFERENCES = ("rule", "order", "latency", "compute")
-"""Keys whose value `NAME` is short for `{kind: NAME}`, to which a setting may add options."""
+"""Keys whose value `NAME` is short for `{kind: NAME}`, so that a setting can add options to it."""
 
 
 def override(content: dict[str, Any], setting: str) -> None:
-    """Applies `key=value` in place; the key is dotted (`play.moves`), or its last part where only one key ends so.
+    """Applies a setting `key=value` in place.
+
+    The key is dotted, as in `play.moves`. Its last part is enough if no other key ends with it.
 
     Raises:
-        ExperimentError: no such key (the nearest is suggested), or no `=`.
+        ExperimentError: the key is unknown (the nearest is suggested) or ambiguous, there is no `=`, or the value is
+            not valid YAML.
     """
     key, equals, value = setting.partition("=")
     if not equals:
@@ -36,7 +39,7 @@ def override(content: dict[str, Any], setting: str) -> None:
 
 
 def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
-    """A copy with the variants applied that `--set NAME=CHOICE` chooses, and then the other settings, which prevail."""
+    """Returns a copy with the settings applied. Variants (`NAME=CHOICE`) come first, so that other settings prevail."""
     content = copy.deepcopy(content)
     variants = content.get("variants")
     chosen: dict[str, str] = {}
@@ -55,7 +58,7 @@ def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str,
 
 
 class _Variants(Section):
-    """The two sections that are read before all others, as choices change those."""
+    """The two sections that are validated first, because the chosen variants modify the others."""
 
     variants: dict[str, dict[str, dict[str, Any]]]
     chosen: dict[str, str]
@@ -64,9 +67,9 @@ class _Variants(Section):
 def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
     """Applies the chosen variants in place, in the order of the file.
 
-    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. A key such
-    as `scale=paper` in a group holds settings that apply only together with that choice. The section `chosen` remembers
-    the choices; it is not applied again when a file is loaded.
+    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. Within a
+    group, a key such as `scale=paper` holds settings that apply only together with that choice. The section `chosen`
+    records the choices, and is not applied again when a file is loaded.
     """
     sections = _Variants(variants=content["variants"], chosen=content.get("chosen") or {})
     variants, all_chosen = sections.variants, sections.chosen | chosen
@@ -93,7 +96,7 @@ def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
 
 
 def put_key(content: dict[str, Any], key: str, value: Any) -> None:
-    """Sets one dotted key in place; the sections on the way are made where they are missing."""
+    """Sets one dotted key in place, and creates the sections above it if they are missing."""
     ((key, value),) = renewed_settings({key: value}).items()
     *sections, last = _full_key(key).split(".")
     place = content
@@ -110,7 +113,7 @@ def put_key(content: dict[str, Any], key: str, value: Any) -> None:
 
 
 def _full_key(key: str) -> str:
-    """The dotted key that a key, or the last part of one, stands for."""
+    """Returns the full dotted key for a key or for the last part of one."""
     keys = _keys(Experiment)
     if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
         return key
@@ -125,6 +128,7 @@ def _full_key(key: str) -> str:
 
 
 def unknown_key(key: str) -> str:
+    """Returns the error message for an unknown key, which suggests the nearest valid key if there is one."""
     names = {short: name for name in _keys(Experiment) for short in (name.rsplit(".", 1)[-1], name)}
     near = difflib.get_close_matches(key, names, n=1, cutoff=0.4)
     near = near or difflib.get_close_matches(key.rsplit(".", 1)[-1], names, n=1, cutoff=0.4)
@@ -134,7 +138,7 @@ def unknown_key(key: str) -> str:
 
 @cache
 def _keys(section: Any, prefix: str = "") -> dict[str, bool]:
-    """Every dotted key → whether it holds a mapping with keys of its own."""
+    """Maps every dotted key to whether its value is a mapping with free keys."""
     keys: dict[str, bool] = {}
     for name in section.model_fields if issubclass(section, BaseModel) else section.__dataclass_fields__:
         annotation = get_type_hints(section)[name]

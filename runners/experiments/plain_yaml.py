@@ -15,14 +15,14 @@ _PLAIN = {f"{_TAG}{name}" for name in ("str", "int", "float", "bool", "null", "s
 
 _NAMES = re.compile(
     r"(.*\.)?(assignment|commons|edges|events|groups|listener|observed|player|sender)"
-    r"|label|(.*\.)?data\.(.*\.)?label"  # that of a model is a switch
+    r"|label|(.*\.)?data\.(.*\.)?label"  # the `label` option of a model is a boolean
     r"|(experiment\.)?(data\.(columns|drop)|cluster\.(labels|nodes\..*))"
     r"|schema|(.*\.)?data\.(options\.)?schema(\..*)?"
 )
-"""Dotted keys below which words are names: of players, classes, columns and machines."""
+"""Matches the dotted keys below which scalars are names of players, classes, columns or machines."""
 
 _SWITCHES = re.compile(r"(.*\.)?(arguments|mlflow|observe|options|set|tensorboard|variants|vary|wandb)")
-"""Keys of free sections, below which yes, no, on and off are true and false. Others know themselves what they take."""
+"""Matches free-form sections, where yes, no, on and off are booleans. Typed sections convert these themselves."""
 
 _INT = re.compile(r"[-+]?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:_\d{3})+|0x[0-9a-fA-F]+)")
 _FLOAT = re.compile(
@@ -34,27 +34,27 @@ _RESOLVER = yaml.SafeLoader("")
 
 
 class YamlError(ValueError):
-    """A text that is not YAML of plain values: it breaks the grammar, or holds what no setting can be.
+    """A text is not valid YAML, or contains something other than plain values.
 
-    Not `ExperimentError` or `StudyError`, which also say where the text comes from.
+    Unlike `ExperimentError` and `StudyError`, it does not name the source of the text.
     """
 
 
 def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
-    """The dictionaries, lists, texts, numbers, booleans and None that a text in YAML holds.
+    """Parses YAML text into dictionaries, lists, strings, numbers, booleans and None.
 
-    Words mean what YAML 1.2 says: `1e-3` is a number, `12:30`, `010`, `NO` and dates are texts. Names, which are keys
-    and what stands below keys such as `edges`, stay as they are written: `1.10` is not 1.1. Only whole numbers are
-    numbers there.
+    Scalars follow YAML 1.2: `1e-3` is a number, while `12:30`, `010`, `NO` and dates are strings. Names, which are all
+    keys and the values below keys such as `edges`, are kept as written, so `1.10` does not become 1.1. Among names,
+    only integers are converted to numbers.
 
     Arguments:
-        text: at most 16 MiB, of at most 1,000,000 values once its aliases are written out.
-        key: the dotted key whose value the text is, if it is one.
-        stored: whether the program wrote the text, by the rules of YAML 1.1.
+        text: at most 16 MiB of text, with at most 1,000,000 values after aliases are expanded.
+        key: the dotted key whose value the text is, if any.
+        stored: whether this package wrote the text, in which case the rules of YAML 1.1 apply.
 
     Raises:
-        YamlError: it is not YAML, gives a key twice, holds a tag or a number of more than 100 digits, or refers to
-            itself; or it is too long, or more than 100 deep.
+        YamlError: the text is not YAML, repeats a key, contains a tag or a number of more than 100 digits, refers to
+            itself, is too long, or is nested more than 100 levels deep.
 
     >>> read_yaml("{edges: [[SE, NO], [1.10, 010]], rate: 1e-3}")
     {'edges': [['SE', 'NO'], ['1.10', '010']], 'rate': 0.001}
@@ -76,21 +76,21 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
         raise
     except RecursionError:
         raise YamlError(_TOO_DEEP) from None
-    except Exception as error:  # PyYAML raises whatever its constructors meet
+    except Exception as error:  # PyYAML's constructors can raise any exception
         words = " ".join(str(error).split()) if isinstance(error, yaml.YAMLError) else "a value does not fit its tag"
         raise YamlError(words) from None
 
 
 def dump_yaml(content: Any, **layout: Any) -> str:
-    """The text in YAML that holds plain values, for readers by the rules of YAML 1.1 and of 1.2.
+    """Serialises plain values to text that has the same meaning in YAML 1.1 and YAML 1.2.
 
-    `layout` takes options of `yaml.dump`.
+    `layout` holds options for `yaml.dump`.
     """
     return str(yaml.dump(content, Dumper=_Dumper, sort_keys=False, allow_unicode=True, **layout))
 
 
 class _Dumper(yaml.SafeDumper):
-    """Puts texts into quotes that are numbers by the rules of YAML 1.2 alone, such as 12e4."""
+    """A dumper that also quotes strings which only YAML 1.2 reads as numbers, such as 12e4."""
 
 
 _Dumper.add_implicit_resolver(f"{_TAG}float", _FLOAT, list("-+.0123456789"))
@@ -99,7 +99,7 @@ _Dumper.add_implicit_resolver(f"{_TAG}float", _FLOAT, list("-+.0123456789"))
 def _resolve_tags(
     node: yaml.Node, key: str, visited: set[int], *, naming: bool = False, switching: bool = False
 ) -> None:
-    """Sets the tag of each plain scalar according to the keys above it; refuses duplicate keys."""
+    """Sets the tag of each plain scalar according to the keys above it, and rejects duplicate keys."""
     if id(node) in visited or len(visited) > _MOST_VALUES:
         return
     visited.add(id(node))
@@ -107,7 +107,7 @@ def _resolve_tags(
     switching = switching or _SWITCHES.fullmatch(key) is not None
     if isinstance(node, yaml.ScalarNode):
         implicit = _RESOLVER.resolve(yaml.ScalarNode, node.value, (True, False))  # type: ignore[no-untyped-call]
-        if node.style is None and node.tag == implicit:  # else a tag stands in the file
+        if node.style is None and node.tag == implicit:  # otherwise it is quoted or has an explicit tag
             node.tag = _TAG + _scalar_type(node.value, naming=naming, switching=switching)
     elif isinstance(node, yaml.SequenceNode):
         for part in node.value:
@@ -141,7 +141,7 @@ def _scalar_type(word: str, *, naming: bool, switching: bool) -> str:
 
 
 def _count_values(node: yaml.Node, counts: dict[int, int | None], depth: int = 0) -> int:
-    """The number of values in a node with aliases expanded; refuses cycles and values that are not plain."""
+    """Counts the values in a node with aliases expanded, and rejects cycles and values that are not plain."""
     count = counts.get(id(node), 0)
     if count is None:
         raise YamlError("it holds an alias of what the alias is in; write it out")
@@ -158,7 +158,7 @@ def _count_values(node: yaml.Node, counts: dict[int, int | None], depth: int = 0
 
 
 def _require_plain(node: yaml.Node) -> None:
-    if node.tag == f"{_TAG}timestamp":  # stored files alone
+    if node.tag == f"{_TAG}timestamp":  # only possible in stored files
         raise YamlError(f"it holds {node.value}, which YAML takes for a date; put it in quotes")
     if node.tag not in _PLAIN:
         raise YamlError(f"it holds the tag {node.tag!r:.80}, expected plain values; leave the tag out")

@@ -1,4 +1,8 @@
-"""The specifications of the players of an experiment."""
+"""The construction of the player specifications of an experiment.
+
+In the functions of this module, `players` lists all nodes of the graph in its order. `wanted` lists the positions of
+the players that are needed, in ascending order; the data sets of other players are not opened.
+"""
 
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
@@ -38,12 +42,13 @@ from .private_rows import (
 def player_specs(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int] | None = None
 ) -> dict[Hashable, PlayerSpec]:
-    """The specification of each wanted player, by default of all, with its rows and canaries.
+    """Builds the specification of each wanted player, by default of all players.
 
-    The same specification comes out whether others are wanted too or not.
+    A specification includes the player's model, rows, attack, defence, verifier, privacy budget and canaries. It does
+    not depend on which other players are wanted.
 
     Raises:
-        ValueError: one of the errors of `games` and of the models, which say what is wrong.
+        ValueError: `games` or a model rejects a setting, and the message gives the reason.
     """
     return specs_and_parts(experiment, players, range(len(players)) if wanted is None else wanted)[0]
 
@@ -99,7 +104,7 @@ def specs_and_parts(
 def _family_specs(
     experiment: Experiment, players: Sequence[Hashable], shards: Mapping[int, FamilyShard]
 ) -> dict[Any, PlayerSpec]:
-    """Players of exponential families."""
+    """Builds the specifications of players that train an exponential family."""
     return {
         players[k]: PlayerSpec(
             family=family,
@@ -117,7 +122,7 @@ def _family_specs(
 def _black_box_specs(
     experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]
 ) -> dict[Any, PlayerSpec]:
-    """Players of black boxes, each with its rows over the variables that model and data share."""
+    """Builds the specifications of black-box players, with rows over the variables that model and data share."""
     datasets = {k: part.dataset for k, part in parts.items()}
     factories = model_factories(experiment, players, datasets)
     try:
@@ -129,7 +134,7 @@ def _black_box_specs(
     with_gaps = holdouts_with_gaps(experiment, players, parts, [holdout for _, holdout in rows])
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
     if private := private_learning(experiment, players, dict(zip(parts, sizes, strict=True))):
-        # Made a second time: a privacy plan needs the number of rows, which depends on the model's variables.
+        # The factories are built again, as a privacy plan needs the row count, which depends on the model's variables.
         factories = model_factories(experiment, players, datasets, private)
     shares = _class_shares(list(parts.values()), pooled=experiment.data.pool)
     if experiment.data.distil:
@@ -152,7 +157,7 @@ def _black_box_specs(
 
 
 def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.float64] | None]:
-    """The class shares of each player's rows, or if `pooled` of all rows together; None if rows have no class."""
+    """Returns the class shares of each player's rows, or of all rows if `pooled`. They are None without labels."""
     shares = []
     for part in parts:
         label, rows, gaps = part.dataset.label, part.shard.train, part.shard.gaps
@@ -174,9 +179,9 @@ def model_factories(
     private: Mapping[int, Mapping[str, Any]] | None = None,
     **changes: Any,
 ) -> list[ModelFactory]:
-    """The function that makes the model of each player whose data set is given by its position.
+    """Returns a model factory for each player in `datasets`, which is keyed by position.
 
-    Each model has its own weights before learning. Those of `private` learn with a budget of privacy.
+    Each model has its own initial weights. The players in `private` train with a privacy budget.
     """
     model = experiment.model
     overrides = by_player(model.players, players, "model.players")
@@ -201,10 +206,10 @@ def model_factories(
 def _distilled(
     experiment: Experiment, players: Sequence[Hashable], datasets: Mapping[int, Dataset], data: Sequence[PrivateRows]
 ) -> list[Batch]:
-    """Each player's rows, and a copy of them labelled by each other player's classifier.
+    """Returns each player's rows, together with one copy labelled by each other player's classifier.
 
-    The classifiers learn from their owner's rows alone, for as many calls as a player moves. They are the laboratory's:
-    no player of the game could show its rows to another, or hand its classifier out.
+    Each classifier is trained on its owner's rows alone, for `play.moves` calls. The driver does this, because no
+    player of the game may reveal its rows or its classifier to another.
 
     Source: Hinton, Vinyals & Dean, *Distilling the Knowledge in a Neural Network*, 2015, with hard labels.
     """

@@ -1,4 +1,7 @@
-"""Reading private rows in the processes of the players, for `data.where: players`."""
+"""Loading of private rows in the processes of the players.
+
+With `data.where: players`, rows are read where the players run, and the driver holds only summaries of them.
+"""
 
 from collections.abc import Callable, Hashable, Sequence
 from functools import lru_cache, partial
@@ -18,11 +21,11 @@ from .needs import require_game
 from .players import player_specs
 
 SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
-"""Reads an experiment's data in another process: YAML text, and players or None → specifications without rows.
+"""A function that reads an experiment's data in other processes, and returns specifications without rows.
 
-For None one process reads all data, and answers for all players in the order of the graph (`summaries`). Players that
-are named have data sets of their own, and each is asked where its own is (`summary_here`); the answers come in their
-order.
+It receives the experiment as YAML text, and a list of players or None. For None, one process reads all data and returns
+all players in the order of the graph (`summaries`). Listed players have their own data sets, each of which is read
+where it is stored (`summary_here`); the results are in the order of the list.
 """
 
 _READING = Lock()
@@ -30,15 +33,15 @@ _READING = Lock()
 
 @compatible
 def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
-    """The game of an experiment with `data.where: players`: what theory says of it is known here, its rows are not.
+    """Builds the game of an experiment with `data.where: players`, with the summaries for theory but without rows.
 
     Arguments:
-        read: reads the data in other processes. Where `data.players` makes several data sets, each player is asked by
-            name; else one process is asked for all, as it takes the whole data set to deal it out.
+        read: reads the data in other processes. If `data.players` defines several data sets, it is asked for each
+            player by name. Otherwise one process handles all players, because partitioning needs the whole data set.
 
     Raises:
-        ExperimentError: it cannot be played without rows in the process that starts the game.
-        ValueError: what comes from reading, or from `games.Game`.
+        ExperimentError: the experiment cannot be played unless the driver has the rows.
+        ValueError: reading the data failed, or `games.Game` rejects the game.
     """
     require_game(experiment)
     players = list(bare_graph(experiment.topology))
@@ -47,14 +50,14 @@ def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
 
 
 def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
-    """The game of an experiment, from specifications without rows.
+    """Builds the game of an experiment from specifications without rows.
 
     Arguments:
-        specs: of all players, in the order of the graph, as `summaries` gives them.
+        specs: the specifications of all players in the order of the graph, as `summaries` returns them.
 
     Raises:
-        ExperimentError: there are not as many as players, or some hold rows.
-        ValueError: one of the errors of `topology` and `games`.
+        ExperimentError: their number differs from the number of players, or some contain rows.
+        ValueError: `topology` or `games` rejects a setting.
     """
     graph = bare_graph(experiment.topology)
     if len(specs) != len(graph):
@@ -73,43 +76,43 @@ def answer_here(experiment_yaml: str, players: list[Hashable] | None) -> list[Pl
 
 
 def summaries(experiment_yaml: str) -> list[PlayerSpec]:
-    """The specifications of all players without rows, in graph order. Reads all data here, and keeps none.
+    """Reads all data in this process, and returns all specifications without rows, in the order of the graph.
 
     Raises:
-        ValueError: one of the errors of experiments, loaders, splits and models.
+        ValueError: the experiment, a loader, the split or a model rejects a setting.
     """
     plan, players, _ = _read_plan(experiment_yaml)
     return [without_rows(spec) for spec in player_specs(plan, players).values()]
 
 
 def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
-    """The specification of one player without rows. Reads its data set here, and does not keep it.
+    """Reads one player's data set in this process, and returns its specification without rows. No rows are kept.
 
     Raises:
-        ValueError: as `summaries`, or no player has this name.
+        ValueError: as for `summaries`, or no player has this name.
     """
     return without_rows(_read_spec(experiment_yaml, player, {}))
 
 
 def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], PlayerSpec]]:
-    """Player → the function that reads its rows where it is built, for `agents.blueprints`."""
+    """Returns a function for `agents.blueprints` that maps a player to the loader that is called where it is built."""
     text = dump_experiment(experiment)
     return lambda player: partial(spec_here, text, player)
 
 
 def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
-    """The specification of one player with its rows; identical in every process.
+    """Returns the specification of one player with its rows. The result is identical in every process.
 
-    Only its own data set is opened. The parts of other players that share it are cached in this process; call
-    `forget_specs` when all are built. Of a data set that is one player's alone nothing is kept.
+    Only the player's own data set is opened. If other players share it, the parts of all of them are cached in this
+    process; call `forget_specs` after all are built. A data set that belongs to one player is not cached.
 
     Arguments:
-        experiment_yaml: the experiment as `dump_experiment` writes it. Paths in it, that of a graph file too, hold for
-            the machine where this runs.
+        experiment_yaml: the experiment as `dump_experiment` writes it. Its paths, including that of a graph file, refer
+            to the machine on which this function runs.
         player: a node of the graph.
 
     Raises:
-        ValueError: as `summaries`, or no player has this name.
+        ValueError: as for `summaries`, or no player has this name.
     """
     with _READING:  # players of one process may be built in several threads
         return _read_spec(experiment_yaml, player, _spec_cache(experiment_yaml))
@@ -122,14 +125,14 @@ def forget_specs() -> None:
 
 @lru_cache(maxsize=1)
 def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[list[int]]]:
-    """The parsed experiment, its players, and the positions of each group that shares a data set."""
+    """Returns the parsed experiment, its players, and the positions in each group that shares a data set."""
     plan = parse_experiment(experiment_yaml)
     players = list(bare_graph(plan.topology))
     return plan, players, [members for _, members in groups_of(plan, players)]
 
 
 def _read_spec(experiment_yaml: str, player: Hashable, cache: dict[Hashable, PlayerSpec]) -> PlayerSpec:
-    """The specification of one player. If it shares its data set, those of its whole group go into `cache`."""
+    """Returns one player's specification. If its data set is shared, the whole group is stored in `cache`."""
     plan, players, groups = _read_plan(experiment_yaml)
     [node] = players_named([str(player)], players, "data.where")
     if node in cache:
@@ -143,5 +146,5 @@ def _read_spec(experiment_yaml: str, player: Hashable, cache: dict[Hashable, Pla
 
 @lru_cache(maxsize=1)
 def _spec_cache(experiment_yaml: str) -> dict[Hashable, PlayerSpec]:
-    """The cache of `spec_here`, for one experiment at a time."""
+    """Returns the cache of `spec_here`, which holds one experiment at a time."""
     return {}

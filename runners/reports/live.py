@@ -1,4 +1,4 @@
-"""The server that shows the page of a run while it is played."""
+"""The HTTP server that shows the page of a run while it is played. It listens on loopback by default."""
 
 import asyncio
 import hashlib
@@ -18,16 +18,16 @@ from .figures import Drawing, drawing_of
 from .run_page import MOST_POINTS, page_of
 
 _EVERY, _EVERY_REMOTE = 0.5, 3.0
-"""Seconds between two polls of the files of a run."""
+"""The seconds between two polls of the files of a local run and of a remote run."""
 
 _PATIENCE = 30.0
-"""Seconds for which a run that is not there yet is waited for."""
+"""The seconds to wait for a run that does not exist yet."""
 
 _QUIET = 3.0
-"""Seconds without news after which all open pages show the end: they ask every second."""
+"""The seconds without activity after which all open pages, which poll every second, show the end of the run."""
 
 _QUIET_IF_STALE = 30.0
-"""The same if a page was served and none has the end yet: it may be closed, or only slow."""
+"""The same delay if a page was served and none shows the end yet, since a browser may be slow and not closed."""
 
 _LOOPBACK = ("127.0.0.1", "localhost")
 _ANYWHERE = ("", "0.0.0.0", "::", "*")
@@ -41,13 +41,13 @@ _HEADERS = {
 }
 
 _Reply = tuple[int, dict[str, str], bytes]
-"""Status, headers and body."""
+"""The status, headers and body of an HTTP response."""
 
 
 class WatchError(ValueError):
-    """A run cannot be watched at the address that was asked for.
+    """The page of a run cannot be served at the requested address.
 
-    Not `RunDirectoryError`: the run is fine.
+    Unlike with `RunDirectoryError`, the run itself is valid.
     """
 
 
@@ -61,20 +61,23 @@ def watch_run(
     on_start: Callable[[str], None] = lambda address: None,
     on_wait: Callable[[str], None] = lambda text: print(text, file=sys.stderr, flush=True),
 ) -> None:
-    """Serves the page of a run until it is interrupted.
+    """Serves the page of a run until the process is interrupted.
 
     Arguments:
-        run: a run directory, or its URL. The run may have ended, go on, have no record yet, or begin within 30 s.
-        host: name or address to listen on.
-        port: of the address; 0 takes a free one.
-        hosts: names under which browsers may ask, besides `host`, `127.0.0.1` and `localhost`: that of a proxy.
-        until_end: stop once the run has ended and the pages that are open show its results.
-        on_start: called with the address of the page once it can be opened.
-        on_wait: called with a sentence if there is no run yet; writes it to standard error if left out.
+        run: a run directory or its URL. The run may be finished, in progress or without records, or may start within 30
+            s.
+        host: the name or address to listen on.
+        port: the port to listen on; 0 chooses a free one.
+        hosts: the host names that browsers may use besides `host`, `127.0.0.1` and `localhost`, such as that of a
+            proxy.
+        until_end: whether to stop once the run has ended and the open pages show its results.
+        on_start: a callback that receives the address of the page once it can be opened.
+        on_wait: a callback that receives a message if the run does not exist yet. By default it prints to standard
+            error.
 
     Raises:
-        RunDirectoryError: `run` is none, or that of a study, or has not come.
-        WatchError: nothing can listen on that address.
+        RunDirectoryError: `run` is not a run directory, is the directory of a study, or did not appear in time.
+        WatchError: `host` is a wildcard, or the server cannot listen on the address.
     """
     if host in _ANYWHERE:
         raise WatchError(
@@ -95,14 +98,14 @@ def watch_run(
 
 
 def watch_app(run: RunPath | str, *, hosts: Iterable[str] = ()) -> Callable[..., Awaitable[None]]:
-    """The page of a run as an ASGI application, for a server of your own.
+    """Returns the page of a run as an ASGI application, for use with your own server.
 
     Arguments:
-        run: a run directory, or its URL.
-        hosts: names or addresses under which browsers may ask, besides `127.0.0.1` and `localhost`.
+        run: a run directory or its URL.
+        hosts: the host names or addresses that browsers may use besides `127.0.0.1` and `localhost`.
 
     Raises:
-        RunDirectoryError: `run` is none.
+        RunDirectoryError: `run` is not a run directory.
     """
     page = _LivePage(Run.existing(run, MOST_POINTS), hosts)
 
@@ -120,11 +123,11 @@ def watch_app(run: RunPath | str, *, hosts: Iterable[str] = ()) -> Callable[...,
 
 
 def _wait_for_run(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
-    """A run, as soon as its directory says what is played; it may be missing, or empty, for a while.
+    """Opens a run as soon as its directory contains an experiment. Until then the directory may be missing or empty.
 
     Raises:
-        RunDirectoryError: it is that of a study, or of something else, or has not come.
-        StorageError: nothing here can reach the storage of the URL.
+        RunDirectoryError: the directory belongs to a study, contains something else, or did not get a run in time.
+        StorageError: the storage of the URL cannot be reached with what is installed.
     """
     path, end = run_path(run), float("inf")
     while time.monotonic() < end:
@@ -150,10 +153,10 @@ def _wait_for_run(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
 
 @final
 class _LivePage:
-    """The page of a run as it is now.
+    """The page of a run, which is rendered again when the files of the run change.
 
     Attributes:
-        news: when the files last changed, or a browser last asked for a page that it lacked, by `time.monotonic`.
+        news: the `time.monotonic` of the last change of the files, or of the last request from an outdated browser.
     """
 
     def __init__(self, run: Run, hosts: Iterable[str]) -> None:
@@ -165,16 +168,16 @@ class _LivePage:
         self._lock = threading.Lock()
 
     def reply(self, path: str, host: str, etag: str | None) -> _Reply:
-        """Answers a request; `etag` is the state of the run that the browser shows.
+        """Answers a request. `etag` is the state of the run that the browser currently shows.
 
-        Requests that name another host are refused, so that no foreign page can have its own name lead here (DNS
-        rebinding). The page is that of any folder, as a proxy may pass on the path under which it shows the page.
+        Requests for an unknown host name are rejected, which protects against DNS rebinding. The page is served at
+        every path that ends in `/`, because a proxy may forward its own path prefix.
         """
         if re.sub(r":\d+$", "", host).lower() not in self._hosts:
             return _reply(400, b"this server does not know the name it was asked under; --allow-host NAME adds one\n")
         if not path.partition("?")[0].endswith("/"):
             return _reply(404, b"there is one page, /\n")
-        with self._lock:  # one at a time: a large run takes seconds and memory
+        with self._lock:  # one request at a time, because rendering a large run takes seconds and much memory
             try:
                 self._poll()
                 if self._state != self._shown and time.monotonic() >= self._due:
@@ -187,18 +190,18 @@ class _LivePage:
 
     @property
     def stale(self) -> bool:
-        """Whether a page was drawn, and the run has changed since."""
+        """Whether a page was rendered, and the run has changed since."""
         return self._shown not in ("", self._state)
 
     def has_ended(self) -> bool:
-        """Whether the results of the run are there."""
+        """Returns whether the results of the run have been written."""
         with self._lock:
             ended = self._run.ended  # before the poll, so that the state is at least as new as this answer
             self._poll()
         return ended
 
     def _poll(self) -> None:
-        """Updates the state: a hash of the names, sizes and times of the run's files."""
+        """Updates the state, which is a hash of the names, sizes and modification times of the run's files."""
         if time.monotonic() - self._polled > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))
@@ -215,12 +218,12 @@ class _LivePage:
             self._drawing = drawing_of(self._run)
         self._text = page_of(self._run, self._drawing, live=self._state).encode("utf-8", "replace")
         self._shown = self._state
-        # Large runs are drawn less often, so that drawing takes a quarter of the time at most.
+        # Large runs are rendered less often, so that rendering takes at most a quarter of the time.
         self._due = time.monotonic() + 3 * (time.monotonic() - begun)
 
 
 def _server(page: _LivePage, host: str, port: int) -> ThreadingHTTPServer:
-    """A server that answers GET with `page.reply`, and nothing else."""
+    """Returns a server that answers GET requests with `page.reply`, and supports no other method."""
 
     class Handler(BaseHTTPRequestHandler):
         server_version, sys_version = "nashgossip", ""

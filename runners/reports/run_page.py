@@ -1,4 +1,9 @@
-"""The HTML report of a run."""
+"""The HTML report of a run, which shows what was played, what was predicted, and what happened.
+
+`page_of` fills the template `pages/report_page.html`, and names the function that produces each sentence, table and
+plot. `_script_data` provides the graph and the curves that follow the slider. All of them read a `Run`. The module
+`live` serves the same page during a run.
+"""
 
 import base64
 from collections.abc import Mapping, Sequence
@@ -24,42 +29,42 @@ from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, wr
 from .numbers import number_text
 
 MOST_POINTS = 600
-"""Points in time that a report shows."""
+"""The maximum number of points in time that a report shows."""
 
 
 def write_report(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPath:
-    """Writes the report of a run, whole or not at all.
+    """Writes the report of a run atomically.
 
     Arguments:
-        run: a run directory, its URL, or what was read from it.
-        out: the file; `report.html` in the directory if None.
+        run: a run directory, its URL, or a `Run`.
+        out: the file to write; by default `report.html` in the run directory.
 
     Returns:
-        The file.
+        The path of the file.
 
     Raises:
-        RunDirectoryError: `run` is no run directory, or the file cannot be written.
-        StorageError: nothing here can reach the storage of a URL.
+        RunDirectoryError: `run` is not a run directory, or the file cannot be written.
+        StorageError: the storage of a URL cannot be reached with what is installed.
     """
     view = read_run(run, MOST_POINTS) if isinstance(run, str | RunPath) else run
     return write_page(render_report(view), view.path, out)
 
 
 def render_report(view: Run) -> str:
-    """The report of a run as HTML, with everything in it: no style, script, font or picture comes from elsewhere.
+    """Returns the report of a run as self-contained HTML, which loads no external style, script, font or image.
 
-    Times are thinned to at most 600 points, which the page says. A Content-Security-Policy forbids all connections and
-    every script but its own, which its hash names.
+    The records are thinned to at most 600 points in time, and the page states this. A Content-Security-Policy forbids
+    all connections, and all scripts except the page's own, which it identifies by hash.
     """
     return page_of(view, drawing_of(view))
 
 
 def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None) -> str:
-    """The page of a run, alone or live.
+    """Renders the standalone or the live page of a run.
 
     Arguments:
-        drawing: its graph, see `drawing_of`.
-        live: state of the run, by which a live page asks for news; None for a page that stands alone.
+        drawing: the layout of the graph; see `drawing_of`.
+        live: the state of the run, which a live page sends when it polls for updates. None gives a standalone page.
     """
     at, written, words_file = chosen_records(view, drawing), _written_texts(view), view.folder / "words.txt"
     if not len(at):
@@ -96,7 +101,7 @@ def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None) -> s
 
 
 def _played(view: Run) -> list[str]:
-    """What was played, in sentences."""
+    """Returns sentences that describe the experiment."""
     plan = view.experiment
     count = len(view.graph) if view.graph is not None else len(view.names) or (view.summary or {}).get("players", 0)
     edges = "" if view.graph is None else f", {sum(i != j for i, j in view.graph.edges)} edges between them"
@@ -112,7 +117,7 @@ def _played(view: Run) -> list[str]:
 
 
 def _predicted(view: Run) -> list[str]:
-    """The prediction of a run, in sentences."""
+    """Returns sentences that describe the prediction of a run."""
     if view.prediction is None:
         return ["The directory holds no prediction: the run has not begun to play."]
     rate, floor, rho = (view.prediction[key] for key in ("rate", "noise_floor_rms", "spectral_radius"))
@@ -130,7 +135,7 @@ def _predicted(view: Run) -> list[str]:
 
 
 def happened(view: Run) -> list[str]:
-    """The results of a run, in sentences."""
+    """Returns sentences that describe the results of a run."""
     if view.summary is None:
         if not len(view.run):
             return ["The run has not ended. There is no record yet."]
@@ -171,36 +176,36 @@ def happened(view: Run) -> list[str]:
 
 
 def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
-    """What the ε of a run does not cover. Released versions did not record it, and had no schemas."""
+    """Returns what the ε of a run does not cover. Released versions did not record this, and had no schemas."""
     if "not_covered" in privacy or view.experiment.data.source not in OWN_FILES:
         return list(privacy.get("not_covered", ()))
     return ["ε does not cover the kinds, categories and scales of the data, which were taken from the private rows."]
 
 
 _MOST_MOMENTS = 5
-"""Measurements whose texts stand side by side."""
+"""The maximum number of measurements whose texts are shown side by side."""
 
 _DENSE = 1_000
-"""Largest number of players whose influence matrix is shown."""
+"""The largest number of players for which the influence matrix is shown."""
 
 _WIDE = 6.0
-"""Inches from which on a picture takes the whole width of the page."""
+"""The width in inches above which a plot takes the full width of the page."""
 
 _COLUMNS = {
     column.name: column.meaning
     for column in PLAYER_COLUMNS
     if column.written and (column.single or column.name == "own_class_names")
 }
-"""Headings of the table of players. `PLAYER_COLUMNS` says where each figure of a run that has ended comes from."""
+"""The headings of the table of players. `PLAYER_COLUMNS` defines each metric of a finished run."""
 
 _MOST_CLASSES = 12
-"""Classes up to whose number the table of players has a column for each."""
+"""The largest number of classes for which the table of players has one column per class."""
 
 _SAMPLES = "What players generate: on the left before they listened to anyone, on the right at the end."
 
 
 def players_table(view: Run) -> PageTable:
-    """The table of a run, with the columns that at least one player has."""
+    """Returns the table of players, with the columns for which at least one player has a value."""
     if view.players is not None:
         shown, title, count = view.players[:MOST_ROWS], "How each player ended", len(view.players)
     else:
@@ -213,7 +218,7 @@ def players_table(view: Run) -> PageTable:
     names = [name for name in columns if any(p.get(name) is not None for p in shown)]
     classes = next((list(shares) for p in shown if (shares := p.get("shares_by_class"))), [])
     classes = classes if len(classes) <= _MOST_CLASSES else []
-    place = names.index("own_class_names") + 1 if classes else 0  # the shares stand behind the player's own classes
+    place = names.index("own_class_names") + 1 if classes else 0  # the shares follow the player's own classes
     heads, cells = [columns[name] for name in names], [[_cell(p.get(name)) for name in names] for p in shown]
     heads[place:place] = [f"share of {name}" for name in classes]
     for row, player in zip(cells, shown, strict=True):
@@ -222,7 +227,7 @@ def players_table(view: Run) -> PageTable:
 
 
 def _share_cells(player: Mapping[str, Any], classes: Sequence[str]) -> list[str]:
-    """The share of each class in what a player generates, with its standard error if it has one."""
+    """Formats the share of each class in a player's generated rows, with its standard error if there is one."""
     shares, errors = player.get("shares_by_class") or {}, (player.get("quality") or {}).get("share_errors")
     if classes and shares and errors:
         return [f"{shares[name]:.2f} ± {error:.2f}" for name, error in zip(classes, errors, strict=True)]
@@ -251,7 +256,7 @@ def _cell(value: Any) -> str:
 
 
 def _written_texts(view: Run) -> dict[str, Any]:
-    """What players wrote: `times`, evenly chosen, and `rows`, a player and its texts at each."""
+    """Returns evenly spaced `times`, and `rows` that hold each player with its generated texts at these times."""
     texts, titles = view.written, titles_of(view.graph)
     times = [list(texts)[int(k)] for k in evenly_spaced(len(texts), _MOST_MOMENTS)]
     players = dict.fromkeys(player for time in times for player in texts[time])
@@ -260,7 +265,7 @@ def _written_texts(view: Run) -> dict[str, Any]:
 
 
 def _pictures(view: Run) -> list[tuple[str, str, bool]]:
-    """Of each picture its caption, its data URL, and whether it takes the whole width of the page."""
+    """Returns the caption and the data URL of each image, and whether it takes the full width of the page."""
     resemblance = draw_resemblance(view)
     influence = draw_influence(view) if len(view.graph or ()) <= _DENSE else None
     figures = {
@@ -278,19 +283,20 @@ def _pictures(view: Run) -> list[tuple[str, str, bool]]:
 
 
 _MOST_CELLS = 300_000
-"""Points in time × players; beyond, there are fewer points."""
+"""The limit on points in time × players. Larger runs are shown with fewer points in time."""
 
 _STEPS = 65_534
-"""Between the least and the largest 16-bit code of a figure, see `_packed`."""
+"""The number of steps between the smallest and the largest 16-bit code of a value; see `_packed`."""
 
 _CURVES = ("error_rms", "nash_gap", "amplitude")
 _OF_PLAYERS = {"regret": "regret (nats)", "error": "distance to the equilibrium"}
 
 
 def chosen_records(view: Run, drawing: Drawing | None = None) -> NDArray[np.int64]:
-    """The numbers of the records that a report shows, the first and the last among them.
+    """Returns the indices of the records that a report shows, including the first and the last.
 
-    Evenly spaced, at most `MOST_POINTS`, and so few that there are at most 300,000 figures of single players.
+    They are evenly spaced. There are at most `MOST_POINTS`, and fewer if a player metric would otherwise have more than
+    300,000 values.
     """
     count, players = len(view.detailed), len((drawing or view).names)
     most = max(2, min(MOST_POINTS, _MOST_CELLS // max(1, players)))
@@ -298,13 +304,14 @@ def chosen_records(view: Run, drawing: Drawing | None = None) -> NDArray[np.int6
 
 
 def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> dict[str, Any]:
-    """What the script draws of the records numbered `at`, for JSON.
+    """Returns the JSON data that the page's script draws for the records with the indices `at`.
 
     Returns:
-        `times`, `curves` (name → values), `predicted`, `names`, `measures` (figures of players: 16 bit on a logarithmic
-        scale, base64, time by time; code 0 is unknown), `bands` (limits that theory expects of the errors: `low` and
-        `high` of all together, and `players`, packed like `measures`), `graph` (positions in [0, 1], edges by
-        number, α), `sheets` and `story` (pictures of samples), and `classes` (their names).
+        A dictionary with `times`, `curves` (values by name), `predicted`, `names`, `measures`, `bands`, `graph`
+            (positions in [0, 1], edges by index, and α), `sheets` and `story` (images of samples), and `classes` (their
+            names). `measures` holds player metrics in order of time, as base64 of 16-bit codes on a logarithmic scale,
+            where 0 means unknown. `bands` holds the limits that theory expects for the errors: `low` and `high` for all
+            players together, and `players`, which is packed like `measures`.
     """
     predicted, titles = view.prediction or {}, titles_of(view.graph)
     curves = {name: _json_numbers(view.column(name)[at]) for name in _CURVES}
@@ -334,7 +341,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> d
 
 
 def _bands(view: Run, times: NDArray[np.float64], columns: NDArray[np.int64]) -> dict[str, Any] | None:
-    """Limits of the errors that theory expects at some times, of all players together and of each one drawn."""
+    """Returns the expected limits of the error at some times, for all players together and for each drawn player."""
     if view.expected is None or len(view.expected) % (len(view.names) + 1):
         return None
     # The table has, at each time, a row for all players together and then one for each.
@@ -352,12 +359,15 @@ def _sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _drawn(values: NDArray[np.float64], columns: NDArray[np.int64]) -> NDArray[np.float64]:
-    """The columns of those drawn, `[T, n]`, NaN for players without records."""
+    """Selects the columns of the drawn players, `[T, n]`, with NaN for players without records."""
     return np.where(columns >= 0, values[:, columns], np.nan)
 
 
 def _packed(values: NDArray[np.float64]) -> dict[str, Any]:
-    """`[T, N]` as 16-bit codes: k ≥ 1 is low·(high/low)^((k−1)/65534), 0 what is unknown; zeros count as the least."""
+    """Encodes `[T, N]` values as 16-bit codes on a logarithmic scale.
+
+    A code k ≥ 1 stands for low·(high/low)^((k−1)/65534), and 0 for an unknown value. Zeros are encoded as `low`.
+    """
     finite = np.isfinite(values)
     positive = values[finite & (values > 0)]
     low, high = (float(positive.min()), float(positive.max())) if positive.size else (1e-12, 1.0)

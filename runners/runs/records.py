@@ -1,4 +1,4 @@
-"""Records of a run: their columns, how they are written, and how they are read."""
+"""The record tables of a run, with their schemas, writer and readers."""
 
 import itertools
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -26,16 +26,16 @@ from ..storage.paths import RunPath, listing, run_path
 _BAND = ("rms", "low", "high")
 
 RECEIVED = ("accepted", "duplicate", "outdated", "replaced")
-"""Columns that count the messages which a player received, by what it did with them."""
+"""The columns that count the messages a player received, by how they were handled."""
 
 SCORES = tuple(field.name for field in fields(Scores) if field.compare)
-"""Columns of a measurement that are fields of `Scores`."""
+"""The columns of a measurement that are fields of `Scores`."""
 
 VARIETY = tuple(field.name for field in fields(Variety))
-"""Columns of a measurement that are fields of `Variety`."""
+"""The columns of a measurement that are fields of `Variety`."""
 
 FIGURES = tuple(measure.name for measure in MEASURES)
-"""Columns of a measurement that players are asked for, see `agents.measures`."""
+"""The columns of a measurement that are built-in player metrics; see `agents.measures`."""
 
 RUN_SCHEMA = pa.schema(
     [
@@ -45,7 +45,7 @@ RUN_SCHEMA = pa.schema(
         *((name, pa.float64()) for name in ("nash_gap", "error_rms", "amplitude")),
     ]
 )
-"""Of `run`: a row a record."""
+"""The schema of `run`, which has one row per record."""
 
 PLAYER_SCHEMA = pa.schema(
     [
@@ -58,7 +58,7 @@ PLAYER_SCHEMA = pa.schema(
         ("staleness", pa.float64()),
     ]
 )
-"""Of `players`: a row a record and player."""
+"""The schema of `players`, which has one row per record and player."""
 
 MEASUREMENT_SCHEMA = pa.schema(
     [
@@ -72,30 +72,36 @@ MEASUREMENT_SCHEMA = pa.schema(
         *((name, pa.float64()) for name in (*FIGURES, *SCORES, *VARIETY)),
     ]
 )
-"""Of `measurements`: a row a measurement and player."""
+"""The schema of `measurements`, which has one row per measurement and player."""
 
 SHARE_SCHEMA = pa.schema({"time": pa.float64(), "listener": pa.string(), "sender": pa.string(), "share": pa.float64()})
-"""Of `shares`: a row a record, listener with a defence and neighbour."""
+"""The schema of `shares`, which has one row per record, player with a weighting rule or defence, and neighbour."""
 
 MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))])
-"""Of `moves`: a row a record, with what the moves since the last one learned from.
+"""The schema of `moves`, which has one row per record, with the messages that the moves since the last record used.
 
-`heard` holds for each player in turn the number of its moves, the length of a row, and so many rows as
-`agents.views.take_moves` makes them. It is null where the engine does not tell.
+For each player in turn, `heard` holds its number of moves, the length of a row, and that many rows in the format of
+`agents.views.take_moves`. It is null if the engine does not report this.
 """
 
 EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(_BAND, pa.float64())})
-"""Of `expected`, written at the end: the RMS error that theory expects of the moves that were made, and 2 standard
-deviations around it; a row a record and player, and one with an empty name for all of them together."""
+"""The schema of `expected`, which is written at the end.
+
+It holds the RMS error that theory expects for the moves that were made, with a band of 2 standard deviations. Each
+record has one row per player, and one with an empty name for all players together.
+"""
 
 DISTANCE_SCHEMA = pa.schema([("time", pa.float64()), ("player", pa.string()), ("total_variation", pa.float64())])
-"""Of `surprises`, written at the end: how far the class shares that a player generated were from those that the
-messages it had heard let expect at that moment; a row a measurement and player."""
+"""The schema of `surprises`, which is written at the end and has one row per measurement and player.
+
+It holds the distance between the class shares that a player generated and those expected from the messages that it had
+received by then.
+"""
 
 _MOST_EXPECTED = 100_000
 
 MOST_PLAYERS = 10_000
-"""Largest number of players that the files of a run list one by one."""
+"""The largest number of players that the files of a run list individually."""
 
 _SCHEMAS = {
     "run": RUN_SCHEMA,
@@ -111,32 +117,33 @@ _SCHEMAS = {
 
 @compatible
 class RecordWriter:
-    """Writes the records of a run as tables, see `GrowingTable`; used with `with`.
+    """A context manager that writes the records of a run as tables; see `GrowingTable`.
 
-    `run` has a row for each record, and `players` one for each record and player. `measurements` has a row for each
-    measurement and player, `shares` one for each record, listener with a defence and neighbour, and `moves` one for
-    each record of an engine with players of its own.
+    `run` has one row per record, and `players` one per record and player. `measurements` has one row per measurement
+    and player, and `shares` one per record, player with a weighting rule or defence, and neighbour. `moves` has one row
+    per record, on engines with individual player objects.
 
-    A process that is killed loses no record that it had written. Players of a fleet of more than 10,000 are not
-    recorded one by one. What is not known is null: figures without closed form, and the regret and error, given as NaN,
-    of a player that is absent.
+    A process that is killed loses no record that it has written. The players of a fleet of more than 10,000 are not
+    recorded individually. Unknown values are null. These are metrics without a closed form, and the regret and error of
+    an absent player, which are passed in as NaN.
 
     Arguments:
-        directory: a local folder, made if it is not there.
-        players: names of the players, in the order of records.
-        rows: table → number of rows to go on after, as `flush` returned it; later rows are removed.
-        resume: whether to go on after the last whole record. Without `rows` and `resume` old records are removed.
-        timed: whether wall-clock seconds are recorded. Without, a run in virtual time always leaves the same records.
-        hostile: whether some players are not honest: the run then has the column `honest_error_rms`.
-        private: whether some players have a budget of privacy: players then have the columns `epsilon` and `delta`.
+        directory: a local folder, which is created if necessary.
+        players: the names of the players, in the order of the records.
+        rows: the number of rows to keep in each table, as `flush` returned it. Later rows are removed.
+        resume: whether to continue after the last complete record. Without `rows` or `resume`, old records are removed.
+        timed: whether wall-clock seconds are recorded. Without them, the records of a run in virtual time are
+            reproducible.
+        hostile: whether some players are not honest, which adds the column `honest_error_rms` to `run`.
+        private: whether some players have a privacy budget, which adds the columns `epsilon` and `delta` to `players`.
         metrics: the names of the user's player metrics, which become columns of `measurements`.
 
     Attributes:
-        dropped: rows of players that `resume` removed, because their record was not written to its end.
+        dropped: the number of player rows that `resume` removed because their record was incomplete.
 
     Raises:
-        ValueError: both `rows` and `resume`.
-        RecordsError: the records to go on after are damaged.
+        ValueError: both `rows` and `resume` are given.
+        RecordsError: the existing records are damaged.
     """
 
     def __init__(
@@ -156,7 +163,7 @@ class RecordWriter:
         directory = run_path(directory)
         directory.mkdir(parents=True, exist_ok=True)
         self._players, self._timed = players, timed
-        self._names: list[str] = []  # made when first needed: a fleet can have millions
+        self._names: list[str] = []  # built on first use, because a fleet can have millions of players
         self._spent = ("epsilon", "delta") if private else ()
         self.dropped = 0
         if resume:
@@ -179,14 +186,14 @@ class RecordWriter:
         self.close()
 
     def write(self, record: Record) -> None:
-        """Adds a record."""
+        """Appends a record."""
         if not (isinstance(record.players, PlayerArrays) and len(record.players) > MOST_PLAYERS):
             self._write_players(record)
         if not isinstance(record.players, PlayerArrays):
             self._tables["moves"].add({"time": [record.time], "heard": [_pack_heard(record.players)]})
         self._write_shares(record)
         totals = record.all_players
-        self._tables["run"].add(  # after the players: a record is whole once its row of the run is there
+        self._tables["run"].add(  # written last, because this row marks the record as complete
             {
                 "time": [record.time],
                 "seconds": [record.seconds if self._timed else None],
@@ -201,7 +208,7 @@ class RecordWriter:
         )
 
     def write_measurement(self, measurement: Measurement) -> None:
-        """Adds what a measurement showed."""
+        """Appends a measurement."""
         count = len(measurement.players)
         varieties = measurement.varieties or [None] * count
         self._tables["measurements"].add(
@@ -220,11 +227,11 @@ class RecordWriter:
         )
 
     def flush(self) -> dict[str, int]:
-        """Writes all rows to disk, and returns the number of rows of each table."""
+        """Synchronises all rows to disk, and returns the number of rows in each table."""
         return {name: table.flush() for name, table in self._tables.items()}
 
     def close(self) -> None:
-        """Makes a Parquet file of each table."""
+        """Converts each table to a Parquet file."""
         for table in self._tables.values():
             table.close()
 
@@ -258,7 +265,7 @@ class RecordWriter:
 
 
 def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
-    """The value of `heard` for a record, see `MOVE_SCHEMA`."""
+    """Returns the value of `heard` for a record; see `MOVE_SCHEMA`."""
     parts = []
     for view in views:
         if view.heard is None:
@@ -268,9 +275,9 @@ def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
 
 
 def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int]:
-    """Rows of each table up to the last whole record, and how many rows of players come after it.
+    """Returns each table's number of rows up to the last complete record, and the number of player rows after it.
 
-    The rows of players and shares are written before the row of the run.
+    The rows of `players` and `shares` are written before the row of `run`.
     """
 
     def parts(name: str) -> Iterator[pa.Table]:
@@ -287,7 +294,7 @@ def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int
 
 
 def _to_column(values: NDArray[np.float64] | None, count: int) -> list[float | None]:
-    """Figures of all players, None for those that have none."""
+    """Converts one metric of all players to a list, with None for players without a value."""
     if values is None:
         return [None] * count
     plain = values.tolist()
@@ -302,18 +309,19 @@ def _nan_to_none(value: float | None) -> float | None:
 
 
 def read_records(directory: RunPath | str, name: str = "run") -> Any:
-    """All records of a run directory's `records` folder as one `pyarrow.Table`, in the order written.
+    """Reads one table from the `records` folder of a run as a `pyarrow.Table`, in the order of writing.
 
-    A run that is going on can be read too, up to its last whole record.
+    A run in progress can be read too, up to its last complete record.
 
     Arguments:
-        directory: the folder `records`, a path or a URL.
-        name: `run`, one row per record, `players`, one per record and player, `measurements`, one per measurement and
-            player, `shares`, one per record, listener with a defence and neighbour, or `moves`, one per record.
+        directory: the `records` folder, as a path or a URL.
+        name: `run` or `moves` (one row per record), `players` (one per record and player), `measurements` (one per
+            measurement and player), or `shares` (one per record, player with a weighting rule or defence, and
+            neighbour).
 
     Raises:
-        FileNotFoundError: there is no record of this name.
-        RecordsError: they are damaged.
+        FileNotFoundError: there are no records of this name.
+        RecordsError: the records are damaged.
         NewerVersionError: a newer version wrote them.
     """
     if name == "looks":
@@ -330,7 +338,7 @@ def read_records(directory: RunPath | str, name: str = "run") -> Any:
 
 
 class WholeRows(NamedTuple):
-    """The tables `run` and `players` up to the last whole record; see the members of `Run` that have these names."""
+    """The tables `run` and `players` up to the last complete record; see the attributes of `Run` of the same names."""
 
     run: pa.Table
     detailed: NDArray[np.int64]
@@ -340,7 +348,7 @@ class WholeRows(NamedTuple):
 
 
 def read_whole_rows(directory: RunPath, most: int | None) -> WholeRows:
-    """Reads the whole records in a folder of records, with the players of at most `most` evenly spaced ones."""
+    """Reads the complete records in a folder, with the player rows of at most `most` evenly spaced records."""
     run, half = read_table(directory, "run", RUN_SCHEMA)  # before the players, whose rows are written first
     run = RUN_SCHEMA.empty_table() if run is None else run
     count = len(run)
@@ -368,7 +376,7 @@ def read_whole_rows(directory: RunPath, most: int | None) -> WholeRows:
 
 
 def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
-    """At most `most` evenly spaced indices below `count`, from the first to the last.
+    """Returns at most `most` evenly spaced indices below `count`, from the first to the last.
 
     >>> evenly_spaced(10, 4).tolist(), evenly_spaced(2, 4).tolist(), evenly_spaced(0, 4).tolist()
     ([0, 3, 6, 9], [0, 1], [])
@@ -377,9 +385,10 @@ def evenly_spaced(count: int, most: int) -> NDArray[np.int64]:
 
 
 def unrecorded_moves(directory: RunPath) -> pa.Table | None:
-    """The table `moves` of a run of format 1, whose records are in parts and do not say what moves learned from.
+    """Returns a null `moves` table for a run of format 1, which did not record the messages that moves used.
 
-    None of runs that have this table, or records in one file. `directory` is the folder of records.
+    `directory` is the folder of records. Format 1 is recognised by its records in numbered parts. The result is None
+    for a run that has a `moves` table, or whose records are in one file.
     """
     names = [path.name for path in listing(directory)]
     if any(name.startswith("moves") for name in names) or not any(name.startswith("run-") for name in names):
@@ -391,17 +400,17 @@ def unrecorded_moves(directory: RunPath) -> pa.Table | None:
 
 
 def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterator[Record]:
-    """The records of a run that was interrupted, one after the other, as its monitor saw them.
+    """Yields the stored records of an interrupted run in order, as its monitor produced them.
 
-    Refused messages are counted, but their reasons are not on record.
+    Rejected messages are counted, but the reasons are not stored.
 
     Arguments:
         directory: the folder of records.
-        names: of the players that the rows are to be of, in their order; None for those of the first record.
+        names: the expected players in their order, or None for those of the first record.
 
     Raises:
-        FileNotFoundError: there is no record.
-        RecordsError: they are damaged, or not of these players.
+        FileNotFoundError: there are no records.
+        RecordsError: the records are damaged, or belong to other players.
     """
     run = read_records(directory, "run").to_pylist()
     records = _by_record(table_parts(directory, "players", PLAYER_SCHEMA), names)
@@ -433,7 +442,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
 
 
 def read_measurements(directory: RunPath) -> Iterator[Measurement]:
-    """The measurements of a run that was interrupted, one after the other."""
+    """Yields the stored measurements of a run in order."""
     table, _ = read_table(directory, "measurements", MEASUREMENT_SCHEMA)
     own = [] if table is None else [name for name in table.column_names if name not in MEASUREMENT_SCHEMA.names]
     for time, group in itertools.groupby([] if table is None else table.to_pylist(), key=lambda row: row["time"]):
@@ -456,7 +465,7 @@ def read_measurements(directory: RunPath) -> Iterator[Measurement]:
 
 
 def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterator[pa.Table | None]:
-    """The rows of players, a table for each record; None in place of the first that has not one for each player."""
+    """Yields a table of player rows for each record, or None for a record whose rows do not match the players."""
     rest = PLAYER_SCHEMA.empty_table()
     for part in parts:
         names = names or _names_of_record(part)
@@ -471,7 +480,7 @@ def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterat
 
 
 def _names_of_record(rows: pa.Table) -> list[str]:
-    """The players in the first record of a table of players: those up to where the first one comes again."""
+    """Returns the players of the first record in a table of player rows, which ends where the first name repeats."""
     names = list[str]()
     for value in rows["player"]:
         if names and value.as_py() == names[0]:
@@ -481,7 +490,7 @@ def _names_of_record(rows: pa.Table) -> list[str]:
 
 
 def _unpack_heard(heard: pa.ListScalar | None, players: int) -> list[NDArray[np.int32]] | None:
-    """The inverse of `_pack_heard`: the rows of each player; None if they were not recorded."""
+    """Inverts `_pack_heard`. Returns the rows of each player, or None if they were not recorded."""
     if heard is None or not heard.is_valid:
         return None
     rest, rows = heard.values.to_numpy(), []
@@ -498,7 +507,7 @@ def _stored_variety(row: dict[str, Any]) -> Variety:
 
 
 def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
-    """One figure of each player, NaN for absent ones; None if no player has it."""
+    """Returns one metric of each player, with NaN for absent players, or None if no player has a value."""
     return None if rows[name].null_count == len(rows) else rows[name].to_numpy()
 
 
@@ -506,9 +515,10 @@ def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
 
 
 def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table | None:
-    """The table `expected` of a run; None where its moves or their effect are not known.
+    """Returns the `expected` table of a run, or None if its moves or their effect are unknown.
 
-    It has at most 100,000 rows: of more players there are fewer times. `times`: of the records of the replay, `[T]`.
+    `times` holds the times of the records of the replay, `[T]`. They are thinned to keep the table within 100,000 rows,
+    so a run with more players has fewer times, but at least two.
     """
     if replay is None:
         return None
@@ -520,7 +530,7 @@ def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArra
 
 
 def distances_to_expected(outcome: Outcome) -> pa.Table | None:
-    """The table `surprises` of a run; None where no class shares are expected."""
+    """Returns the `surprises` table of a run, or None if there are no expected class shares."""
     rows = [
         {"time": measurement.time, "player": str(player), "total_variation": distance}
         for measurement in outcome.measurements

@@ -1,4 +1,4 @@
-"""A run directory: writes and reads the experiment, the records and the results."""
+"""The run directory, which stores an experiment with its records and results."""
 
 import io
 import json
@@ -59,46 +59,46 @@ _BEFORE, _RESEMBLANCE = "before", "resemblance.json"
 _WORDS, _FIRST_WORDS, _WRITTEN = "words.txt", "first-words.json", "written.jsonl"
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
-"""The files of every run that has ended."""
+"""The files that every finished run has."""
 
 _IGNORED = "ignored_settings"
-"""Optional key of `about.json`: the warnings about settings without effect."""
+"""The optional key of `about.json` that holds the warnings about settings without effect."""
 
 _LARGEST_LOADED = 32_000_000
-"""Bytes on disk up to which `read_run` loads the records of players at once."""
+"""The size on disk, in bytes, up to which `read_run` loads the player records immediately."""
 
 
 class RunDirectoryError(ValueError):
-    """The directory of a run cannot be used: it is there already, is none, cannot be made, or holds a damaged file.
+    """A run directory exists already, is missing or invalid, cannot be created, or contains a damaged file.
 
-    Not `ExperimentError`: the experiment is fine.
+    Unlike with `ExperimentError`, the experiment itself is valid.
     """
 
 
 @compatible
 class Run:
-    """A run in its directory: new, in progress, killed or ended.
+    """A run in its directory, which may be new, in progress, killed or finished.
 
-    `read_run` and `run_experiment` return a run that holds its data, and stays usable when its directory is removed.
-    Otherwise each part is read on first use, and a missing directory raises `RunDirectoryError` then; `refresh` clears
-    the cache. Every file is written whole or not at all. The files of a run at a URL are copied to a local folder
-    first, and back by `save`.
+    `read_run` and `run_experiment` return a run that holds its data, and remains usable if its directory is removed.
+    Otherwise each part is read on first use, which raises `RunDirectoryError` if the directory is missing; `refresh`
+    clears the cache. Files are written atomically. A run at a URL is first copied to a local folder, and `save` copies
+    it back.
 
     Arguments:
-        path: a directory that is empty or does not exist yet: a path, or a URL on any storage that fsspec reaches.
-            `Run.existing` opens one that has begun.
+        path: a directory that is empty or does not exist yet, as a local path or a URL that fsspec supports. Use
+            `Run.existing` to open a run that has started.
 
     Raises:
-        RunDirectoryError: it holds something, or cannot be made. Nothing in it is touched.
-        StorageError: nothing here can reach the storage of the URL.
+        RunDirectoryError: the directory is not empty, or cannot be created. Its contents are not modified.
+        StorageError: the storage of the URL cannot be reached with what is installed.
     """
 
     _most: int | None = None
     _begun = _writing = False
-    _detached = False  # of a copy by `dataclasses.replace`, which no longer follows its directory
+    _detached = False  # true for a copy by `dataclasses.replace`, which no longer follows its directory
     _ended_when_loaded: bool | None = None  # None unless `_load` has filled the cache
-    _records_copy: PrivateCopy | None = None  # of records that `_load` found too large for memory
-    _mirror: Mirror | None = None  # of a run at a URL, made when its files are first needed
+    _records_copy: PrivateCopy | None = None  # holds records that `_load` found too large for memory
+    _mirror: Mirror | None = None  # the local copy of a run at a URL, created on first use
 
     def __init__(self, path: RunPath | str) -> None:
         self.path = run_path(path)
@@ -118,7 +118,7 @@ class Run:
 
     @staticmethod
     def existing(path: RunPath | str, most: int | None = None) -> "Run":
-        """Opens a run as `read_run` does, but reads each part only on first use: the directory has to stay."""
+        """Opens a run like `read_run`, but reads each part on first use, so the directory must remain in place."""
         run = Run.__new__(Run)
         run.path, run._most, run._begun = run_path(path), most, True
         with reaching(run.path, "read"):
@@ -132,7 +132,7 @@ class Run:
 
     @staticmethod
     def fresh(name: str, parent: Path = Path("runs")) -> "Run":
-        """A new directory `runs/NAME-TIME`, with a number added where other runs start in the same second.
+        """Creates a run in a new directory `runs/NAME-TIME`, with a number appended if that name is taken.
 
         The name is sanitised, so that it cannot lead out of `parent`.
         """
@@ -145,7 +145,7 @@ class Run:
     def _repr_html_(self) -> str:
         return short_html(self.headline, flat(self.summary or {}))
 
-    # --- its files ---------------------------------------------------------------------------------------------------
+    # --- files -------------------------------------------------------------------------------------------------------
 
     @property
     def path(self) -> RunPath:
@@ -162,7 +162,7 @@ class Run:
 
     @property
     def folder(self) -> Path:
-        """The directory, or the local copy of one at a URL."""
+        """The directory, or its local copy if the run is at a URL."""
         if isinstance(self.path, Path):
             return self.path
         if self._mirror is None:
@@ -172,18 +172,18 @@ class Run:
 
     @property
     def records(self) -> Path:
-        """Where records go."""
+        """The folder of the records."""
         return self.folder / "records"
 
     @contextmanager
     def writing(self) -> Iterator[None]:
-        """Holds the directory for writing, until the block or this process ends.
+        """Locks the directory for writing until the block or this process ends.
 
         Raises:
-            BusyError: another process holds it.
+            BusyError: another process holds the lock.
         """
         with only_writer(self.path):
-            self.refresh()  # another process may have written until now
+            self.refresh()  # another process may have written before the lock was taken
             self._writing = True
             try:
                 yield
@@ -204,10 +204,10 @@ class Run:
         self._clear_cache()
 
     def save(self) -> None:
-        """Copies what is new to the URL of the run: only then it outlives this process. Local files need no copy.
+        """Uploads the changes of a run at a URL, so that they outlive this process. It does nothing for a local run.
 
         Raises:
-            StorageError: the storage cannot be written to. The local folder then stays, and the error names it.
+            StorageError: the storage cannot be written to. The local folder is then kept, and the error names it.
         """
         if self._mirror is not None:
             try:
@@ -216,14 +216,14 @@ class Run:
                 raise StorageError(f"{error}; what was played is in {self._mirror.keep()}") from error
 
     def discard(self) -> None:
-        """Removes what a run wrote that ended before its first record, so that its place is free again."""
+        """Removes a run that ended before its first record, so that its path can be used again."""
         if not self.has_records:
             remove_folder(self.folder)
-            with suppress(StorageError):  # which may be why the run has ended
+            with suppress(StorageError):  # a storage failure may be what ended the run
                 self.save()
 
     def _write(self, name: str, content: Any) -> None:
-        """Writes a file: plain values as `.json`, a table as `.parquet`, else text or bytes. None writes no file."""
+        """Writes plain values to `.json`, a table to `.parquet`, or text or bytes to any other file. Skips None."""
         if content is None:
             return
         if name.endswith(".json"):
@@ -234,7 +234,7 @@ class Run:
         self._clear_cache()
 
     def _read(self, name: str) -> Any:
-        """Reads a JSON file of the run; None if it is missing."""
+        """Reads a JSON file of the run, or returns None if it is missing."""
         file = self._require_directory() / name
         try:
             return json.loads(file.read_text("utf-8")) if file.is_file() else None
@@ -242,9 +242,9 @@ class Run:
             raise RunDirectoryError(f"{file} is damaged ({error}); take it away, or play the run again") from None
 
     def _require_directory(self) -> Path:
-        """Returns `folder` for reading; raises RunDirectoryError if the run was removed from it.
+        """Returns `folder` for reading, or raises `RunDirectoryError` if the run was removed from it.
 
-        The process that writes the run is exempt: it fails at its next write, and must be able to clean up.
+        The process that writes the run is exempt, because it fails at its next write and must be able to clean up.
         """
         folder = self.folder
         if not self._writing and not (folder / "experiment.yaml" if self._begun else folder).exists():
@@ -256,11 +256,11 @@ class Run:
     def _load(self) -> "Run":
         """Fills the cache, so that the run no longer depends on its directory. Large records are copied on disk."""
         self._clear_cache()
-        ended = self.ended  # first: the parts are then at least as new as this answer
+        ended = self.ended  # read first, so that the cached parts are at least as recent
         size = sum(file.stat().st_size for file in listing(self.records) if file.name.startswith("players"))
         large = self._most is None and size > _LARGEST_LOADED
         if large and self._mirror is None:  # a mirror is a private copy already
-            with suppress(OSError):  # no room, or a run in progress replaced a file: the directory is read instead
+            with suppress(OSError):  # on a full disk, or if the writer replaced a file, use the directory
                 self._records_copy = PrivateCopy(self.records)
         for name in _CACHED:
             if not (large and name in ("_rows", "times")):
@@ -274,12 +274,12 @@ class Run:
         for name in _CACHED:
             vars(self).pop(name, None)
 
-    # --- what is written ---------------------------------------------------------------------------------------------
+    # --- writing -----------------------------------------------------------------------------------------------------
 
     def describe(self, experiment: str, game: Game | FleetGame, seed: int, *, ignored: Sequence[str] = ()) -> None:
-        """Writes what is about to be played: the experiment as YAML text, versions, seed and graph.
+        """Writes the experiment as YAML text, the versions, the seed and the graph, before play starts.
 
-        Of a game of arrays with more than 10,000 players the graph is left out: the experiment makes it anew.
+        The graph is omitted for a game of arrays with more than 10,000 players, since the experiment can regenerate it.
         `ignored` holds the warnings about settings without effect, which become `notes`.
         """
         self._write("experiment.yaml", experiment)
@@ -304,29 +304,29 @@ class Run:
         self._write("prediction.json", {**{name: getattr(prediction, name) for name in names}, "floors": each})
 
     def write_expected_errors(self, replay: Replay, players: Sequence[Hashable]) -> None:
-        """Writes the error that is expected at each move, computed before play, for the live page."""
+        """Writes the expected error at each move, as computed before play, for the live page."""
         times = np.arange(len(replay.squares), dtype=float)
         self._write("foretold.parquet", expected_errors(replay, [str(player) for player in players], times))
 
     def keep_first_words(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
-        """Writes what players write before the first move, so that it is known if the run is resumed."""
+        """Stores the words that players generate before the first move, so that a resumed run still has them."""
         if paragraphs := first_words(samples, examiner):
             self._write(_FIRST_WORDS, paragraphs)
 
     def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
-        """Writes what players write at this moment, a line of `written.jsonl`."""
+        """Appends the texts that players generate at this time as one line to `written.jsonl`."""
         if texts := written(samples, examiner):
             line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
             append_line(self.folder / _WRITTEN, f"{line}\n".encode())
             self._clear_cache()
 
     def conclude(self, outcome: Outcome) -> list[str]:
-        """Writes the result files that are missing, the summary first.
+        """Writes the missing result files, starting with the summary.
 
-        Up to 10,000 players are listed, and `words.txt` holds the words of those that write some.
+        At most 10,000 players are listed. If players generate words, `words.txt` holds them.
 
         Returns:
-            A sentence for each file that could not be written; the others are.
+            One sentence for each file that could not be written. A failure does not prevent the other files.
         """
         files = dict(_RESULTS)
         files[_WORDS] = lambda outcome: word_sheet(outcome, before=self._read(_FIRST_WORDS))
@@ -342,10 +342,10 @@ class Run:
         return failures
 
     def reopen(self, *, anew: bool = False) -> None:
-        """Moves the results of a run that is played on to `before/`, where they stay until it has ended again.
+        """Moves the results of a resumed run to `before/`, where they stay until the run has ended again.
 
         Arguments:
-            anew: whether the run begins anew, so that its records are taken back too.
+            anew: whether the run restarts from the beginning, in which case its records are moved too.
         """
         before = self.folder / _BEFORE
         for name in (*_RESULTS, _WORDS, "models", *(["records", _WRITTEN] if anew else [])):
@@ -354,7 +354,7 @@ class Run:
                 set_aside(self.folder / name, before / name)
         self._clear_cache()
 
-    # --- what is read ------------------------------------------------------------------------------------------------
+    # --- reading -----------------------------------------------------------------------------------------------------
 
     @property
     def ended(self) -> bool:
@@ -367,7 +367,7 @@ class Run:
             return True
         ended = all((self.folder / name).is_file() for name in _OF_EVERY_END)
         if ended and self._ended_when_loaded is False:
-            self._load()  # the cache is from before the end
+            self._load()  # the cache was filled before the run ended
         return ended
 
     @property
@@ -380,50 +380,55 @@ class Run:
 
     @cached_property
     def experiment(self) -> Experiment:
-        """What is played, with every default."""
+        """The experiment, with all defaults filled in."""
         return load_experiment(self._require_directory() / "experiment.yaml", to_play=False)
 
     @cached_property
     def about(self) -> dict[str, Any]:
-        """Start, seed, command and versions; empty where the directory does not tell."""
+        """The start time, seed, command and versions, or an empty dictionary if they were not stored."""
         return self._read("about.json") or {}
 
     @cached_property
     def graph(self) -> "nx.DiGraph[Any] | None":
-        """The graph, with α; None where the directory holds no graph of single players."""
+        """The graph with its weights α, or None if the directory holds no graph of individual players."""
         file = self._require_directory() / "graph.graphml"
         return read_graph(str(file), labels=False) if file.is_file() else None  # type: ignore[return-value]
 
     @property
     def run(self) -> pa.Table:
-        """A row a record: `time` in moves per player, `seconds`, `messages`, `bytes`, `undelivered`, `nash_gap` in
-        nats, `error_rms`, `amplitude`."""
+        """A table with one row per record.
+
+        Its columns are `time` in moves per player, `seconds`, `messages`, `bytes`, `undelivered`, `nash_gap` in nats,
+        `error_rms` and `amplitude`.
+        """
         return self._rows.run
 
     @property
     def detailed(self) -> NDArray[np.int64]:
-        """Numbers of the records whose players were read, `[K]`; all, unless `read_run` was asked for fewer."""
+        """The indices of the records whose player rows were read, `[K]`; all unless `read_run` was given `most`."""
         return self._rows.detailed
 
     @property
     def player_rows(self) -> pa.Table:
-        """`len(names)` rows for each of the records `detailed`, in the order of `names`; empty where single players are
-        not recorded."""
+        """A table with one row per player for each record in `detailed`, in the order of `names`.
+
+        It is empty if individual players are not recorded.
+        """
         return self._rows.player_rows
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The players on record, as text."""
+        """The names of the recorded players, as strings."""
         return self._rows.names or (() if self.graph is None else tuple(str(player) for player in self.graph))
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """A sentence for each setting without effect, and for each part of the records that could not be used."""
+        """One sentence for each setting without effect, and for each unusable part of the records."""
         return (*self.about.get(_IGNORED, ()), *self._rows.notes)
 
     @cached_property
     def measurements(self) -> tuple[Measurement, ...]:
-        """The measurements, each with its distances to the class shares expected at that moment, where known."""
+        """The measurements, with their distances to the expected class shares where these are known."""
         table = read_table(self._require_directory(), "surprises", DISTANCE_SCHEMA)[0]
         measured = read_measurements(self.records)
         if table is None:
@@ -435,34 +440,35 @@ class Run:
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:
-        """`spectral_radius`, `rate` per move, `noise_floor_rms`, and `floors`, player → noise floor.
+        """The predicted `spectral_radius`, `rate` per move, `noise_floor_rms`, and noise `floors` by player.
 
-        Of a run that has ended they come from the replay of its moves, of one that has not from the formulas before
-        play. None of a run that has not begun.
+        For a finished run they come from the replay of its moves, and otherwise from the formulas before play. The
+        prediction is None if the run has not started.
         """
         before = self._read("prediction.json")
         if self.summary is None:
             return before  # type: ignore[no-any-return]
         floors = {player["player"]: player["floor"] for player in self.players or ()}
-        has_floors = any(floor is not None for floor in floors.values())  # players of arrays have none
+        has_floors = any(floor is not None for floor in floors.values())  # a game of arrays has none
         return {**self.summary["predicted"], "floors": floors if has_floors else (before or {}).get("floors", {})}
 
     @cached_property
     def expected(self) -> pa.Table | None:
-        """The expected RMS error ± 2 standard deviations: `time`, `player` (empty for all), `rms`, `low`, `high`.
+        """The expected RMS error with a band of 2 standard deviations, or None if it is unknown.
 
-        It is that of the moves that were made, and until the run ends that of a simulated schedule. None if unknown.
+        The columns are `time`, `player` (empty for all players together), `rms`, `low` and `high`. The values refer to
+        the moves that were made or, until the run ends, to a simulated schedule.
         """
         tables = (read_table(self._require_directory(), name, EXPECTED_SCHEMA)[0] for name in ("expected", "foretold"))
         return next((table for table in tables if table is not None), None)
 
     @cached_property
     def summary(self) -> dict[str, Any] | None:
-        """The figures of the run; None before the end."""
+        """The metrics of the run, or None before it has ended."""
         summary: dict[str, Any] | None = self._read("summary.json")
         if summary is None:
             return None
-        for column in RUN_COLUMNS:  # figures that an earlier version did not write are None
+        for column in RUN_COLUMNS:  # metrics that an earlier version did not write are None
             if not column.name.startswith(OPTIONAL_COLUMNS):
                 section, _, key = column.name.rpartition(".")
                 (summary.setdefault(section, {}) if section else summary).setdefault(key, None)
@@ -470,84 +476,85 @@ class Run:
 
     @cached_property
     def players(self) -> list[dict[str, Any]] | None:
-        """How each player ended; None before the end."""
+        """The final metrics of each player, or None before the run has ended."""
         rows = self._read("players.json")
         names = [column.name for column in PLAYER_COLUMNS if column.written]
         return None if rows is None else [{**dict.fromkeys(names), **player} for player in rows]
 
     @cached_property
     def diagnosis(self) -> dict[str, Any] | None:
-        """`outcome`, `headline`, `reasons` and `signatures`; None before the end."""
+        """The `outcome`, `headline`, `reasons` and `signatures` of the run, or None before it has ended."""
         return self._read("diagnosis.json")  # type: ignore[no-any-return]
 
     @cached_property
     def resemblance(self) -> Resemblance | None:
-        """How the rows that players generate resemble real ones, of tables; None of other data, and before the end."""
+        """The similarity of generated and real tables, or None for other data and before the run has ended."""
         stored = self._read(_RESEMBLANCE)
         return None if stored is None else Resemblance.from_json(stored)
 
     @cached_property
     def written(self) -> dict[float, dict[str, list[str]]]:
-        """What players wrote: moves per player → player → its texts. Empty where they write nothing."""
+        """The generated texts, keyed by time in moves per player and then by player; empty if there are none."""
         lines = sorted(read_journal(self._require_directory() / _WRITTEN), key=lambda line: float(line["time"]))
         return {line["time"]: line["players"] for line in lines}
 
     @cached_property
     def events(self) -> tuple[dict[str, Any], ...]:
-        """Lines of the journals in `logs/`, oldest first."""
+        """The entries of the journals in `logs/`, oldest first."""
         logs = [log for log in listing(self._require_directory() / "logs") if log.suffix == ".jsonl"]
         return tuple(sorted((e for log in logs for e in read_journal(log)), key=lambda event: str(event.get("time"))))
 
     @property
     def troubles(self) -> tuple[dict[str, Any], ...]:
-        """The events of level `warning` or `error`: players that failed, were restarted, or left out."""
+        """The events of level `warning` or `error`, which report players that failed, were restarted or skipped."""
         return tuple(event for event in self.events if event.get("level") in ("warning", "error"))
 
     @property
     def outcome(self) -> str | None:
-        """How the run ended, one of `diagnosis.OUTCOMES`; None before the end."""
+        """How the run ended, as one of `diagnosis.OUTCOMES`, or None before it has ended."""
         return None if self.summary is None else str(self.summary["outcome"])
 
     @property
     def headline(self) -> str:
-        """What happened, in one sentence."""
+        """A one-sentence summary of the run, or of its progress if it has not ended."""
         if self.summary is None:
             return self._progress_sentence()
         return str((self.diagnosis or {}).get("headline") or f"The outcome is {self.outcome}.")
 
     @property
     def floor(self) -> float | None:
-        """The predicted noise floor of the error of all players."""
+        """The predicted noise floor of the error of all players together."""
         return (self.prediction or {}).get("noise_floor_rms")
 
     @cached_property
     def times(self) -> NDArray[np.float64]:
-        """Time of each record, in moves per player, `[T]`."""
+        """The time of each record, in moves per player, `[T]`."""
         return self.column("time")
 
     def column(self, name: str) -> NDArray[np.float64]:
-        """A column of `run`, NaN for what is not known, `[T]`."""
+        """Returns a column of `run`, `[T]`, with NaN for unknown values."""
         return _float_array(self.run.column(name))
 
     def figures(self, name: str, at: Sequence[int] | NDArray[np.int64]) -> NDArray[np.float64]:
-        """One figure of each player at some records, NaN for what is not known, `[len(at), len(names)]`.
+        """Returns one metric of each player at some records, `[len(at), len(names)]`, with NaN for unknown values.
 
         Arguments:
             name: a column of `player_rows`, such as `regret` (nats) or `error`.
-            at: numbers of records, of those in `detailed`.
+            at: indices of records, which must be in `detailed`.
         """
         rows = _float_array(self.player_rows.column(name)).reshape(-1, len(self.names) or 1)
         return rows[np.searchsorted(self.detailed, at)] if len(rows) else np.empty((0, len(self.names)))
 
     def frame(self, name: str = "run") -> Any:
-        """A table as a pandas frame.
+        """Returns a table as a pandas frame.
 
         Arguments:
-            name: `run`, `players` (a row a record and player) or `outcome` (a row a player, once the run has ended).
-                `weights` has the columns `time`, `player`, `source` and `weight` for the players with a weighting rule.
+            name: `run` has one row per record, `players` one per record and player, and `outcome` one per player once
+                the run has ended. `weights` has the columns `time`, `player`, `source` and `weight` for the players
+                with a weighting rule.
 
         Raises:
-            ValueError: no such table, or the run has not ended.
+            ValueError: there is no such table, or `outcome` is requested before the run has ended.
         """
         import pandas as pd
 
@@ -564,7 +571,7 @@ class Run:
 
     @cached_property
     def _rows(self) -> WholeRows:
-        """The records up to the last whole one; a run that has ended should have no other, and is warned of."""
+        """The records up to the last complete one. A warning is logged if a finished run has incomplete records."""
         ended, copy = self.ended, self._records_copy
         rows = read_whole_rows(self._require_directory() / "records" if copy is None else copy.folder, self._most)
         if ended:
@@ -573,13 +580,13 @@ class Run:
         return rows
 
     def _progress_sentence(self) -> str:
-        """How much of a run that has not ended is played, and how long the rest will take."""
+        """Describes the progress of an unfinished run, and estimates the remaining time."""
         if not len(self.run) or not self.times[-1] > 0:
             return "The run has not ended; nobody has moved yet."
         done = min(1.0, float(self.times[-1]) / self.experiment.play.moves)
         played = float(self.column("seconds")[-1])
         if not played > 0 and self._mirror is None and self.records.is_dir():
-            # records of virtual time hold no seconds: from the start to the newest record
+            # Records of virtual time hold no seconds, so the modification times of the files are used.
             newest = max((file.stat().st_mtime for file in self.records.iterdir()), default=0.0)
             played = newest - (self.folder / "experiment.yaml").stat().st_mtime
         seconds = played * (1 / done - 1)
@@ -591,27 +598,27 @@ _CACHED = tuple(name for name, member in vars(Run).items() if isinstance(member,
 
 
 def read_run(path: RunPath | str, most: int | None = None) -> Run:
-    """Reads a run directory; of a run that goes on, up to the last whole record.
+    """Reads a run directory. A run in progress is read up to its last complete record.
 
-    The result stays usable when the directory is removed or the working directory changes. Records of players that
-    take more than 32 MB on disk are kept in a temporary folder, and loaded into memory on first use. `Run.existing`
-    reads nothing in advance.
+    The result remains usable if the directory is removed or the working directory changes. Player records that take
+    more than 32 MB on disk are copied to a temporary folder, and loaded into memory on first use. `Run.existing` reads
+    nothing in advance.
 
     Arguments:
         path: the directory of a run, or its URL.
-        most: records, at least 2, whose players are read: evenly spaced, the first and the last among them. None for
-            all, which takes some 90 bytes a player and record.
+        most: the maximum number of records, at least 2, whose player rows are read. They are evenly spaced, and include
+            the first and the last. None reads all, which takes about 90 bytes per player and record.
 
     Raises:
-        RunDirectoryError: it is none.
-        NewerVersionError: a newer version played it.
+        RunDirectoryError: the path is not a run directory.
+        NewerVersionError: a newer version wrote the run.
         StorageError: the storage of the URL cannot be read.
     """
     return Run.existing(path, most)._load()
 
 
 def about(seed: int) -> dict[str, Any]:
-    """When, where and by which command something is played with a seed, as `about.json` holds it."""
+    """Returns the content of `about.json`: the format, start time, seed, command, platform and versions."""
     return {
         "format": FORMAT,
         "started": datetime.now(UTC).isoformat(timespec="seconds"),
@@ -624,7 +631,7 @@ def about(seed: int) -> dict[str, Any]:
 
 
 def versions() -> dict[str, str | None]:
-    """Versions of this package and of those that results depend on; None for those that are not installed."""
+    """Returns the versions of this package and of those that affect results, with None for any not installed."""
     installed: dict[str, str | None] = dict.fromkeys(_PACKAGES)
     for name in _PACKAGES:
         with suppress(PackageNotFoundError):
@@ -633,7 +640,7 @@ def versions() -> dict[str, str | None]:
 
 
 def parquet_bytes(table: pa.Table | None) -> bytes | None:
-    """A table as the content of a Parquet file; None for None."""
+    """Returns a table as the content of a Parquet file, or None if the table is None."""
     if table is None:
         return None
     sink = pa.BufferOutputStream()
@@ -647,7 +654,7 @@ def _float_array(column: Any) -> NDArray[np.float64]:
 
 
 def _duration(seconds: float) -> str:
-    """Such as `40 s`, `12 min` or `3.5 h`."""
+    """Formats a duration, for example as `40 s`, `12 min` or `3.5 h`."""
     if seconds < 100:
         return f"{max(1, round(seconds))} s"
     return f"{seconds / 60:.0f} min" if seconds < 6000 else f"{seconds / 3600:.1f} h"
@@ -691,4 +698,4 @@ _RESULTS: dict[str, Callable[[Outcome], Any]] = {
     "surprises.parquet": distances_to_expected,
     _RESEMBLANCE: _resemblance_values,
 }
-"""File → its content, made of an outcome; None where a run has no such file. They are written in this order."""
+"""The result files in the order of writing, each with a function that returns its content, or None to omit it."""

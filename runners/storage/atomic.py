@@ -10,14 +10,14 @@ from typing import IO
 from .paths import RunPath, remove_folder, set_aside
 
 DRAFT = ".draft"
-"""Suffix of a file while it is written."""
+"""The suffix of a file that is still being written."""
 
 
 def write_whole(path: RunPath, data: bytes) -> None:
-    """Writes a file whole or not at all; its folder must exist.
+    """Writes a file atomically. Its folder must exist.
 
-    Object stores (S3, GCS, Azure) make an object at once. On SFTP, SMB and the like a process that is killed can leave
-    the beginning of a file.
+    Object stores (S3, GCS, Azure) create an object atomically. On SFTP, SMB and similar storages, a process that is
+    killed can leave a truncated file.
     """
     if not isinstance(path, Path):
         path.write_bytes(data)
@@ -28,9 +28,9 @@ def write_whole(path: RunPath, data: bytes) -> None:
 
 @contextmanager
 def whole_file(path: Path) -> Iterator[IO[bytes]]:
-    """Opens a file for writing that replaces `path` when the block ends without an error; its folder must exist.
+    """Opens a file for writing that replaces `path` if the block ends without an error. Its folder must exist.
 
-    The data goes to a file of another name, which is synchronised to disk with its folder and then renamed.
+    The data goes to a temporary file, which is synchronised to disk and renamed. Then the folder is synchronised.
     """
     draft = path.with_name(_draft_name(path))
     try:
@@ -70,12 +70,12 @@ def whole_folder(path: Path) -> Iterator[Path]:
 
 
 def _draft_name(path: Path) -> str:
-    """A hidden, unique name that stays within the length that file systems allow."""
+    """Returns a hidden, unique name that is within the length limit of file systems."""
     return f".{path.name[:56]}.{secrets.token_hex(4)}{DRAFT}"
 
 
 def synchronise(folder: Path) -> None:
-    """Writes a folder to disk: from then on a loss of power takes none of its files, and undoes no renaming."""
+    """Synchronises the entries of a folder to disk, so that a power failure neither removes nor renames its files."""
     handle = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(handle)

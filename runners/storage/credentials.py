@@ -1,4 +1,4 @@
-"""The removal of passwords and keys from text."""
+"""Removal of passwords and tokens from the URLs in a text."""
 
 import re
 from typing import Any
@@ -8,9 +8,11 @@ LOGIN = re.compile(
     r"""|(?:(?<=http://)|(?<=https://))[^\s/@"'<>]{1,1000}@)""",
     re.IGNORECASE,
 )
-"""User and password in a URL. A password may hold `/`, as in the URL of a database; a port is none.
+"""Matches the user name and password of a URL.
 
-A user alone stays, since it can name a container (`abfs://container@account`); before a web server it can be a token.
+A password may contain `/`, as in database URLs, and a port number is not taken for a password. A user name without a
+password is not matched, because it can name a container (`abfs://container@account`). HTTP(S) URLs are the exception,
+because there it can be a token.
 """
 
 _KEY = re.compile(
@@ -18,13 +20,13 @@ _KEY = re.compile(
     r"""(?:[\w.-]*[_-])?(?:api)?(?:sig|key|auth))=)[^&#\s"'<>\\]+""",
     re.IGNORECASE,
 )
-"""What signs a URL, such as `?token=…` or `&sig=…`."""
+"""Matches the query parameters that authenticate a URL, such as `?token=…` or `&sig=…`."""
 
 
 def without_credentials(value: Any) -> Any:
-    """The same text, or tree of dictionaries, lists and tuples, without the passwords and tokens of its URLs.
+    """Removes passwords and tokens from the URLs in a string, or in nested dictionaries, lists and tuples.
 
-    Whatever is written or shown goes through here; what is opened does not.
+    Apply it to everything that is stored or displayed, but not to a URL that is to be opened.
 
     >>> without_credentials(["s3://me:secret@bucket/run", "https://host/data.npz?v=2&sig=abc"])
     ['s3://bucket/run', 'https://host/data.npz?v=2&sig=***']

@@ -1,18 +1,18 @@
-"""Names of files that are valid on every file system."""
+"""Sanitising and validation of file names."""
 
 import unicodedata
 
 _ALLOWED, _BYTES = "-_.", 80
-"""Signs that names of files may hold, and their length."""
+"""The punctuation that `readable` keeps, and the maximum length of its result in bytes."""
 
 LONGEST_NAME, LONGEST_PATH = 255, 4000
-"""Bytes of a name, and of a path, that file systems take."""
+"""The maximum lengths of a file name and of a path, in bytes."""
 
 
 def readable(name: str) -> str:
-    """A text reduced to what is safe in a file name: letters, digits, `-`, `_`, and dots inside.
+    """Reduces a string to the characters that are safe in a file name: letters, digits, and inner `-`, `_` and `.`.
 
-    At most 80 bytes of UTF-8, and maybe nothing.
+    The result has at most 80 bytes of UTF-8, and may be empty.
 
     >>> readable("a b/c"), readable("..")
     ('a_b_c', '')
@@ -23,10 +23,10 @@ def readable(name: str) -> str:
 
 
 def require_file_name(name: str) -> str:
-    """The name again, if it names an entry of a folder and nothing else.
+    """Returns the name unchanged if it can only refer to a direct entry of a folder.
 
     Raises:
-        ValueError: it is empty, hidden, too long, or leads elsewhere.
+        ValueError: the name is empty, hidden or too long, or contains a separator or a control character.
     """
     try:
         long = len(name.encode()) > LONGEST_NAME

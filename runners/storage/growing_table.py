@@ -1,4 +1,4 @@
-"""A table that grows on disk and survives a kill."""
+"""An append-only table on disk that keeps its rows if the process is killed."""
 
 import logging
 import os
@@ -16,48 +16,49 @@ from .paths import RunPath, StorageError, listing
 _STREAM, _PARQUET = ".arrows", ".parquet"
 
 _DAMAGE = (pa.ArrowException, OSError, EOFError)
-"""What reading damaged Parquet and Arrow files raises."""
+"""The exceptions that reading a damaged Parquet or Arrow file raises."""
 
 _EARLIER = {"measurements": ("looks",)}
-"""Names of tables in earlier versions."""
+"""The names that tables had in earlier versions."""
 
 _ATTEMPTS = 10
-"""Times that a table is read which is replaced meanwhile."""
+"""The maximum number of attempts to read a table whose files are being replaced."""
 
 _GATHERED, _GATHERED_BYTES = 10_000, 2**24
-"""Batches of a stream that are joined to one table, and their size, so that memory does not grow with the stream."""
+"""The numbers of batches and of bytes at which a stream is cut into tables, which bound the memory for reading it."""
 
 
 class RecordsError(ValueError):
-    """Records that cannot be used: a file is damaged, or has fewer rows than a checkpoint counts.
+    """The records cannot be used, because a file is damaged or has fewer rows than a checkpoint expects.
 
-    Not `RunDirectoryError`: the directory is that of a run. The end of a file that is half written is no error.
+    Unlike with `RunDirectoryError`, the directory is a valid run directory. A partly written end of a file is not an
+    error.
     """
 
 
 @final
 class GrowingTable:
-    """A table that rows are appended to.
+    """A table on disk to which rows are appended.
 
-    The rows go to `DIR/NAME.arrows`, an Arrow IPC stream. They are handed to the operating system at once, so that a
-    process that is killed loses none. `close` turns the stream into `DIR/NAME.parquet`.
+    Rows are written to the Arrow IPC stream `DIR/NAME.arrows` and passed to the operating system immediately, so a
+    process that is killed loses none. `close` converts the stream to `DIR/NAME.parquet`.
 
     Arguments:
-        directory: where the files are, a local folder; it exists.
-        name: of the table.
-        schema: of its rows.
-        rows: number of rows to go on after; later ones are removed. None keeps all that are whole.
+        directory: an existing local folder for the files.
+        name: the name of the table.
+        schema: the schema of its rows.
+        rows: the number of existing rows to keep; later rows are removed. None keeps all complete rows.
 
     Raises:
-        RecordsError: the rows that are there are damaged, or fewer than `rows`.
-        StorageError: the directory is on another storage, where nothing can be appended to.
+        RecordsError: the existing rows are damaged, or there are fewer than `rows`.
+        StorageError: the directory is on a remote storage, which does not support appending.
     """
 
     def __init__(self, directory: RunPath, name: str, schema: pa.Schema, rows: int | None = None) -> None:
         if not isinstance(directory, Path):
             raise StorageError(f"{directory} cannot be appended to; write to a local folder, and copy that")
         self._path, self._schema, self._rows = directory / (name + _STREAM), schema, 0
-        for draft in directory.glob(f".{name}.*{DRAFT}"):  # that a killed process left
+        for draft in directory.glob(f".{name}.*{DRAFT}"):  # left behind by a killed process
             draft.unlink()
         if rows != 0 and (before := _files(directory, name)):
             with whole_file(self._path) as file:
@@ -73,18 +74,18 @@ class GrowingTable:
             )
         parts = reversed(
             _numbered_parts(listing(directory), name).values()
-        )  # so that the first one is there to the last
+        )  # part 0 is removed last, because `_files` takes it as the sign that the parts are duplicates
         for path in (*parts, directory / (name + _PARQUET), *([self._path] if rows == 0 else [])):
             path.unlink(missing_ok=True)
         self._file: IO[bytes] | None = None
 
     @property
     def rows(self) -> int:
-        """Number of rows."""
+        """The number of rows."""
         return self._rows
 
     def add(self, columns: Mapping[str, Sequence[Any]]) -> None:
-        """Adds rows, given as column → values."""
+        """Appends rows, given as a mapping from column names to values."""
         arrays = [pa.array(columns[field.name], field.type) for field in self._schema]
         batch = pa.RecordBatch.from_arrays(arrays, schema=self._schema)
         if self._file is None:
@@ -96,14 +97,14 @@ class GrowingTable:
         self._rows += len(batch)
 
     def flush(self) -> int:
-        """Writes the rows to disk, so that a loss of power takes none of them, and returns their number."""
+        """Synchronises the rows to disk, so that they survive a power failure, and returns their number."""
         if self._file is not None:
             os.fsync(self._file.fileno())
             synchronise(self._path.parent)
         return self._rows
 
     def close(self) -> None:
-        """Makes a Parquet file of the stream. No row can be added after that."""
+        """Converts the stream to a Parquet file. No rows can be added afterwards."""
         if self._file is not None:
             self._file.close()
         if self._rows:
@@ -114,7 +115,7 @@ class GrowingTable:
                 ):
                     for table in _Reader([self._path], self._schema):
                         writer.write_table(table)
-            except OSError as error:  # a full disk: the stream holds every row, and is read as the Parquet file is
+            except OSError as error:  # on a full disk the stream is kept; it has every row and is readable too
                 logging.getLogger(__name__).warning("%s stays as it is: %s", self._path, error)
                 return
         self._path.unlink(missing_ok=True)
@@ -123,16 +124,17 @@ class GrowingTable:
 def read_table(
     directory: RunPath, name: str, schema: pa.Schema, keep: Callable[[pa.Table, int], pa.Table] | None = None
 ) -> tuple[pa.Table | None, int]:
-    """All rows of the table `name` in a folder, which may be growing at this moment.
+    """Reads all rows of the table `name` in a folder, even while another process appends to it.
 
-    The columns are those of the schema, in its order and of its types, and then others that the files have. What
-    earlier versions did not record is null.
+    The columns of the schema come first, in its order and with its types, followed by any other columns of the files.
+    Columns that an earlier version did not record are null.
 
     Arguments:
-        keep: called with a part of the table and the number of its first row, says what is kept of it; all by default.
+        keep: a filter that receives a part of the table and the index of its first row, and returns the rows to keep.
+            By default all rows are kept.
 
     Returns:
-        The table, None if it has no rows; and how many bytes at its end are half written.
+        The table, or None if it has no rows, and the number of partly written bytes at its end.
 
     Raises:
         RecordsError: a file is damaged before its end.
@@ -145,22 +147,23 @@ def read_table(
                 tables.append(part if keep is None else keep(part, begin))
                 begin += len(part)
             return (pa.concat_tables(tables) if tables else None), reader.half
-        except FileNotFoundError:  # it was replaced at this moment
+        except FileNotFoundError:  # the writer has just replaced the file
             continue
     raise TimeoutError(f"records {name!r} in {directory} changed {_ATTEMPTS} times while they were read; read again")
 
 
 def table_parts(directory: RunPath, name: str, schema: pa.Schema) -> Iterator[pa.Table]:
-    """The rows of a table that is not written to, as `read_table` gives them, but in tables of moderate size."""
+    """Returns the rows of `read_table` in tables of moderate size. No process may be writing to the table."""
     return iter(_Reader(_files(directory, name), schema))
 
 
 def _files(directory: RunPath, name: str) -> list[RunPath]:
-    """The files of a table in the order of their rows.
+    """Returns the files of a table in the order of their rows.
 
-    A stream beside a Parquet file of all rows holds the same rows, or the first of them, which a run goes on after.
-    Earlier versions wrote numbered parts. Those from the first one on beside a whole file are what it was made of, and
-    were not removed yet; others hold what came after it, of a run that had moved to another storage.
+    If both a stream and a complete Parquet file exist, the stream has the same rows, or the first of them, after which
+    a resumed run continues. Earlier versions wrote numbered parts. If part 0 exists next to a complete file, that file
+    was made from the parts, which have not been removed yet. Otherwise the parts hold later rows, of a run that had
+    moved to another storage.
     """
     there = {path.name: path for path in listing(directory)}
     whole, parts = there.get(name + _STREAM) or there.get(name + _PARQUET), _numbered_parts(there.values(), name)
@@ -170,7 +173,10 @@ def _files(directory: RunPath, name: str) -> list[RunPath]:
 
 
 def _numbered_parts(paths: Iterable[RunPath], name: str) -> dict[int, RunPath]:
-    """Number → part of a table. The first release wrote a log of what came after the last part, and other names."""
+    """Returns the parts of a table by number.
+
+    The first release used other table names, and wrote the rows after the last part to a stream.
+    """
     names = "|".join(re.escape(one) for one in (name, *_EARLIER.get(name, ())))
     parts: dict[int, RunPath] = {}
     for path in paths:
@@ -182,10 +188,10 @@ def _numbered_parts(paths: Iterable[RunPath], name: str) -> dict[int, RunPath]:
 
 @final
 class _Reader:
-    """The rows of some files, in tables of moderate size.
+    """An iterable over the rows of several files, in tables of moderate size.
 
     Attributes:
-        half: bytes at the end that are half written, known once all rows were read.
+        half: the number of partly written bytes at the end, which is known after all rows have been read.
     """
 
     def __init__(self, files: Sequence[RunPath], schema: pa.Schema) -> None:
@@ -203,11 +209,11 @@ class _Reader:
                 yield from (_with_schema(table, self._schema) for table in tables if len(table))
             except _DAMAGE as error:
                 if getattr(error, "errno", None) is not None:
-                    raise  # the storage failed, and says nothing of what the file holds
+                    raise  # a failure of the storage does not imply that the file is damaged
                 raise RecordsError(f"{path} is damaged: {error}; put back what the run wrote") from error
 
     def _stream(self, source: pa.NativeFile) -> Iterator[pa.Table]:
-        """The whole batches of a stream, many of them at a time."""
+        """Yields the complete batches of a stream, joined into tables."""
         batches: list[pa.RecordBatch] = []
         end = size = 0
         try:
@@ -223,14 +229,14 @@ class _Reader:
         except _DAMAGE as error:
             if getattr(error, "errno", None) is not None:
                 raise
-            # else the process is writing what comes here, or was killed while it did
+            # Otherwise the writer is writing this batch, or was killed while writing it.
         if batches:
             yield pa.Table.from_batches(batches)
-        self.half = max(0, source.size() - end)  # a file that grows is read further than it was long at first
+        self.half = max(0, source.size() - end)  # a growing file can be read beyond its initial size
 
 
 def _with_schema(table: pa.Table, schema: pa.Schema) -> pa.Table:
-    """A table whose columns are those of a schema, and then its others; a missing one is null."""
+    """Returns the table with the columns of the schema first, followed by its others. Missing columns are null."""
     columns = {
         field.name: table[field.name].cast(field.type)
         if field.name in table.column_names

@@ -1,4 +1,4 @@
-"""One path type for local folders and fsspec URLs."""
+"""Paths and folder operations for local file systems and fsspec URLs."""
 
 import itertools
 import os
@@ -19,7 +19,7 @@ from .credentials import LOGIN, without_credentials
 from .file_names import LONGEST_NAME, LONGEST_PATH
 
 RunPath: TypeAlias = Path | UPath
-"""A plain local path, or a path on another storage: both join by `/`, and read and write alike."""
+"""A local path or a path on a remote storage. Both are joined with `/`, and have the same methods to read and write."""
 
 _URL = re.compile(r"(?P<protocol>[A-Za-z][A-Za-z0-9+.-]*)(?:::[A-Za-z][A-Za-z0-9+.-]*)*://")
 
@@ -27,24 +27,24 @@ _LOCAL, _WEB = ("", "file", "local"), ("http", "https")
 
 
 class StorageError(ValueError):
-    """A URL on a storage that nothing installed here can reach, or a path that no file can have.
+    """A storage cannot be reached with what is installed here, or a path is not a valid file name.
 
-    Not `RunDirectoryError`: it is not known whether there is anything.
+    Unlike with `RunDirectoryError`, it is not known whether anything exists at the path.
     """
 
 
 def run_path(text: str | RunPath) -> RunPath:
-    """The path that a text names: a plain one stays a `pathlib.Path`, a URL becomes a `UPath`.
+    """Converts a string to a path, which is a `pathlib.Path` if it is local and a `UPath` if it is a URL.
 
-    `file://` and `local://` name local paths, and become plain ones. Credentials are found as fsspec finds them: in the
-    environment, or in its configuration files. User and password of a URL go to the storage, and are no part of the
-    path, so that it can be shown; only the paths of web servers keep them.
+    `file://` and `local://` URLs become local paths. fsspec looks for credentials in the environment and in its
+    configuration files. A user name and password in the URL are passed to the storage and removed from the path, so
+    that the path is safe to display. Only the paths of web servers keep them.
 
     Arguments:
-        text: a local path, or a URL such as `s3://bucket/runs/ring`; a path is handed on.
+        text: a local path, or a URL such as `s3://bucket/runs/ring`. A `Path` is returned unchanged.
 
     Raises:
-        StorageError: the protocol is unknown, or its package is missing; or no file can have such a name.
+        StorageError: the protocol is unknown, its package is missing, or the path is not a valid file name.
 
     >>> run_path("runs/ring"), run_path("file:///tmp/ring")
     (PosixPath('runs/ring'), PosixPath('/tmp/ring'))
@@ -63,9 +63,9 @@ def run_path(text: str | RunPath) -> RunPath:
 
 @contextmanager
 def reaching(path: RunPath, what: str) -> Iterator[None]:
-    """Names the storage in errors of the block: storages raise errors of their own kinds, which have no common base.
+    """Converts the errors of a remote storage, which have no common base class, to `StorageError`.
 
-    They become a `StorageError`, which says that `path` cannot be `what`, such as `read`. Errors of a local path stay.
+    The message states that `path` cannot be `what`, for example `read`. Errors of a local path propagate unchanged.
     """
     try:
         yield
@@ -78,12 +78,12 @@ def reaching(path: RunPath, what: str) -> Iterator[None]:
 
 
 def is_local(path: RunPath) -> bool:
-    """Whether a path is on a file system of this machine, where files can be appended to and renamed at once."""
+    """Returns whether a path is on a local file system, which supports appending and atomic renaming."""
     return isinstance(path, Path)
 
 
 def _remote(text: str, protocol: str) -> UPath:
-    """The path of a URL, with user and password moved to the options of its storage."""
+    """Returns the path of a URL, with the user name and password moved to the storage options."""
     shown = without_credentials(text)
     try:
         get_filesystem_class(protocol)
@@ -95,7 +95,7 @@ def _remote(text: str, protocol: str) -> UPath:
     except ImportError as error:
         raise StorageError(f"{shown} is on a storage {protocol!r} whose package is not installed: {error}") from None
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore", UserWarning)  # that upath knows nothing special of a protocol
+        warnings.simplefilter("ignore", UserWarning)  # upath warns of protocols without a class of their own
         try:
             path = UPath(text)
             if protocol in _WEB or "::" in text or not LOGIN.search(str(path)):
@@ -108,9 +108,9 @@ def _remote(text: str, protocol: str) -> UPath:
 
 
 def listing(folder: RunPath) -> list[RunPath]:
-    """What is in a folder at this moment, by name; nothing where there is no such folder."""
+    """Returns the current entries of a folder, sorted by name, or an empty list if the folder does not exist."""
     if not isinstance(folder, Path):
-        folder.fs.invalidate_cache(folder.path)  # others may have written since it was last looked at
+        folder.fs.invalidate_cache(folder.path)  # another process may have written since the last listing
     try:
         return sorted(folder.iterdir(), key=lambda path: path.name)
     except (FileNotFoundError, NotADirectoryError):
@@ -118,15 +118,15 @@ def listing(folder: RunPath) -> list[RunPath]:
 
 
 def is_listed(file: RunPath) -> bool:
-    """Whether a file is there, by its folder: NFS remembers for a while that there was no file of this name."""
+    """Returns whether a file is in the listing of its folder. NFS caches failed lookups, so these can be stale."""
     return any(path.name == file.name for path in listing(file.parent))
 
 
 def new_folder(parent: Path, name: str) -> Path:
-    """Makes a folder that did not exist: `parent/NAME`, or `parent/NAME-1` and so on.
+    """Creates and returns a new folder, the first of `parent/NAME`, `parent/NAME-1` and so on that does not exist.
 
     Raises:
-        OSError: it cannot be made.
+        OSError: the folder cannot be created.
     """
     parent.mkdir(parents=True, exist_ok=True)
     for number in itertools.count():
@@ -138,15 +138,15 @@ def new_folder(parent: Path, name: str) -> Path:
 
 
 def remove_folder(folder: Path) -> None:
-    """Removes a folder with all that is in it; there may be none."""
+    """Removes a folder and its contents, if it exists."""
     with suppress(FileNotFoundError):
         shutil.rmtree(folder)
 
 
 def set_aside(source: Path, target: Path) -> None:
-    """Moves a file, or a folder with all that is in it. Files that the target has already stay.
+    """Moves a file or a folder with its contents. A file that exists in the target is kept, and its source is removed.
 
-    An interrupted call loses nothing, and the next one does the rest.
+    An interrupted call loses no data, and the next call completes the move.
     """
     if not target.exists():
         source.rename(target)
@@ -159,7 +159,7 @@ def set_aside(source: Path, target: Path) -> None:
 
 
 def _require_valid(text: str) -> str:
-    """Refuses a local path that no file system accepts."""
+    """Returns a local path unchanged, or raises `StorageError` if no file system would accept it."""
     try:
         name = os.fsencode(text)
     except UnicodeEncodeError:

@@ -17,47 +17,10 @@ from .examiner import Variety
 if TYPE_CHECKING:
     from .outcome import Outcome, PlayerOutcome
 
-if TYPE_CHECKING:
-    pass
-
 
 Number: TypeAlias = float | None
 Count: TypeAlias = int | None
 """The type of an integer metric that, like a `Number`, is None where it does not apply."""
-
-
-def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOutcome]"]:
-    """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
-    names = own_metrics(player.figures for player in players)
-    return [*PLAYER_COLUMNS, *(Column(name, Number, name, _measure(name)) for name in names)]
-
-
-def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
-    """Returns the rows of `players.json`. Columns with names of owners and classes are omitted if they are empty."""
-    columns = [column for column in player_columns(players) if column.written]
-    rows = [{column.name: column.read(player) for column in columns} for player in players]
-    for name in ("owner", "own_class_names", "shares_by_class", "predicted_by_class"):
-        if all(row[name] is None for row in rows):
-            for row in rows:
-                del row[name]
-    return rows
-
-
-def _listed(shares: NDArray[np.float64] | None) -> list[float] | None:
-    return None if shares is None else shares.tolist()
-
-
-def _frechet(classes: str) -> Callable[["PlayerOutcome"], Number]:
-    return lambda p: None if p.quality is None else p.quality.frechet.get(classes)
-
-
-def _measure(name: str) -> Callable[["PlayerOutcome"], Number]:
-    return lambda p: p.figures.get(name)
-
-
-def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
-    """Returns the players of a run, or none for a game of arrays, whose players are not evaluated individually."""
-    return () if isinstance(outcome.players, LazySequence) else outcome.players
 
 
 Subject = TypeVar("Subject")
@@ -87,6 +50,56 @@ class Column(Generic[Subject]):
     def single(self) -> bool:
         """Whether the value is a single number or string, which fits into a table cell."""
         return self.kind in (str, str | None, int, Count, float, Number)
+
+
+def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOutcome]"]:
+    """Returns `PLAYER_COLUMNS`, followed by a column for each of the user's own metrics that these players have."""
+    names = own_metrics(player.figures for player in players)
+    return [*PLAYER_COLUMNS, *(Column(name, Number, name, _measure(name)) for name in names)]
+
+
+def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
+    """Returns the rows of `players.json`. Columns with names of owners and classes are omitted if they are empty."""
+    columns = [column for column in player_columns(players) if column.written]
+    rows = [{column.name: column.read(player) for column in columns} for player in players]
+    for name in ("owner", "own_class_names", "shares_by_class", "predicted_by_class"):
+        if all(row[name] is None for row in rows):
+            for row in rows:
+                del row[name]
+    return rows
+
+
+def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
+    """Returns the players of a run, or none for a game of arrays, whose players are not evaluated individually."""
+    return () if isinstance(outcome.players, LazySequence) else outcome.players
+
+
+def metric_names(game: Game | FleetGame) -> list[str]:
+    """Returns the names of the user's player metrics in a game.
+
+    Raises:
+        ValueError: one of them is the name of a built-in column.
+    """
+    specs = game.specs.values() if isinstance(game, Game) else ()
+    names = list(dict.fromkeys(name for spec in specs for name in spec.metrics))
+    taken = {"time", "seconds", "trial", "shares", "regret_error", "error_rms", "nash_gap", "messages", "bytes"}
+    taken |= {column.name for column in PLAYER_COLUMNS} | {one.name for one in (*fields(Scores), *fields(Variety))}
+    for name in names:
+        if name in taken:
+            raise ValueError(f"the player metric {name!r} has the name of a built-in column; call it my_{name}, say")
+    return names
+
+
+def _listed(shares: NDArray[np.float64] | None) -> list[float] | None:
+    return None if shares is None else shares.tolist()
+
+
+def _frechet(classes: str) -> Callable[["PlayerOutcome"], Number]:
+    return lambda p: None if p.quality is None else p.quality.frechet.get(classes)
+
+
+def _measure(name: str) -> Callable[["PlayerOutcome"], Number]:
+    return lambda p: p.figures.get(name)
 
 
 def _fields(part: str, *, written: bool = True, **meanings: str) -> list[Column["PlayerOutcome"]]:
@@ -272,19 +285,3 @@ RUN_COLUMNS: tuple[Column["Outcome"], ...] = (
 
 OPTIONAL_COLUMNS = ("metrics", "class_names", "copied_rows", "privacy.not_covered", "honest_error")
 """The keys and sections that a summary contains only if they apply."""
-
-
-def metric_names(game: Game | FleetGame) -> list[str]:
-    """Returns the names of the user's player metrics in a game.
-
-    Raises:
-        ValueError: one of them is the name of a built-in column.
-    """
-    specs = game.specs.values() if isinstance(game, Game) else ()
-    names = list(dict.fromkeys(name for spec in specs for name in spec.metrics))
-    taken = {"time", "seconds", "trial", "shares", "regret_error", "error_rms", "nash_gap", "messages", "bytes"}
-    taken |= {column.name for column in PLAYER_COLUMNS} | {one.name for one in (*fields(Scores), *fields(Variety))}
-    for name in names:
-        if name in taken:
-            raise ValueError(f"the player metric {name!r} has the name of a built-in column; call it my_{name}, say")
-    return names

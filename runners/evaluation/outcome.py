@@ -348,12 +348,6 @@ def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | No
     return html
 
 
-def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
-    """Returns the main metrics that have a value, formatted and keyed by their descriptions."""
-    values = {c.meaning: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
-    return {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
-
-
 def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
     """Returns the names of the classes by number, or an empty tuple if they have none or are named by their numbers."""
     if examiner is not None and isinstance(examiner.references, References) and examiner.references.names:
@@ -366,6 +360,12 @@ def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
     if words == tuple(map(str, range(len(words)))):
         return ()
     return words if len(words) != 1 else (*words, f"not {words[0]}")  # a single category implies a binary label
+
+
+def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
+    """Returns the main metrics that have a value, formatted and keyed by their descriptions."""
+    values = {c.meaning: figures[c.name] for c in RUN_COLUMNS if c.name in _MAIN and figures.get(c.name) is not None}
+    return {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
 
 
 forward_moved_names(__name__)

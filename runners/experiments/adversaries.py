@@ -33,18 +33,27 @@ def attacks_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
     return attacks
 
 
-def _attack(settings: Mapping[str, Any], key: str) -> Attack:
-    if "kind" not in settings:
-        raise ExperimentError(f"{key} has no kind; give one, such as kind: poisoner")
-    make = named("attack", str(settings["kind"]), ATTACKS)
-    return _build(make, {name: value for name, value in settings.items() if name != "kind"}, key)
-
-
 def defences_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Any]:
     """Returns the defence of each player, or None for a player without one."""
     own = by_player(experiment.defence.players, players, "defence.players")
     defences = dict.fromkeys(players, _defence(experiment.defence, "defence"))
     return defences | {player: _defence(section, f"defence.players.{player}") for player, section in own.items()}
+
+
+def verifiers_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Verifier | None]:
+    """Returns the verifier of each player, or None for a player without one."""
+    own = by_player(experiment.verifier.players, players, "verifier.players")
+    verifiers = {player: _verifier(experiment, own[player], f"verifier.players.{player}") for player in own}
+    if len(verifiers) == len(players):  # the unused default might train an evaluation classifier
+        return verifiers
+    return dict.fromkeys(players, _verifier(experiment, experiment.verifier, "verifier")) | verifiers
+
+
+def _attack(settings: Mapping[str, Any], key: str) -> Attack:
+    if "kind" not in settings:
+        raise ExperimentError(f"{key} has no kind; give one, such as kind: poisoner")
+    make = named("attack", str(settings["kind"]), ATTACKS)
+    return _build(make, {name: value for name, value in settings.items() if name != "kind"}, key)
 
 
 def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., Any] | None:
@@ -61,15 +70,6 @@ def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., An
         clip=section.clip,
         rows=section.rows,
     )
-
-
-def verifiers_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Verifier | None]:
-    """Returns the verifier of each player, or None for a player without one."""
-    own = by_player(experiment.verifier.players, players, "verifier.players")
-    verifiers = {player: _verifier(experiment, own[player], f"verifier.players.{player}") for player in own}
-    if len(verifiers) == len(players):  # the unused default might train an evaluation classifier
-        return verifiers
-    return dict.fromkeys(players, _verifier(experiment, experiment.verifier, "verifier")) | verifiers
 
 
 def _verifier(experiment: Experiment, section: OneVerifierSection, key: str) -> Verifier | None:

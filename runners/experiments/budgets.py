@@ -31,31 +31,6 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
     return budgets
 
 
-def _require_whole_rows(experiment: Experiment) -> None:
-    """Rejects a schema that allows missing values for a family, because one row would decide if the run fails."""
-    if experiment.model.family is None or experiment.data.schema is None:
-        return
-    for name, declared in Schema.of(experiment.data.schema).columns.items():
-        if declared.fill is None and declared.column.variable is not None and name not in experiment.data.drop:
-            raise ExperimentError(
-                f"data.schema allows gaps in {name!r}, and the family {experiment.model.family} needs whole rows; "
-                "declare a fill in place of gaps, or take model.kind=dependency-network"
-            )
-
-
-def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
-    """Returns the specifications with their privacy noise reseeded. Those without a budget are unchanged."""
-    renewed = dict(specs)
-    for k, (player, spec) in enumerate(specs.items()):
-        if spec.privacy is not None:
-            renewed[player] = replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
-    return renewed
-
-
-def _noise_seed(seed: int, position: int) -> int:
-    return int(np.random.SeedSequence(seed, spawn_key=(Purpose.PRIVACY, position)).generate_state(1, np.uint64)[0])
-
-
 def private_learning(
     experiment: Experiment, players: Sequence[Hashable], rows: Mapping[int, int]
 ) -> dict[int, dict[str, Any]]:
@@ -84,3 +59,28 @@ def private_learning(
         calls = [*first, (weight, experiment.play.moves)] if weight > 0 else [(1.0, 1)]
         arguments[k] = {"privacy": budgets[players[k]], "plan": PrivacyPlan(rows[k], tuple(calls), public_gaps)}
     return arguments
+
+
+def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
+    """Returns the specifications with their privacy noise reseeded. Those without a budget are unchanged."""
+    renewed = dict(specs)
+    for k, (player, spec) in enumerate(specs.items()):
+        if spec.privacy is not None:
+            renewed[player] = replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
+    return renewed
+
+
+def _require_whole_rows(experiment: Experiment) -> None:
+    """Rejects a schema that allows missing values for a family, because one row would decide if the run fails."""
+    if experiment.model.family is None or experiment.data.schema is None:
+        return
+    for name, declared in Schema.of(experiment.data.schema).columns.items():
+        if declared.fill is None and declared.column.variable is not None and name not in experiment.data.drop:
+            raise ExperimentError(
+                f"data.schema allows gaps in {name!r}, and the family {experiment.model.family} needs whole rows; "
+                "declare a fill in place of gaps, or take model.kind=dependency-network"
+            )
+
+
+def _noise_seed(seed: int, position: int) -> int:
+    return int(np.random.SeedSequence(seed, spawn_key=(Purpose.PRIVACY, position)).generate_state(1, np.uint64)[0])

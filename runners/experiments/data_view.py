@@ -104,16 +104,6 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0, plan.data.source)
 
 
-def _source_of(path: Path) -> str:
-    """Returns the `data.source` that reads a file or a folder."""
-    if path.is_dir():
-        return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
-    name = path.name.lower().removesuffix(".gz")
-    if name.endswith(TABLE_SUFFIXES):
-        return "table"
-    return "npz" if name.endswith(".npz") else "text"
-
-
 def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]) -> tuple[str, ...]:
     """Returns notes on how a user's file was interpreted, or none for other data. No file is opened.
 
@@ -131,12 +121,6 @@ def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mappi
             count = int((~dataset.classed).sum())
             notes.append(f"{count:,} rows have no {dataset.label}: players learn from them, and no class owns them")
     return tuple(dict.fromkeys(notes))
-
-
-def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
-    """Returns the notes without those that only repeat the description of a column."""
-    column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
-    return tuple(note for note in notes if note not in column_notes)
 
 
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
@@ -180,3 +164,19 @@ def rows_line(rows: Mapping[str, int]) -> str:
     low, high = min(rows.values()), max(rows.values())
     each = f"{low:,}" if low == high else f"{low:,} to {high:,}"
     return f"rows: {sum(rows.values()):,} in all, {each} for each of {len(rows):,} players"
+
+
+def _source_of(path: Path) -> str:
+    """Returns the `data.source` that reads a file or a folder."""
+    if path.is_dir():
+        return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
+    name = path.name.lower().removesuffix(".gz")
+    if name.endswith(TABLE_SUFFIXES):
+        return "table"
+    return "npz" if name.endswith(".npz") else "text"
+
+
+def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
+    """Returns the notes without those that only repeat the description of a column."""
+    column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
+    return tuple(note for note in notes if note not in column_notes)

@@ -143,6 +143,19 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     return {**content, "data": {"holdout_gaps": False, **data}}
 
 
+def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
+    """Returns the mapping of an experiment without the keys that `runner` does not use.
+
+    An unused `network` section is kept, so that it is rejected later, unless the argument `network` is true. That is
+    for runs of format 1, which ignored the section.
+    """
+    unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
+    kept = {key: value for key, value in content.items() if key not in unused}
+    if isinstance(kept.get("play"), dict):
+        kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
+    return kept
+
+
 def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
     """Pins a stored experiment to the columns that its run used, because a later version might choose others."""
     data = content.get("data")
@@ -218,19 +231,6 @@ def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
 def _runner(content: dict[str, Any]) -> Any:
     play = content.get("play")
     return play.get("runner", "rounds") if isinstance(play, dict) else "rounds"
-
-
-def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
-    """Returns the mapping of an experiment without the keys that `runner` does not use.
-
-    An unused `network` section is kept, so that it is rejected later, unless the argument `network` is true. That is
-    for runs of format 1, which ignored the section.
-    """
-    unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
-    kept = {key: value for key, value in content.items() if key not in unused}
-    if isinstance(kept.get("play"), dict):
-        kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
-    return kept
 
 
 def _explain(error: Any) -> str:

@@ -57,6 +57,32 @@ def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str,
     return content
 
 
+def put_key(content: dict[str, Any], key: str, value: Any) -> None:
+    """Sets one dotted key in place, and creates the sections above it if they are missing."""
+    ((key, value),) = renewed_settings({key: value}).items()
+    *sections, last = _full_key(key).split(".")
+    place = content
+    for section in sections:
+        present = place.get(section)
+        if isinstance(present, str) and (section in _REFERENCES or sections[:2] == ["play", "metrics"]):
+            place[section] = {"kind": present}
+        elif isinstance(present, int | float) and section in ("latency", "compute"):
+            place[section] = {"mean": present}
+        elif not isinstance(present, dict):
+            place[section] = {}
+        place = place[section]
+    place[last] = value
+
+
+def unknown_key(key: str) -> str:
+    """Returns the error message for an unknown key, which suggests the nearest valid key if there is one."""
+    names = {short: name for name in _keys(Experiment) for short in (name.rsplit(".", 1)[-1], name)}
+    near = difflib.get_close_matches(key, names, n=1, cutoff=0.4)
+    near = near or difflib.get_close_matches(key.rsplit(".", 1)[-1], names, n=1, cutoff=0.4)
+    hint = f"did you mean {names[near[0]]!r}?" if near else "see docs/experiment-keys.md for the keys"
+    return f"unknown key {key!r}; {hint}"
+
+
 class _Variants(Section):
     """The two sections that are validated first, because the chosen variants modify the others."""
 
@@ -95,23 +121,6 @@ def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
     content["chosen"] = all_chosen
 
 
-def put_key(content: dict[str, Any], key: str, value: Any) -> None:
-    """Sets one dotted key in place, and creates the sections above it if they are missing."""
-    ((key, value),) = renewed_settings({key: value}).items()
-    *sections, last = _full_key(key).split(".")
-    place = content
-    for section in sections:
-        present = place.get(section)
-        if isinstance(present, str) and (section in _REFERENCES or sections[:2] == ["play", "metrics"]):
-            place[section] = {"kind": present}
-        elif isinstance(present, int | float) and section in ("latency", "compute"):
-            place[section] = {"mean": present}
-        elif not isinstance(present, dict):
-            place[section] = {}
-        place = place[section]
-    place[last] = value
-
-
 def _full_key(key: str) -> str:
     """Returns the full dotted key for a key or for the last part of one."""
     keys = _keys(Experiment)
@@ -125,15 +134,6 @@ def _full_key(key: str) -> str:
     if ends:
         raise ExperimentError(f"key {key!r} could be {' or '.join(ends)}; write one of them")
     raise ExperimentError(unknown_key(key))
-
-
-def unknown_key(key: str) -> str:
-    """Returns the error message for an unknown key, which suggests the nearest valid key if there is one."""
-    names = {short: name for name in _keys(Experiment) for short in (name.rsplit(".", 1)[-1], name)}
-    near = difflib.get_close_matches(key, names, n=1, cutoff=0.4)
-    near = near or difflib.get_close_matches(key.rsplit(".", 1)[-1], names, n=1, cutoff=0.4)
-    hint = f"did you mean {names[near[0]]!r}?" if near else "see docs/experiment-keys.md for the keys"
-    return f"unknown key {key!r}; {hint}"
 
 
 @cache

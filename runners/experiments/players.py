@@ -101,6 +101,37 @@ def specs_and_parts(
     return plant_canaries(experiment, players, specs), parts
 
 
+def model_factories(
+    experiment: Experiment,
+    players: Sequence[Hashable],
+    datasets: Mapping[int, Dataset],
+    private: Mapping[int, Mapping[str, Any]] | None = None,
+    **changes: Any,
+) -> list[ModelFactory]:
+    """Returns a model factory for each player in `datasets`, which is keyed by position.
+
+    Each model has its own initial weights. The players in `private` train with a privacy budget.
+    """
+    model = experiment.model
+    overrides = by_player(model.players, players, "model.players")
+    for player, override in overrides.items():
+        for key in override:
+            require_name(f"key of model.players.{player},", key, ("kind", "options"))
+    factories = []
+    for k, dataset in datasets.items():
+        own = overrides.get(players[k], {})
+        if not isinstance(own.get("options", {}), dict):
+            raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
+        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, k)).generate_state(1)[0])
+        kind = own.get("kind", model.kind)
+        options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
+        try:
+            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
+        except PrivacyError as error:
+            raise PrivacyError(f"player {players[k]}: {error}") from None
+    return factories
+
+
 def _family_specs(
     experiment: Experiment, players: Sequence[Hashable], shards: Mapping[int, FamilyShard]
 ) -> dict[Any, PlayerSpec]:
@@ -170,37 +201,6 @@ def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.flo
     if len(histograms) < len(parts) or len(set(map(len, histograms))) > 1:
         return [None] * len(parts)
     return [np.average(histograms, axis=0, weights=[len(part.shard.train) for part in parts])] * len(parts)
-
-
-def model_factories(
-    experiment: Experiment,
-    players: Sequence[Hashable],
-    datasets: Mapping[int, Dataset],
-    private: Mapping[int, Mapping[str, Any]] | None = None,
-    **changes: Any,
-) -> list[ModelFactory]:
-    """Returns a model factory for each player in `datasets`, which is keyed by position.
-
-    Each model has its own initial weights. The players in `private` train with a privacy budget.
-    """
-    model = experiment.model
-    overrides = by_player(model.players, players, "model.players")
-    for player, override in overrides.items():
-        for key in override:
-            require_name(f"key of model.players.{player},", key, ("kind", "options"))
-    factories = []
-    for k, dataset in datasets.items():
-        own = overrides.get(players[k], {})
-        if not isinstance(own.get("options", {}), dict):
-            raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
-        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, k)).generate_state(1)[0])
-        kind = own.get("kind", model.kind)
-        options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
-        try:
-            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
-        except PrivacyError as error:
-            raise PrivacyError(f"player {players[k]}: {error}") from None
-    return factories
 
 
 def _distilled(

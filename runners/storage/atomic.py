@@ -69,11 +69,6 @@ def whole_folder(path: Path) -> Iterator[Path]:
         raise
 
 
-def _draft_name(path: Path) -> str:
-    """Returns a hidden, unique name that is within the length limit of file systems."""
-    return f".{path.name[:56]}.{secrets.token_hex(4)}{DRAFT}"
-
-
 def synchronise(folder: Path) -> None:
     """Synchronises the entries of a folder to disk, so that a power failure neither removes nor renames its files."""
     handle = os.open(folder, os.O_RDONLY)
@@ -81,3 +76,8 @@ def synchronise(folder: Path) -> None:
         os.fsync(handle)
     finally:
         os.close(handle)
+
+
+def _draft_name(path: Path) -> str:
+    """Returns a hidden, unique name that is within the length limit of file systems."""
+    return f".{path.name[:56]}.{secrets.token_hex(4)}{DRAFT}"

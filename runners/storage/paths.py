@@ -82,31 +82,6 @@ def is_local(path: RunPath) -> bool:
     return isinstance(path, Path)
 
 
-def _remote(text: str, protocol: str) -> UPath:
-    """Returns the path of a URL, with the user name and password moved to the storage options."""
-    shown = without_credentials(text)
-    try:
-        get_filesystem_class(protocol)
-    except ValueError:
-        raise StorageError(
-            f"{shown} is on a storage {protocol!r} that is unknown here, expected a local path or a URL such as "
-            "s3://bucket/run; install the package that brings this protocol to fsspec, or mend the URL"
-        ) from None
-    except ImportError as error:
-        raise StorageError(f"{shown} is on a storage {protocol!r} whose package is not installed: {error}") from None
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore", UserWarning)  # upath warns of protocols without a class of their own
-        try:
-            path = UPath(text)
-            if protocol in _WEB or "::" in text or not LOGIN.search(str(path)):
-                return path
-            url = urlsplit(text)
-            login = {"username": unquote(url.username or ""), "password": unquote(url.password or "")}
-            return UPath(LOGIN.sub("://", text), **login)
-        except (ValueError, TypeError) as error:
-            raise StorageError(f"{shown} is no URL of a storage {protocol!r}: {error}; mend it") from None
-
-
 def listing(folder: RunPath) -> list[RunPath]:
     """Returns the current entries of a folder, sorted by name, or an empty list if the folder does not exist."""
     if not isinstance(folder, Path):
@@ -156,6 +131,31 @@ def set_aside(source: Path, target: Path) -> None:
         remove_folder(source)
     else:
         source.unlink()
+
+
+def _remote(text: str, protocol: str) -> UPath:
+    """Returns the path of a URL, with the user name and password moved to the storage options."""
+    shown = without_credentials(text)
+    try:
+        get_filesystem_class(protocol)
+    except ValueError:
+        raise StorageError(
+            f"{shown} is on a storage {protocol!r} that is unknown here, expected a local path or a URL such as "
+            "s3://bucket/run; install the package that brings this protocol to fsspec, or mend the URL"
+        ) from None
+    except ImportError as error:
+        raise StorageError(f"{shown} is on a storage {protocol!r} whose package is not installed: {error}") from None
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", UserWarning)  # upath warns of protocols without a class of their own
+        try:
+            path = UPath(text)
+            if protocol in _WEB or "::" in text or not LOGIN.search(str(path)):
+                return path
+            url = urlsplit(text)
+            login = {"username": unquote(url.username or ""), "password": unquote(url.password or "")}
+            return UPath(LOGIN.sub("://", text), **login)
+        except (ValueError, TypeError) as error:
+            raise StorageError(f"{shown} is no URL of a storage {protocol!r}: {error}; mend it") from None
 
 
 def _require_valid(text: str) -> str:

@@ -95,7 +95,8 @@ def test_an_override_leaves_its_neighbours_alone() -> None:
         ("play.moves.more=7", "unknown key 'play.moves.more'"),
         (
             "options=1",
-            "key 'options' could be data.options or data.split.options or model.options or defence.options or "
+            "key 'options' could be data.options or data.split.options or model.options or "
+            "network.compute.options or network.latency.options or defence.options or "
             "verifier.options; write one",
         ),
         ("play.moves", "--set 'play.moves' has no '='; expected key=value, such as play.moves=100"),

@@ -1,7 +1,7 @@
 """A description of how the data of an experiment was read, for `nashgossip data` and the start of a run."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -12,7 +12,7 @@ from ...games.data.splits import owner_notes
 from ...games.data.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
-from .data import LOADERS, Part, groups_of, load_data, load_groups, parts_of
+from .data import LOADERS, Part, groups_of, load_data, parts_of
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph
 from .loading import experiment_of
@@ -20,23 +20,23 @@ from .needs import require_game
 from .private_rows import synthetic_shards
 
 _MOST_NAMED = 12
-"""Players whose rows are counted one by one in a line."""
+"""The largest number of players whose row counts `rows_line` lists individually."""
 
 _WIDE = 79
-"""Characters in a line of `data_lines`."""
+"""The line width of `data_lines`, in characters."""
 
 
 @dataclass(frozen=True, eq=False)
 class DataView:
-    """How data was understood. It holds data sets, but prints none of their rows.
+    """A description of how data was interpreted. It holds the data sets, but never prints their rows.
 
     Arguments:
-        datasets: each once, however many share it.
-        notes: what was left out, guessed or decided, besides what `Dataset.columns` says of each column.
-        rows: player → its number of rows, held-out ones included.
-        unplayed: owner without a player → its number of rows.
-        spare: rows that are for tests, or that the split gives to no player.
-        source: `data.source`.
+        datasets: the distinct data sets.
+        notes: what was omitted, guessed or decided, beyond the description of each column in `Dataset.columns`.
+        rows: the number of rows of each player, including held-out rows.
+        unplayed: the number of rows of each owner that has no player.
+        spare: the number of rows that are test rows, or that the split assigns to no player.
+        source: the value of `data.source`.
     """
 
     datasets: tuple[Dataset, ...]
@@ -47,7 +47,7 @@ class DataView:
     source: str = ""
 
     def as_json(self) -> dict[str, Any]:
-        """Plain values, for JSON."""
+        """Returns the description as plain values for JSON."""
         data = []
         for dataset in self.datasets:
             words = {c.name: list(c.words) for c in dataset.columns if c.kind == "categorical"}
@@ -58,7 +58,7 @@ class DataView:
 
 
 def view_data(plan: Experiment) -> DataView:
-    """How the data of an experiment is understood. No model is made."""
+    """Describes how the data of an experiment is interpreted, without building any model."""
     if plan.data.where == "players":
         raise ExperimentError("data.where is 'players', so that rows are not read here; add --set data.where=driver")
     if plan.topology.generator in ARRAY_GRAPHS:
@@ -69,32 +69,31 @@ def view_data(plan: Experiment) -> DataView:
         shards = [shard for _, shard in synthetic_shards(plan, len(players), range(len(players))).values()]
         batch = Batch.concatenate([rows for shard in shards for rows in (shard.train, shard.holdout)])
         synthetic = Dataset(f"made for the family {plan.model.family}", batch)
-        parts = [Part(synthetic, shard) for shard in shards]
+        parts = {k: Part(synthetic, shard) for k, shard in enumerate(shards)}
     else:
-        parts = list(parts_of(plan, players, range(len(players))).values())
-    datasets = tuple({id(part.dataset): part.dataset for part in parts}.values())
+        parts = parts_of(plan, players, range(len(players)))
+    datasets = tuple({id(part.dataset): part.dataset for part in parts.values()}.values())
     unplayed = Counter(owner for dataset in datasets if dataset.owners is not None for owner in dataset.owners.tolist())
     rows = {}
-    for player, part in zip(players, parts, strict=True):
+    for player, part in zip(players, parts.values(), strict=True):
         title = player if part.shard.owner in (None, player) else f"{player} {part.shard.owner}"
         rows[title] = len(part.shard.train) + len(part.shard.holdout)
         unplayed.pop(part.shard.owner, None)
     spare = sum(map(len, datasets)) - sum(rows.values()) - sum(unplayed.values())
-    return DataView(
-        datasets, _remarks(datasets, data_notes(plan)), rows, dict(unplayed), max(0, spare), plan.data.source
-    )
+    notes = _remarks(datasets, data_notes(plan, players, parts))
+    return DataView(datasets, notes, rows, dict(unplayed), max(0, spare), plan.data.source)
 
 
 def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
-    """How a file or a folder of data is understood, as experiments read it.
+    """Describes how an experiment would interpret a file or a folder of data.
 
     Arguments:
         file: a table, a file of arrays, or a folder of images or texts.
-        settings: `key=value` of the section `data`, such as `data.label=illness`.
+        settings: overrides `key=value` for the `data` section, such as `data.label=illness`.
     """
     content = {
         "name": "data",
-        "topology": {"generator": "cycle_graph"},  # nothing is played, but an experiment has players and models
+        "topology": {"generator": "cycle_graph"},  # nothing is played, but a graph and a model are required
         "model": {"kind": "naive-bayes"},
         "data": {"source": _source_of(Path(file)), "file": file},
     }
@@ -105,46 +104,34 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     return DataView((dataset,), _remarks((dataset,), dataset.notes), owners, {}, 0, plan.data.source)
 
 
-def _source_of(path: Path) -> str:
-    """The `data.source` that reads a file or a folder."""
-    if path.is_dir():
-        return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
-    name = path.name.lower().removesuffix(".gz")
-    if name.endswith(TABLE_SUFFIXES):
-        return "table"
-    return "npz" if name.endswith(".npz") else "text"
+def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]) -> tuple[str, ...]:
+    """Returns notes on how a user's file was interpreted, or none for other data. No file is opened.
 
-
-def data_notes(experiment: Experiment) -> tuple[str, ...]:
-    """Notes on how a user's file was read; empty for other data, and with `data.where: players`."""
-    if experiment.data.source not in LOADERS or experiment.data.where != "driver":
+    Arguments:
+        players: all nodes of the graph, in its order.
+        parts: the loaded part of every player by position, as `parts_of` and `game_and_parts` return them.
+    """
+    if experiment.data.source not in LOADERS:
         return ()
-    players = [str(player) for player in bare_graph(experiment.topology)]
-    groups = groups_of(experiment, players)
     notes: list[str] = []
-    for dataset, (_, members) in zip(load_groups(experiment, [own for own, _ in groups]), groups, strict=True):
-        notes += [*dataset.notes, *owner_notes(dataset, [players[k] for k in members])]
+    for _, members in groups_of(experiment, players):
+        dataset = parts[members[0]].dataset
+        notes += [*dataset.notes, *owner_notes(dataset, [str(players[k]) for k in members])]
         if dataset.label is not None and not dataset.classed.all():
             count = int((~dataset.classed).sum())
             notes.append(f"{count:,} rows have no {dataset.label}: players learn from them, and no class owns them")
     return tuple(dict.fromkeys(notes))
 
 
-def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
-    """The notes, less those that only repeat the description of a column."""
-    column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
-    return tuple(note for note in notes if note not in column_notes)
-
-
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
-    """At most `most` lines about the data, shown before a run, and then what ε does not cover.
+    """Returns at most `most` lines about the data to show before a run, followed by the privacy caveats.
 
-    What was left out or decided comes before columns that are as one expects them.
+    If the notes do not all fit, those on omissions and decisions take precedence over descriptions of ordinary columns.
 
     Arguments:
-        game: whose players have the rows.
-        notes: as `data_notes` gives them; without any there is nothing to say.
-        more: the command that shows everything.
+        game: the game whose players hold the rows.
+        notes: the result of `data_notes`. Without notes, no lines are returned.
+        more: the command that shows the complete description.
     """
     if not notes or isinstance(game, FleetGame):
         return []
@@ -159,12 +146,12 @@ def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: in
 
 
 def shorten(text: str, most: int) -> str:
-    """The text, cut to `most` characters with an ellipsis."""
+    """Truncates a text to `most` characters, including an ellipsis."""
     return text if len(text) <= most else f"{text[: most - 1]}…"
 
 
 def rows_line(rows: Mapping[str, int]) -> str:
-    """The number of rows of each player, in one line.
+    """Formats the numbers of rows of the players as one line.
 
     >>> rows_line({"Bristol": 120, "Leeds": 80})
     'rows: Bristol 120, Leeds 80'
@@ -177,3 +164,19 @@ def rows_line(rows: Mapping[str, int]) -> str:
     low, high = min(rows.values()), max(rows.values())
     each = f"{low:,}" if low == high else f"{low:,} to {high:,}"
     return f"rows: {sum(rows.values()):,} in all, {each} for each of {len(rows):,} players"
+
+
+def _source_of(path: Path) -> str:
+    """Returns the `data.source` that reads a file or a folder."""
+    if path.is_dir():
+        return "images" if any(media_type(inner) == "image" for inner in path.rglob("*")) else "text"
+    name = path.name.lower().removesuffix(".gz")
+    if name.endswith(TABLE_SUFFIXES):
+        return "table"
+    return "npz" if name.endswith(".npz") else "text"
+
+
+def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
+    """Returns the notes without those that only repeat the description of a column."""
+    column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
+    return tuple(note for note in notes if note not in column_notes)

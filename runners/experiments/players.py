@@ -1,4 +1,8 @@
-"""The specifications of the players of an experiment."""
+"""The construction of the player specifications of an experiment.
+
+In the functions of this module, `players` lists all nodes of the graph in its order. `wanted` lists the positions of
+the players that are needed, in ascending order; the data sets of other players are not opened.
+"""
 
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
@@ -24,22 +28,46 @@ from .experiment import Experiment, ExperimentError
 from .graph import by_player, players_named
 from .models import black_box
 from .privacy_scope import exclusions
-from .private_rows import PrivateRows, family_shards, holdouts_with_gaps, pooled_rows, private_rows
+from .private_rows import (
+    FamilyShard,
+    PrivateRows,
+    family_shards,
+    holdouts_with_gaps,
+    pooled_rows,
+    private_rows,
+    synthetic_shards,
+)
 
 
 def player_specs(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int] | None = None
 ) -> dict[Hashable, PlayerSpec]:
-    """The specification of each wanted player, by default of all, with its rows and canaries.
+    """Builds the specification of each wanted player, by default of all players.
 
-    The same specification comes out whether others are wanted too or not.
+    A specification includes the player's model, rows, attack, defence, verifier, privacy budget and canaries. It does
+    not depend on which other players are wanted.
 
     Raises:
-        ValueError: one of the errors of `games` and of the models, which say what is wrong.
+        ValueError: `games` or a model rejects a setting, and the message gives the reason.
+    """
+    return specs_and_parts(experiment, players, range(len(players)) if wanted is None else wanted)[0]
+
+
+def specs_and_parts(
+    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+) -> tuple[dict[Hashable, PlayerSpec], dict[int, Part]]:
+    """Returns the result of `player_specs`, and the parts of the data sets that were loaded for it, by position.
+
+    There are no parts for synthetic data, which is drawn and not loaded.
     """
     budgets = budgets_of(experiment, players)
-    make = _black_box_specs if experiment.model.family is None else _family_specs
-    specs = make(experiment, players, range(len(players)) if wanted is None else wanted)
+    drawn = experiment.model.family is not None and experiment.data.source == "synthetic"
+    parts = {} if drawn else parts_of(experiment, players, wanted)
+    if experiment.model.family is None:
+        specs = _black_box_specs(experiment, players, parts)
+    else:
+        shards = synthetic_shards(experiment, len(players), wanted) if drawn else family_shards(experiment, parts)
+        specs = _family_specs(experiment, players, shards)
     attacks = attacks_of(experiment, players)
     verifiers = verifiers_of(experiment, players)
     defences = defences_of(experiment, players)
@@ -67,14 +95,47 @@ def player_specs(
                 specs[player], commons=True, smoothing=0.0, holdout=None, holdout_with_gaps=(), verifier=None
             )
     if experiment.data.stream is not None and experiment.data.stream.shared:
-        parts = [part for spec in specs.values() for part in spec.parts]
-        all_rows = Batch.concatenate(parts) if len({part.space for part in parts}) == 1 else tuple(parts)
+        batches = [batch for spec in specs.values() for batch in spec.parts]
+        all_rows = Batch.concatenate(batches) if len({batch.space for batch in batches}) == 1 else tuple(batches)
         specs = {player: replace(spec, data=all_rows) if spec.parts else spec for player, spec in specs.items()}
-    return plant_canaries(experiment, players, specs)
+    return plant_canaries(experiment, players, specs), parts
 
 
-def _family_specs(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[Any, PlayerSpec]:
-    """Players of exponential families."""
+def model_factories(
+    experiment: Experiment,
+    players: Sequence[Hashable],
+    datasets: Mapping[int, Dataset],
+    private: Mapping[int, Mapping[str, Any]] | None = None,
+    **changes: Any,
+) -> list[ModelFactory]:
+    """Returns a model factory for each player in `datasets`, which is keyed by position.
+
+    Each model has its own initial weights. The players in `private` train with a privacy budget.
+    """
+    model = experiment.model
+    overrides = by_player(model.players, players, "model.players")
+    for player, override in overrides.items():
+        for key in override:
+            require_name(f"key of model.players.{player},", key, ("kind", "options"))
+    factories = []
+    for k, dataset in datasets.items():
+        own = overrides.get(players[k], {})
+        if not isinstance(own.get("options", {}), dict):
+            raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
+        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, k)).generate_state(1)[0])
+        kind = own.get("kind", model.kind)
+        options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
+        try:
+            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
+        except PrivacyError as error:
+            raise PrivacyError(f"player {players[k]}: {error}") from None
+    return factories
+
+
+def _family_specs(
+    experiment: Experiment, players: Sequence[Hashable], shards: Mapping[int, FamilyShard]
+) -> dict[Any, PlayerSpec]:
+    """Builds the specifications of players that train an exponential family."""
     return {
         players[k]: PlayerSpec(
             family=family,
@@ -85,15 +146,14 @@ def _family_specs(experiment: Experiment, players: Sequence[Hashable], wanted: S
             columns=shard.columns,
             owner=shard.owner,
         )
-        for k, (family, shard) in family_shards(experiment, players, wanted).items()
+        for k, (family, shard) in shards.items()
     }
 
 
 def _black_box_specs(
-    experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]
 ) -> dict[Any, PlayerSpec]:
-    """Players of black boxes, each with its rows over the variables that model and data share."""
-    parts = parts_of(experiment, players, wanted)
+    """Builds the specifications of black-box players, with rows over the variables that model and data share."""
     datasets = {k: part.dataset for k, part in parts.items()}
     factories = model_factories(experiment, players, datasets)
     try:
@@ -104,8 +164,8 @@ def _black_box_specs(
     data = [train for train, _ in rows]
     with_gaps = holdouts_with_gaps(experiment, players, parts, [holdout for _, holdout in rows])
     sizes = [sum(map(len, own)) if isinstance(own, tuple) else len(own) for own in data]
-    if private := private_learning(experiment, players, dict(zip(wanted, sizes, strict=True))):
-        # Made a second time: a privacy plan needs the number of rows, which depends on the model's variables.
+    if private := private_learning(experiment, players, dict(zip(parts, sizes, strict=True))):
+        # The factories are built again, as a privacy plan needs the row count, which depends on the model's variables.
         factories = model_factories(experiment, players, datasets, private)
     shares = _class_shares(list(parts.values()), pooled=experiment.data.pool)
     if experiment.data.distil:
@@ -128,7 +188,7 @@ def _black_box_specs(
 
 
 def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.float64] | None]:
-    """The class shares of each player's rows, or if `pooled` of all rows together; None if rows have no class."""
+    """Returns the class shares of each player's rows, or of all rows if `pooled`. They are None without labels."""
     shares = []
     for part in parts:
         label, rows, gaps = part.dataset.label, part.shard.train, part.shard.gaps
@@ -143,44 +203,13 @@ def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.flo
     return [np.average(histograms, axis=0, weights=[len(part.shard.train) for part in parts])] * len(parts)
 
 
-def model_factories(
-    experiment: Experiment,
-    players: Sequence[Hashable],
-    datasets: Mapping[int, Dataset],
-    private: Mapping[int, Mapping[str, Any]] | None = None,
-    **changes: Any,
-) -> list[ModelFactory]:
-    """The function that makes the model of each player whose data set is given by its position.
-
-    Each model has its own weights before learning. Those of `private` learn with a budget of privacy.
-    """
-    model = experiment.model
-    overrides = by_player(model.players, players, "model.players")
-    for player, override in overrides.items():
-        for key in override:
-            require_name(f"key of model.players.{player},", key, ("kind", "options"))
-    factories = []
-    for k, dataset in datasets.items():
-        own = overrides.get(players[k], {})
-        if not isinstance(own.get("options", {}), dict):
-            raise ExperimentError(f"model.players.{players[k]}.options is {own['options']!r}, expected options by name")
-        seed = int(np.random.SeedSequence(experiment.seed, spawn_key=(Purpose.WEIGHTS, k)).generate_state(1)[0])
-        kind = own.get("kind", model.kind)
-        options = {**(model.options if kind == model.kind else {}), **own.get("options", {}), **changes}
-        try:
-            factories.append(black_box(kind, options, dataset, seed, private=(private or {}).get(k)))
-        except PrivacyError as error:
-            raise PrivacyError(f"player {players[k]}: {error}") from None
-    return factories
-
-
 def _distilled(
     experiment: Experiment, players: Sequence[Hashable], datasets: Mapping[int, Dataset], data: Sequence[PrivateRows]
 ) -> list[Batch]:
-    """Each player's rows, and a copy of them labelled by each other player's classifier.
+    """Returns each player's rows, together with one copy labelled by each other player's classifier.
 
-    The classifiers learn from their owner's rows alone, for as many calls as a player moves. They are the laboratory's:
-    no player of the game could show its rows to another, or hand its classifier out.
+    Each classifier is trained on its owner's rows alone, for `play.moves` calls. The driver does this, because no
+    player of the game may reveal its rows or its classifier to another.
 
     Source: Hinton, Vinyals & Dean, *Distilling the Knowledge in a Neural Network*, 2015, with hard labels.
     """

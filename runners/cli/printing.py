@@ -21,7 +21,7 @@ from ..evaluation.costs import privacy_sentence, unpaid_sentence
 from ..evaluation.outcome import Outcome, PlayerOutcome
 from ..experiments.data_view import DataView, rows_line, shorten
 from ..runs.progress import harmless
-from ..studies.results import MAIN_COLUMNS, Study, figure_columns, mean_words
+from ..studies.results import MAIN_COLUMNS, Study, figure_columns, leading_columns, mean_words, objective_of
 from ..studies.study import finding_cells
 from ..studies.titles import column_title
 
@@ -220,28 +220,49 @@ def _ranges(classes: list[int]) -> str:
 _MOST_POINTS = 60
 """Points of a study that are shown."""
 
+_MOST_LEADING = 12
+"""The largest number of columns that are shown even if they need a further table."""
+
 _LAST = "rate_ratio"
 """The last column that all trials have."""
 
 
-def study_table(study: Study, width: int) -> Table:
-    """The points of a study, with as many columns as fit into a width without a broken word or number."""
-    table, names = _bare_table(), _study_columns(study)
-    table.title, table.title_justify = f"{study.file.name}: means over {study.file.replicates} seeds", "left"
-    rows = study.points.slice(0, _MOST_POINTS).to_pylist()
-    columns: list[list[str]] = []
-    for k, name in enumerate(names):
-        head, cells = column_title(name).replace(".", ".\n"), [mean_words(row, name, digits=1) for row in rows]
-        needed = max(map(len, [*head.split(), *cells]))  # headings may break between words, values do not
-        if columns and needed > width:
-            table.caption, table.caption_justify = f"more in points.parquet: {', '.join(names[k:])}", "left"
-            break
-        table.add_column(head, width=needed, overflow="fold")
-        columns.append(cells)
-        width -= needed + _BORDER
-    for line in zip(*columns, strict=True):
-        table.add_row(*line)
-    return table
+def study_table(study: Study, width: int) -> Group:
+    """Returns the points of a study as a table, from the best to the worst if the study has an objective.
+
+    The objective, the columns of the figures and the user's metrics are always shown, and continue in a further table
+    if they exceed the width. Other columns are added while they fit. No word or number is broken.
+    """
+    objective, points = objective_of(study), study.points.to_pylist()
+    rows = (points if objective is None else objective.ranked(points))[:_MOST_POINTS]
+    names, required = _study_columns(study), {*study.varied, "trials", *leading_columns(study)[:_MOST_LEADING]}
+    heads = {name: column_title(name).replace(".", ".\n") for name in names}
+    cells = {name: [mean_words(row, name, digits=1) for row in rows] for name in names}
+    widths = {name: max(map(len, [*heads[name].split(), *cells[name]])) for name in names}
+    parts, omitted = [list(study.varied)], list[str]()
+    for name in names[len(study.varied) :]:
+        fits = not parts[-1] or sum(widths[shown] + _BORDER for shown in parts[-1]) + widths[name] <= width
+        if fits and not omitted:
+            parts[-1].append(name)
+        elif name not in required:
+            omitted.append(name)
+        elif parts[-1] == study.varied:
+            parts[-1].append(name)
+        else:
+            parts.append([*study.varied, name])
+    order = "" if objective is None or not study.varied else f", ranked by {objective}"
+    lines: list[Table | Text] = [Text(f"{study.file.name}: means over {study.file.replicates} seeds{order}", "italic")]
+    for part in parts:
+        table, crowded = _bare_table(), sum(widths[name] + _BORDER for name in part) - _BORDER > width
+        for name in part:
+            flexible = crowded and name in study.varied
+            table.add_column(Text(heads[name]), width=None if flexible else widths[name], overflow="fold")
+        for line in zip(*(cells[name] for name in part), strict=True):
+            table.add_row(*map(Text, line))
+        lines += [table] if part is parts[0] else [Text(), table]
+    if omitted:
+        lines.append(Text(f"more in points.parquet: {', '.join(omitted)}", "dim italic"))
+    return Group(*lines)
 
 
 def claim_table(study: Study) -> Table:
@@ -255,7 +276,7 @@ def claim_table(study: Study) -> Table:
 
 
 def _study_columns(study: Study) -> list[str]:
-    """The varied keys, and the first figures that are known; the measured rate wherever one is predicted."""
+    """Returns the varied keys, the leading columns, and the other columns that have values, in the order of display."""
     points = study.points
     filled = [n for n in figure_columns(points.column_names) if points.column(n).null_count < len(points)]
     chosen = [n for n in MAIN_COLUMNS if n in filled or (n == "measured_rate" and "predicted_rate" in filled)]
@@ -263,10 +284,11 @@ def _study_columns(study: Study) -> list[str]:
     rest = [n for n in points.column_names[own:] if n in filled and n != "seconds"]
     missing = ["trials"] if any(n < study.file.replicates for n in points.column("trials").to_pylist()) else []
     asked = [n for n in chosen if n in rest]  # by the measures of the study
-    names: dict[str, str] = {}  # each title once
-    for name in (*study.varied, *missing, *asked, *chosen, *rest):
-        names.setdefault(column_title(name), name)
-    return list(names.values())
+    names = [*study.varied, *missing, *leading_columns(study)]
+    for name in (*asked, *chosen, *rest):
+        if column_title(name) not in map(column_title, names):
+            names.append(name)
+    return names
 
 
 # --- data ------------------------------------------------------------------------------------------------------------

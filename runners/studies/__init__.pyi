@@ -3,6 +3,7 @@ from .figures import draw_dots as draw_dots
 from .figures import draw_figure as draw_figure
 from .figures import draw_lines as draw_lines
 from .figures import draw_scatter as draw_scatter
+from .metrics import StudyMetric as StudyMetric
 from .page import render_study as render_study
 from .page import write_study_report as write_study_report
 from .study import FigureSection as FigureSection

@@ -1,4 +1,4 @@
-"""A study whose trials are runs that were played before."""
+"""Builds a study from runs that have already been played."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -13,9 +13,9 @@ from ..plain_values import finite
 from ..runs.records import evenly_spaced
 from ..runs.run import Run
 from ..storage.credentials import without_credentials
+from ..storage.file_names import readable
 from ..storage.paths import RunPath
-from .curves import CURVE_POINTS, curve_of
-from .measures import summary_columns
+from .curves import CURVE_COLUMNS, CURVE_POINTS, curve_of
 from .results import (
     Result,
     Study,
@@ -23,30 +23,31 @@ from .results import (
     write_tables,
     write_trial,
 )
+from .run_columns import summary_columns
 from .study import FigureSection, StudyError, StudyFile
 from .trials import Trial
 
 _APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
-"""Sections of experiments by which runs are not told apart."""
+"""The sections of an experiment that are ignored when runs are grouped into points."""
 
 _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))
-"""Columns of curves that are drawn over time."""
+"""The built-in columns of the curves that get a figure."""
 
 _LOGARITHMIC = ("error_rms", "nash_gap")
 
 
 def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = None) -> Study:
-    """Makes a study of runs that have ended.
+    """Builds a study whose trials are finished runs.
 
-    Runs of the same settings are the seeds of one point.
+    Runs that differ only in their seed are the replicates of one point.
 
     Arguments:
-        runs: directories or URLs of runs, or what was read from them; at least two.
-        out: directory of the study; a new one in `runs` if left out.
+        runs: at least two runs, as directories, URLs or `Run` objects.
+        out: the directory of the study. By default it is a new one in `runs`.
 
     Raises:
-        StudyError: fewer than two runs, one that has not ended, or a directory that holds something else.
-        RunDirectoryError: one is no run directory.
+        StudyError: there are fewer than two runs, one has not ended, or `out` holds something else.
+        RunDirectoryError: a path is not a run directory.
     """
     read = [run if isinstance(run, Run) else Run.existing(run) for run in runs]
     if len(read) < 2:
@@ -79,10 +80,10 @@ def compare(runs: Sequence[RunPath | str | Run], *, out: RunPath | str | None = 
 def _differences(
     plans: Sequence[Mapping[str, Any]], folders: Sequence[str]
 ) -> tuple[list[dict[str, Any]], dict[str, Any]]:
-    """How the experiments of runs differ: for each run the varied key with its value, and the variants of the study.
+    """Returns the varied key and its value for each run, and the variants of the study.
 
-    If one key differs and has plain values, it is the varied key. Otherwise each setting is a variant of `run`, named
-    after the folder of its first run. If nothing differs, nothing is varied.
+    If exactly one key differs and has scalar values, it is the varied key. Otherwise each setting becomes a variant of
+    `run`, named after the folder of its first run. If nothing differs, nothing is varied.
     """
     settings = [dict(_leaves({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
     shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}
@@ -98,7 +99,7 @@ def _differences(
 
 
 def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
-    """Dotted keys and their values. Unlike `paths.flat` it keeps empty mappings: a variant may have to set one."""
+    """Yields dotted keys with their values. Unlike `flat` it keeps empty mappings, which a variant may have to set."""
     for name, value in tree.items():
         if isinstance(value, Mapping) and value:
             yield from _leaves(value, f"{prefix}{name}.")
@@ -107,7 +108,7 @@ def _leaves(tree: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, An
 
 
 def _result_of(run: Run, trial: Trial) -> Result:
-    """What `play_trial` would return of a run that has ended."""
+    """Returns the result of a finished run in the form of `play_trial`."""
     summary, records = run.summary or {}, run.run.take(evenly_spaced(len(run.run), CURVE_POINTS)).to_pylist()
     row = trial.row() | summary_columns(summary) | {"seconds": summary.get("seconds")}
     result: Result = finite({"row": row, "curve": curve_of(records, run.measurements)})
@@ -115,10 +116,13 @@ def _result_of(run: Run, trial: Trial) -> Result:
 
 
 def _curve_figures(curves: Sequence[Mapping[str, list[Any]]], by: str | None) -> dict[str, FigureSection]:
-    """A figure for each of `_CURVES` of which all runs have at least two values."""
-    names = [name for name in _CURVES if all(sum(v is not None for v in curve[name]) > 1 for curve in curves)]
+    """Returns a figure for each of `_CURVES` and of the user's metrics that has at least two values in every run."""
+    drawn = [*_CURVES, *(name for name in curves[0] if name not in CURVE_COLUMNS)]
+    names = [name for name in drawn if all(sum(v is not None for v in curve.get(name, ())) > 1 for curve in curves)]
     return {
-        name: FigureSection(kind="curves", y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear")
+        readable(name): FigureSection(
+            kind="curves", y=[name], by=by, y_scale="log" if name in _LOGARITHMIC else "linear"
+        )
         for name in names
     }
 

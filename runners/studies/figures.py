@@ -1,7 +1,7 @@
 """Figures of a study: means with confidence bands over seeds, predicted against measured, and curves over time."""
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -9,14 +9,15 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator, ScalarFormatter
 from scipy.interpolate import RegularGridInterpolator
-from scipy.special import stdtrit
 
 from ..evaluation.pictures import BESIDE, COLOURS, MARKS, Picture, new_picture, plain_texts, round_ticks
 from ..reports.figures import save_figure
 from ..storage.paths import RunPath
+from .column_checks import require_columns, selecting_columns
 from .curves import mean_or_none
-from .measures import require_columns, selecting_columns
-from .results import Rows, Study, rows_by, successful_trials
+from .intervals import Sample, intervals_of
+from .objective import Objective
+from .results import Rows, Study, objective_of, rows_by, successful_trials
 from .study import FigureSection, StudyError
 from .titles import axis_title, column_title
 
@@ -74,13 +75,14 @@ def draw_figure(found: Study, name: str) -> Picture | None:
     return draw(found, section)
 
 
-def caption_of(section: FigureSection) -> str:
-    """The title of a figure, or else its columns in words, and what a figure of its kind shows."""
+def caption_of(section: FigureSection, figure: Picture | None = None) -> str:
+    """Returns the caption of a figure. Given the drawn figure, it also states what the intervals are."""
     shown, over = " and ".join(map(column_title, section.y)), column_title(section.x or "time")
     by = f", by {column_title(section.by)}" if section.by else ""
     title = section.title or f"{shown} over {over}{by}"
     _, meaning = _KINDS[section.kind]
-    return f"{title[0].upper()}{title[1:]}: {meaning}."
+    intervals = f"; {figure.get_label()}" if figure is not None and figure.get_label() else ""
+    return f"{title[0].upper()}{title[1:]}: {meaning}{intervals}."
 
 
 # --- lines ------------------------------------------------------------------------------------------------------------
@@ -88,11 +90,14 @@ def caption_of(section: FigureSection) -> str:
 
 @plain_texts
 def draw_lines(found: Study, section: FigureSection) -> Picture | None:
-    """Columns `y` over column `x`: mean over seeds, and its 95 % confidence interval (Student's) as a band.
+    """Draws the means over seeds of the columns `y` against the column `x`, with 95 % intervals.
 
-    Left out where a trial has no value for `y`. On a logarithmic axis means and intervals are those of logarithms.
-    Where `x` has values that are no numbers they stand side by side; among numbers they are horizontal lines. None if
-    no trial has values for it.
+    If the settings have the same seeds, each interval is that of the within-seed difference from a circled reference
+    point. Otherwise it is Student's interval of the mean. A note in the figure states which it is.
+
+    A setting is left out if one of its trials has no value. On a logarithmic axis the logarithms are averaged. Values
+    of `x` that are not numbers are placed side by side, or become horizontal lines if the others are numbers. The
+    result is None if no trial has values.
 
     Raises:
         StudyError: the table has no such column.
@@ -102,9 +107,11 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     y_title, y_labels = _split_titles(section.y)
     several = len(section.y) > 1
     figure, panel = _panel(section)
-    for k, (label, trials) in enumerate(_series(rows, section.by)):
+    series = _series(rows, section.by)
+    means = {y: _means([trials for _, trials in series], section, y, places, objective_of(found)) for y in section.y}
+    for k, (label, _) in enumerate(series):
         for m, y in enumerate(section.y):
-            points = _means(trials, section.x, y, places, section.y_scale == "log")
+            points = means[y].lines[k]
             if not points:
                 continue
             x, mean, low, high = (np.array(column) for column in zip(*points, strict=True))
@@ -115,10 +122,12 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
             mark = MARKS[k % len(MARKS)]
             if places:
                 panel.plot(x, mean, linestyle="none", marker=mark, **style)
-                panel.errorbar(x, mean, yerr=[mean - low, high - mean], fmt="none", color=colour, capsize=3)
             else:
                 marker = None if y.startswith("predicted") else mark
                 panel.plot(x, mean, linestyle=_LINES[m % 4] if section.by else "-", marker=marker, **style)
+            if places or len(x) == 1 or means[y].reference is not None:
+                panel.errorbar(x, mean, yerr=[mean - low, high - mean], fmt="none", color=colour, capsize=3)
+            else:
                 panel.fill_between(x, low, high, color=colour, alpha=0.18, linewidth=0)
             own_baselines = [row for row in baselines if section.by is None or str(row[section.by]) == label]
             _draw_baselines(panel, own_baselines, section.x, y, colour)
@@ -126,6 +135,12 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
         return None
     _name_places(panel, places)
     panel.set(xlabel=axis_title(section.x), ylabel=y_title)
+    for one in means.values():
+        if one.reference is not None:
+            panel.scatter(*one.reference, s=110, facecolor="none", edgecolor="black", linewidth=0.8, zorder=4)
+    notes = {column_title(y): one.note for y, one in means.items() if one.note}
+    same = len(set(notes.values())) == 1
+    _describe_intervals(figure, [*notes.values()][:1] if same else [f"{y}: {note}" for y, note in notes.items()])
     if section.by or several:
         entries = panel.get_legend_handles_labels()
         if section.by and several and not places:
@@ -146,15 +161,36 @@ def _split_numbers(rows: Rows, x: str) -> tuple[Rows, Rows]:
     return (numeric, others) if len({row[x] for row in numeric}) > 1 else (rows, [])
 
 
-def _means(rows: Rows, x: str, y: str, places: dict[Any, int], log: bool) -> list[tuple[float, ...]]:
-    """x, mean, and the ends of its interval, for each value of x at which all trials have y."""
-    points = []
-    for (value,), trials in rows_by(rows, x).items():
-        values = [row[y] for row in trials]
-        if None not in values and (min(values) > 0 or not log):
-            stack = np.log(values) if log else np.array(values, float)
-            points.append((places.get(value, value), *_mean_and_interval(stack, log)))
-    return sorted(points)
+class _Means(NamedTuple):
+    """One column of a figure: (x, mean, low, high) of each series, and the description and reference of intervals."""
+
+    lines: list[list[tuple[float, ...]]]
+    note: str
+    reference: tuple[float, float] | None
+
+
+def _means(
+    series: Sequence[Rows], section: FigureSection, y: str, places: dict[Any, int], objective: Objective | None
+) -> _Means:
+    """Computes the means wherever all trials have `y`. If `y` is the objective, its best mean is the reference."""
+    log, samples = section.y_scale == "log", dict[tuple[int, float], Sample]()
+    for k, rows in enumerate(series):
+        for (x,), trials in rows_by(rows, section.x).items():
+            values = [row[y] for row in trials]
+            if None not in values and (min(values) > 0 or not log):
+                stack = np.log(values) if log else np.array(values, float)
+                samples[k, places.get(x, x)] = Sample([row["seed"] for row in trials], stack)
+    best = None
+    if samples and objective is not None and objective.column == y:
+        best = int((np.argmax if objective.maximise else np.argmin)([one.values.mean() for one in samples.values()]))
+    intervals = intervals_of(list(samples.values()), reference=best)
+    note, reference = intervals.describe("the circled point"), None
+    lines: list[list[tuple[float, ...]]] = [[] for _ in series]
+    for number, ((k, x), sample) in enumerate(samples.items()):
+        lines[k].append((x, *_mean_and_interval(sample, intervals.halves[number], log)))
+        if note and number == intervals.reference:
+            reference = x, lines[k][-1][1]
+    return _Means([sorted(line) for line in lines], note, reference)
 
 
 def _draw_baselines(panel: Axes, rows: Rows, x: str, y: str, colour: str) -> None:
@@ -262,9 +298,10 @@ def _log(section: FigureSection) -> bool:
 
 @plain_texts
 def draw_curves(found: Study, section: FigureSection) -> Picture | None:
-    """Column `y` of the curves over `time`, or over `x`: mean over seeds, its 95 % interval as a band, a colour a `by`.
+    """Draws the mean over seeds of the curve `y` against `time` or `x`, with a colour for each value of `by`.
 
-    On a logarithmic axis means and intervals are those of logarithms. None where no curves were kept.
+    The intervals are those of `draw_lines`. On a logarithmic axis the logarithms are averaged. The result is None if no
+    curves were kept.
 
     Raises:
         StudyError: the curves have no such column, or the table has none to tell them apart by.
@@ -280,9 +317,10 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
         x, value = map(_drawable, point)
         if None not in (x, value) and (value > 0 or not log) and (x > 0 or not log_x):
             curves.setdefault(trial, []).append((x, value))
-    figure, panel = _panel(section)
+    drawn: list[tuple[int, str, Any, Sample]] = []
     for k, (label, trials) in enumerate(_series(_rows(found, section), section.by)):
-        lines = [np.array(curves[row["trial"]]).T for row in trials if len(curves.get(row["trial"], ())) > 1]
+        trials = [row for row in trials if len(curves.get(row["trial"], ())) > 1]
+        lines = [np.array(curves[row["trial"]]).T for row in trials]
         if not lines:
             continue
         places = lines[0][0]
@@ -290,12 +328,18 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
             start, end = max(float(xs.min()) for xs, _ in lines), min(float(xs.max()) for xs, _ in lines)
             places = (np.geomspace if log_x else np.linspace)(start, max(end, start), 2 * _GRID)
         stack = np.stack([np.interp(places, xs, np.log(ys) if log else ys) for xs, ys in lines])
-        middle, low, high = _mean_and_interval(stack, log)
+        drawn.append((k, label, places, Sample([row["seed"] for row in trials], stack)))
+    if not drawn:
+        return None
+    same_times = all(np.array_equal(places, drawn[0][2]) for _, _, places, _ in drawn)
+    intervals = intervals_of([sample for *_, sample in drawn], comparable=same_times)
+    figure, panel = _panel(section)
+    for (k, label, places, sample), half in zip(drawn, intervals.halves, strict=True):
+        middle, low, high = _mean_and_interval(sample, half, log)
         colour = COLOURS[k % len(COLOURS)]
         panel.plot(places, middle, linewidth=1.4, label=label, color=colour, linestyle=_LINES[k // len(COLOURS) % 4])
         panel.fill_between(places, low, high, color=colour, alpha=0.18, linewidth=0)
-    if not panel.lines:
-        return None
+    _describe_intervals(figure, [intervals.describe(f"the line {drawn[intervals.reference or 0][1]:.{_LONGEST}}")])
     panel.set(xlabel=axis_title(over), ylabel=axis_title(y))
     if section.by:
         panel.legend(title=column_title(section.by), title_fontsize=8, **BESIDE)
@@ -356,10 +400,10 @@ def _draw_level(panel: Axes, expected: dict[tuple[float, float], list[Any]], sec
 
 
 _KINDS = {
-    "lines": (draw_lines, "means over seeds with their 95 % confidence bands"),
+    "lines": (draw_lines, "means over seeds"),
     "scatter": (draw_scatter, "every trial, beside the diagonal and a band of ±5 %"),
     "dots": (draw_dots, "every trial"),
-    "curves": (draw_curves, "means over seeds with their 95 % confidence bands"),
+    "curves": (draw_curves, "means over seeds"),
     "map": (draw_map, "each setting shaded by its mean over seeds, with a contour line of the prediction"),
 }
 """Kind of figure → the function that draws it, and what its caption says that it shows."""
@@ -434,8 +478,14 @@ def _name_places(panel: Axes, places: dict[Any, int]) -> None:
         panel.set_xticks(list(places.values()), texts, rotation=30, ha="right", fontsize=8)
 
 
-def _mean_and_interval(stack: Any, log: bool) -> list[Any]:
-    """The mean over the first axis, and the ends of Student's 95 % interval; with `log` the stack holds logarithms."""
-    n, mean = len(stack), stack.mean(axis=0)
-    half = stack.std(axis=0, ddof=1) / np.sqrt(n) * stdtrit(n - 1, 0.975) if n > 1 else 0.0
+def _mean_and_interval(sample: Sample, half: Any, log: bool) -> list[Any]:
+    """Returns the mean of a sample and the ends of its interval. With `log` the sample holds logarithms."""
+    mean = sample.values.mean(axis=0)
     return [np.exp(value) if log else value for value in (mean, mean - half, mean + half)]
+
+
+def _describe_intervals(figure: Picture, notes: Sequence[str]) -> None:
+    """States below the axes what the intervals are, and keeps that as the label of the figure for `caption_of`."""
+    if any(notes):
+        figure.supxlabel("\n".join(notes), fontsize=8, color="0.35")
+        figure.set_label("; ".join(notes))

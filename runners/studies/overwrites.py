@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from ..experiments.overrides import override
+from ..experiments.overrides import override, put_key
 from .study import StudyError, StudyFile
 
 _NOT_OF_TRIALS = ("name", "description", "audit.batches", "audit.stride", "play.checkpoint_seconds", "chosen")
@@ -107,10 +107,24 @@ def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[t
         new = dict(_leaves(write.key, write.value))
         for key in [key for key in kept if _overlap(key, write.key)]:
             source, value = kept.pop(key)
+            if short_for := _expanded(key, value, write.key):
+                kept[short_for], key = (source, value), short_for
+                if not _overlap(key, write.key):
+                    continue
             if source != write.source and (key not in new or new[key] != value) and value != {}:
                 replaced.append((source, key, write.source))
         kept |= {key: (write.source, value) for key, value in new.items()}
     return kept, replaced
+
+
+def _expanded(key: str, value: Any, inner: str) -> str | None:
+    """Returns the key to which a value moves when an inner key is set, as a rule's name moves to `alpha.rule.kind`."""
+    if not inner.startswith(f"{key}.") or not isinstance(value, str | int | float):
+        return None
+    tree: dict[str, Any] = {}
+    put_key(tree, key, value)
+    put_key(tree, inner, None)
+    return next((name for top in tree.items() for name, leaf in _leaves(*top) if leaf is not None), None)
 
 
 def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str) -> bool:

@@ -24,7 +24,7 @@ from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
 from ..storage.paths import RunPath, run_path
 from .figures import caption_of, draw_figure
-from .results import FAILED, MAIN_COLUMNS, Study, figure_columns, mean_words, read_study
+from .results import FAILED, MAIN_COLUMNS, Study, figure_columns, leading_columns, mean_words, read_study
 from .study import StudyError, finding_cells
 from .titles import axis_title, column_title
 
@@ -88,13 +88,13 @@ def render_study(found: Study) -> str:
             "how many are included",
             found.points,
             figure_columns(found.points.column_names),
-            first=[*found.varied, "trials"],
+            first=[*found.varied, "trials", *leading_columns(found)],
         ),
         trials=_table(
             "Every finished trial",
             found.table,
             found.table.column_names,
-            first=["trial", *found.varied, "replicate", "outcome"],
+            first=["trial", *found.varied, "replicate", "outcome", *leading_columns(found)],
         ),
     )
 
@@ -127,7 +127,7 @@ def _figures(study: Study) -> tuple[list[tuple[str, Markup]], list[str]]:
         if figure is None:
             notes.append(f"figure {name!r} is left out: no trial has values for it")
             continue
-        caption = caption_of(section)
+        caption = caption_of(section, figure)
         drawn.append((caption, svg_markup(figure, caption, f"{study.file.name} {name}")))
     return drawn, notes
 
@@ -207,7 +207,8 @@ def _of_study(study: Study) -> _Material:
 
     figures = {name: draw_figure(study, name) for name in study.figures}
     points = study.points.to_pylist()
-    shown = [name for name in (*study.varied, *MAIN_COLUMNS) if any(row.get(name) is not None for row in points)]
+    names = dict.fromkeys([*study.varied, *leading_columns(study), *MAIN_COLUMNS])
+    shown = [name for name in names if any(row.get(name) is not None for row in points)]
     shown = shown[: max(_MOST_COLUMNS, len(study.varied))]
     words = pd.DataFrame([[mean_words(row, name) for name in shown] for row in points], columns=shown)
     return figures, {"points": (study.frame("points"), words.rename(columns=axis_title))}

@@ -1,4 +1,4 @@
-"""What a study found, as tables of its trials and their means, and the directory that holds it."""
+"""The results of a study as tables of trials and of their means, and the directory that stores them."""
 
 import json
 import logging
@@ -23,14 +23,17 @@ from ..storage.atomic import write_whole
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
 from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
+from .column_checks import measure_columns
+from .measures import built_in_measures
+from .objective import Objective, headline
 from .overwrites import applying_order
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study
 
 FAILED = "failed"
-"""The outcome of a trial that raised, or whose process died."""
+"""The outcome of a trial that raised an exception or whose process died."""
 
 REORDERED = "reordered"
-"""Optional key of the result of a trial: its varied keys were applied in `applying_order`, not in that of the file."""
+"""An optional key of a result, set if the varied keys were applied in another order than that of the file."""
 
 _WARNINGS = "warnings.json"
 
@@ -47,52 +50,48 @@ MAIN_COLUMNS = (
     "predicted_spectral_radius",
     "nash_gap_max",
 )
-"""Columns that tables show first."""
+"""The built-in columns that tables show after the `leading_columns`."""
 
-_GOALS = {
-    "accuracy_mean": (1, "the highest accuracy"),
-    "equilibrium_error_rms": (-1, "the smallest distance to the equilibrium"),
-    "total_variation_mean": (-1, "the smallest total variation"),
-}
-"""Columns by which a setting can be the best → the sign of what is better, and what the best one has."""
+_DEFAULT_OBJECTIVE = Objective("accuracy_mean", maximise=True)
+"""Used if the study has none. The distance to the equilibrium is no default, because isolated players minimise it."""
+
+_FINAL_VALUES = {"error_rms": "equilibrium_error_rms", "nash_gap": "nash_gap_max"}
+"""The columns of the table that correspond to curves and are not called `NAME`, `NAME_mean` or `mean_NAME`."""
 
 _PLAIN = ("trial", "point", "replicate", "seed")
-"""Columns of numbers that name a trial, and are no figures."""
+"""The numeric columns that identify a trial and are not averaged."""
 
 _MOST_SHOWN = 200
-"""Points that a notebook shows."""
+"""The largest number of points that a notebook shows."""
 
-_MAIN_FIGURES = {
+_MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "accuracy": ("accuracy_mean",),
     "error": ("equilibrium_error_rms", "predicted_noise_floor_rms"),
     "total-variation": ("total_variation_mean",),
 }
-"""Figures of a study that asks for none → their columns, of which the first must be known."""
-
-_SIGNIFICANT = 0.01
-"""The p-value up to which a difference is not put down to chance."""
+"""The columns of each default figure. A figure is drawn only if its first column has values."""
 
 Rows = list[dict[str, Any]]
-"""Of a table: column → value each."""
+"""The rows of a table, each with its values by column."""
 
 Result = dict[str, Any]
-"""Of a trial, as its file holds it: `row`, column → figure, and `curve`, column → values over time, or None."""
+"""The stored result of a trial: its `row` of the table, and its `curve` (values over time by column) or None."""
 
 
 @dataclass(frozen=True, eq=False)
 class Study:
-    """What a study found, whether all of its trials have been played or not.
+    """The results of a study, which may be incomplete.
 
     Arguments:
         path: its directory.
-        file: what is studied, with its experiment written out.
-        planned: number of trials that it has in all.
-        table: a row a finished trial: `trial`, `point`, `replicate`, the varied keys, `seed`, `outcome` (as of a run,
-            or `failed`), the measures, `seconds` of wall-clock time, `error`.
-        curves: `trial`, `time` (moves per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`, and means
-            over players of what measurements show, such as `accuracy`; of at most 100 records a trial and all its
-            measurements, null where a row has no value. None where none were kept.
-        notes: settings without effect, and trials that cannot be read or trusted, in sentences.
+        file: its definition, with the experiment written out.
+        planned: the total number of trials.
+        table: a row for each finished trial, with `trial`, `point`, `replicate`, the varied keys, `seed`, `outcome`
+            (that of the run, or `failed`), the metrics, the wall-clock `seconds` and `error`.
+        curves: at most 100 records of each trial and all its measurements, or None if no curves were kept. The columns
+            are `trial`, `time` (moves per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`, and the
+            means of player metrics such as `accuracy`. Missing values are null.
+        notes: warnings about settings without effect, and about trials that cannot be read or trusted.
     """
 
     path: RunPath
@@ -112,36 +111,38 @@ class Study:
 
     @property
     def failed(self) -> int:
-        """Number of trials that failed."""
+        """The number of trials that failed."""
         if not len(self.table):  # a table without rows has no columns
             return 0
         return sum(outcome == FAILED for outcome in self.table.column("outcome").to_pylist())
 
     @cached_property
     def answer(self) -> str | None:
-        """Which setting is the best, and whether that is sure; None where nothing tells them apart."""
-        points = self.points.to_pylist()
-        for name, (sign, having) in _GOALS.items():
-            candidates = [p for p in points if p.get(name) is not None]
-            if len(candidates) < 2 or not self.varied:
-                continue
-            best, second, *_ = sorted(candidates, key=lambda p: -sign * p[name])
-            first, then = (", ".join(f"{key}={point[key]}" for key in self.varied) for point in (best, second))
-            doubt = "; the difference can be chance" if _welch_p(best, second, name) > _SIGNIFICANT else ""
-            return (
-                f"{first} has {having}, {mean_words(best, name)}. "
-                f"Next is {then} with {mean_words(second, name)}{doubt}."
-            )
-        return None
+        """The best setting by the objective, and whether its lead is significant, as text.
+
+        Without an objective the settings are ranked by accuracy if that was measured, and otherwise not at all. The
+        value is None if there are fewer than two settings, or if the study only checks a claim.
+        """
+        points, objective = self.points.to_pylist(), objective_of(self)
+        if len(points) < 2 or not self.varied:
+            return None
+        if objective is not None:
+            return headline(objective, points, successful_trials(self), self.varied)
+        if self.file.claim is not None:
+            return None
+        return (
+            "The settings are not ranked, because the study has no objective. Name one with --objective max:COLUMN or "
+            "min:COLUMN; for example, --measure players provides mean_held_out, the log-density of held-out rows."
+        )
 
     @cached_property
     def findings(self) -> list[ClaimFinding]:
-        """What a published claim expects beside what was measured; nothing where the study tests none."""
+        """The expectations of the published claim with the measured values. The list is empty without a claim."""
         return [] if self.file.claim is None else check_claim(self.file.claim, self.points.to_pylist())
 
     @property
     def verdict(self) -> str | None:
-        """Whether the claim holds here, in a sentence; None without one."""
+        """A sentence that states whether the claim holds, or None without a claim."""
         if self.file.claim is None:
             return None
         counts = Counter(finding.verdict for finding in self.findings)
@@ -155,29 +156,33 @@ class Study:
 
     @cached_property
     def figures(self) -> dict[str, FigureSection]:
-        """The figures that the study file asks for; where it asks for none, those of the main results.
+        """The figures of the study file, or by default those of the objective and of the main results.
 
-        These are over the first varied key that has numbers, else the first, with a colour for each value of another.
-        What is varied besides has its first value there.
+        A default figure has the first numeric varied key on its x-axis, or else the first varied key, and a colour for
+        each value of a second key. Further varied keys are fixed at their first value.
         """
         if self.file.figures or not self.varied or self.failed == len(self.table):
             return dict(self.file.figures)
         rows = successful_trials(self)
         filled = {name for name in self.table.column_names if any(row[name] is not None for row in rows)}
-        numbers = [key for key in self.varied if all(isinstance(row[key], int | float) for row in rows)]
-        x = (numbers or self.varied)[0]
-        others = [key for key in self.varied if key != x]
+        keys = [key for key in self.varied if len({row[key] for row in rows}) > 1] or self.varied
+        numbers = [key for key in keys if all(isinstance(row[key], int | float) for row in rows)]
+        x = (numbers or keys)[0]
+        others = [key for key in keys if key != x]
         shape: dict[str, Any] = {"kind": "dots"}
         if self.file.mode == "grid":
             shape = {"by": next(iter(others), None), "where": {key: rows[0][key] for key in others[1:]}}
+        wanted = dict(_MAIN_FIGURES)
+        if (objective := objective_of(self)) and all(objective.column != first for first, *_ in wanted.values()):
+            wanted = {"objective": (objective.column,), **wanted}
         return {
             name: FigureSection(x=x, y=[column for column in columns if column in filled], **shape)
-            for name, columns in _MAIN_FIGURES.items()
+            for name, columns in wanted.items()
             if columns[0] in filled
         }
 
     def frame(self, name: str = "table") -> Any:
-        """A table as a pandas frame: `table`, `points` (means over seeds) or `curves`.
+        """Returns `table`, `points` (the means over seeds) or `curves` as a pandas frame.
 
         Raises:
             ValueError: no such table.
@@ -190,23 +195,23 @@ class Study:
 
     @cached_property
     def points(self) -> pa.Table:
-        """A row a point: the varied keys, `trials` (that did not fail), and of each figure its mean over seeds.
+        """A row for each point, with the varied keys, the number of successful `trials`, and the mean of each metric.
 
-        The mean is over the trials that have the figure; `FIGURE_count` is their number, and `FIGURE_error` the
-        standard error of the mean. Null if no trial has it; the error is null for a single trial.
+        The mean is over the trials that have a value. `NAME_count` is their number, and `NAME_error` is the standard
+        error of the mean, which is null for a single trial.
         """
         return _table([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
 
     def differences(self, key: str, value: Any) -> pa.Table:
-        """Each point less the one that differs from it in this varied key alone, seed by seed, of a `paired` study.
+        """Subtracts from each point of a `paired` study, seed by seed, the point that differs from it only in one key.
 
         Arguments:
             key: a varied key.
-            value: of the key at the points that are subtracted.
+            value: its value at the reference points.
 
         Returns:
-            As `points`, with means over seeds of the differences, and `trials` the number of seeds at which both points
-            were played; a difference counts where both have the figure; without the points that are subtracted.
+            A table like `points` with the mean differences, without the reference points. `trials` is the number of
+            seeds at which both points were played. A difference counts if both trials have a value.
 
         Raises:
             StudyError: the study is not paired, or has no such key or value.
@@ -230,7 +235,7 @@ class Study:
         return _table(means)
 
     def _mean(self, rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-        """The row of a point: means over its trials, see `points`."""
+        """Returns the row of `points` for the trials of one point."""
         point = {"point": rows[0]["point"], **{key: rows[0][key] for key in self.varied}, "trials": len(rows)}
         for name in self._averaged:
             values = [row[name] for row in rows if row[name] is not None]
@@ -241,7 +246,7 @@ class Study:
 
     @cached_property
     def _averaged(self) -> list[str]:
-        """The columns that are numbers and neither name a trial nor say how it was played."""
+        """The numeric columns that neither identify a trial nor are varied."""
         return [
             field.name
             for field in self.table.schema
@@ -250,8 +255,10 @@ class Study:
         ]
 
     def summary(self) -> dict[str, Any]:
-        """The figures of the study, for JSON; null where one does not apply."""
+        """Returns a summary for JSON, with None for what does not apply."""
         rows = self.table.to_pylist()
+        objective = objective_of(self)
+        ranked = [p for p in objective.ranked(self.points.to_pylist()) if objective.is_known(p)] if objective else []
         ratios = [abs(row["rate_ratio"] - 1) for row in rows if row.get("rate_ratio") is not None]
         return {
             "study": self.file.name,
@@ -261,6 +268,8 @@ class Study:
             "seed": self.file.seed,
             "finished": len(rows),
             "failed": self.failed,
+            "objective": None if objective is None else str(objective),
+            "best": {key: ranked[0][key] for key in self.varied} if ranked else None,
             "answer": self.answer,
             "claim": self.file.claim
             and {
@@ -280,7 +289,7 @@ class Study:
         }
 
     def _repr_html_(self) -> str:
-        """The points as a table, at most 200 of them, without empty columns."""
+        """Returns at most 200 points as an HTML table, without empty columns."""
         import pandas as pd  # slow to import, and only a notebook needs it
 
         points = self.points
@@ -294,30 +303,39 @@ class Study:
 
 
 def successful_trials(study: Study) -> Rows:
-    """The rows of the trials that did not fail."""
+    """Returns the rows of the trials that did not fail."""
     return [row for row in study.table.to_pylist() if row["outcome"] != FAILED]
 
 
 def rows_by(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
-    """Values of these columns → the rows that have them, in the order of first appearance."""
+    """Groups rows by the values of these columns, in the order of first appearance."""
     groups: dict[tuple[Any, ...], Rows] = {}
     for row in rows:
         groups.setdefault(tuple(row[name] for name in columns), []).append(row)
     return groups
 
 
-def _welch_p(one: Mapping[str, Any], other: Mapping[str, Any], name: str) -> float:
-    """The p-value of Welch's test that two points have the same mean; 1 where seeds are too few."""
-    if None in (one[f"{name}_error"], other[f"{name}_error"]):
-        return 1.0
-    counts = [point[f"{name}_count"] for point in (one, other)]
-    spreads = [p[f"{name}_error"] * math.sqrt(n) for p, n in zip((one, other), counts, strict=True)]
-    if not any(spreads):
-        return 0.0
-    from scipy.stats import ttest_ind_from_stats  # takes half a second to import
+def objective_of(study: Study) -> Objective | None:
+    """Returns the objective of a study. Without one it is the highest accuracy, if that was measured."""
+    if study.file.objective is not None:
+        return Objective.parse(study.file.objective)
+    return _DEFAULT_OBJECTIVE if any(map(_DEFAULT_OBJECTIVE.is_known, study.points.to_pylist())) else None
 
-    test = ttest_ind_from_stats(one[name], spreads[0], counts[0], other[name], spreads[1], counts[1], equal_var=False)
-    return float(test.pvalue)
+
+def leading_columns(study: Study) -> list[str]:
+    """Returns the columns that tables show first: the objective, those of the figures, and the user's metrics."""
+    objective = objective_of(study)
+    names = [] if objective is None else [objective.column]
+    for section in study.figures.values():
+        if section.kind == "curves":
+            names += [n for y in section.y for n in (_FINAL_VALUES.get(y, y), f"{y}_mean", f"mean_{y}")]
+        else:
+            names += [*section.y, section.x, *section.best.values()]
+    built_in = {"seconds", *measure_columns(study.file.measure)}
+    if not any(options.get("single") for _, options in built_in_measures(study.file.measure)):
+        names += [name for name in study._averaged if name not in built_in]
+    present = [name for name in study._averaged if study.table.column(name).null_count < len(study.table)]
+    return [name for name in dict.fromkeys(names) if name in present]
 
 
 def _less(one: float | None, other: float | None) -> float | None:
@@ -325,7 +343,7 @@ def _less(one: float | None, other: float | None) -> float | None:
 
 
 def figure_columns(names: Sequence[str]) -> list[str]:
-    """The columns of `Study.points` without the errors and counts of others.
+    """Returns the columns of `Study.points` without the standard errors and counts.
 
     >>> figure_columns(["trials", "rate", "rate_error", "rate_count", "a_error", "a_error_error", "a_error_count"])
     ['trials', 'rate', 'a_error']
@@ -336,12 +354,12 @@ def figure_columns(names: Sequence[str]) -> list[str]:
 
 
 def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
-    """A figure of a row of `Study.points`, or of `Study.table`, as text; a dash where it is not known.
+    """Formats a value in a row of `Study.points` or `Study.table`. A missing value becomes a dash.
 
     Arguments:
         row: the point, or the trial.
-        name: the column; of bytes it tells megabytes.
-        digits: of the standard error. The figure itself has as many decimal places.
+        name: the column. Bytes are shown as megabytes.
+        digits: the significant digits of the standard error. The value gets as many decimal places.
 
     >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": 0.0213, "rate_count": 3}, "rate")
     '0.410 ± 0.021'
@@ -366,9 +384,9 @@ def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
 
 
 def read_study(path: RunPath | str) -> Study:
-    """Reads the directory of a study, ended, going on or killed: all trials that are finished.
+    """Reads the finished trials from the directory of a study, which may be complete, running or killed.
 
-    A trial whose file cannot be read counts as not played, which `Study.notes` and a warning say.
+    A trial whose file cannot be read counts as not played. This is logged and listed in `Study.notes`.
 
     Arguments:
         path: the directory, or its URL.
@@ -376,7 +394,7 @@ def read_study(path: RunPath | str) -> Study:
     Raises:
         StudyError: it is no directory of a study, or its study.yaml is damaged.
         NewerVersionError: a newer version of the program wrote it.
-        StorageError: nothing here can reach the storage of the URL.
+        StorageError: the storage of the URL cannot be reached.
     """
     where = run_path(path)
     if not (where / "study.yaml").is_file():
@@ -393,7 +411,7 @@ def read_study(path: RunPath | str) -> Study:
 
 
 def is_mislabelled(result: Result, study: StudyFile) -> bool:
-    """Whether an earlier version played a trial, and replaced one of its varied keys with a varied mapping."""
+    """Returns whether an earlier version played a trial and let a varied mapping replace one of its varied keys."""
     if result.get(REORDERED) or not isinstance(study.experiment, dict):
         return False
     try:
@@ -417,7 +435,7 @@ def _read_warnings(where: RunPath) -> tuple[str, ...]:
 
 
 def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[str, ...]]:
-    """The results of all finished trials, and a sentence for each file that cannot be read."""
+    """Returns the results of all finished trials, and a note for each file that cannot be read."""
     results, notes = dict[int, Result](), list[str]()
     for file in listing(where / "trials"):
         if file.suffix != ".json":
@@ -434,11 +452,10 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
 
 @contextmanager
 def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath]:
-    """Opens the directory of a study, old or new, for writing; until the block ends no other process can.
+    """Opens a new or existing study directory for writing, and locks it against other processes.
 
-    It holds `study.yaml`, `about.json`, `trials/NUMBER.json`, and the tables `table`, `points` and `curves` as Parquet.
-    A trial is finished when its file is there. Every file is written whole or not at all, so that a study can be gone
-    on with whenever its process was killed.
+    It holds `study.yaml`, `about.json`, `trials/NUMBER.json`, and the Parquet tables `table`, `points` and `curves`. A
+    trial is finished once its file exists. Files are written atomically, so a killed study can always be resumed.
 
     Arguments:
         path: the directory, or its URL; a new directory `runs/study-NAME-TIME` if None.
@@ -447,7 +464,7 @@ def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath
     Raises:
         StudyError: the directory holds another study, or something that is no study, or cannot be written to.
         BusyError: another process plays this study.
-        StorageError: nothing here can reach the storage of the URL, or a link leads out of the directory.
+        StorageError: the storage of the URL cannot be reached, or a link leads out of the directory.
     """
     if path is None:
         path = new_folder(Path("runs"), f"study-{readable(study.name)}-{datetime.now(UTC):%Y%m%d-%H%M%S}")
@@ -460,7 +477,7 @@ def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath
     with only_writer(where):
         if file.is_file():
             _require_same(file, parse_study(text))
-        if not file.is_file() or file.read_text("utf-8") != text:  # other words or figures of the same trials
+        if not file.is_file() or file.read_text("utf-8") != text:  # the same trials, presented differently
             _write(file, text.encode())
         if not (where / "about.json").is_file():
             _write(where / "about.json", _json(about(study.seed)))
@@ -475,7 +492,7 @@ def write_trial(where: RunPath, result: Result) -> None:
 
 
 def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> Study:
-    """Writes the tables of a study anew, and returns what they hold."""
+    """Rewrites the tables of a study, and returns the study."""
     study = Study(where, file, file.planned, *tabulate(results), _read_warnings(where))
     for name, table in (("table", study.table), ("curves", study.curves), ("points", study.points)):
         if (content := parquet_bytes(table)) is not None:
@@ -484,7 +501,7 @@ def write_tables(where: RunPath, file: StudyFile, results: Iterable[Result]) -> 
 
 
 def _write(file: RunPath, content: bytes) -> None:
-    """Writes a file of a study, and the folder that it is in."""
+    """Writes a file atomically, and creates its folder if necessary."""
     with _writing(file.parent):
         file.parent.mkdir(parents=True, exist_ok=True)
         write_whole(file, content)
@@ -500,7 +517,7 @@ def _writing(folder: RunPath) -> Iterator[None]:
 
 
 def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
-    """The study with the held-out rows of the one in a directory, which a released version may have begun.
+    """Returns the study with the holdout rule of the study in a directory, which may be older.
 
     Arguments:
         study: with its experiment written out.
@@ -518,10 +535,13 @@ def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
 
 def _require_same(file: RunPath, study: StudyFile) -> None:
     stored = parse_study(dump_study(load_study(file))).whole()  # earlier versions wrote credentials, and fewer keys
+    free = ["description", "figures", "objective"]
+    if not listing(file.parent / "trials"):  # a metric that failed in the first trial may need another name or option
+        free.append("measure")
     differing = [
         field.alias or name
         for name, field in StudyFile.model_fields.items()
-        if name not in ("description", "figures") and getattr(stored, name) != getattr(study, name)
+        if name not in free and getattr(stored, name) != getattr(study, name)
     ]
     if differing:
         raise StudyError(
@@ -537,11 +557,11 @@ def _json(value: Any) -> bytes:
 # --- tables of Arrow --------------------------------------------------------------------------------------------------
 
 _LAST = ("seconds", "error")
-"""Columns that come after all others."""
+"""The columns that come after all others."""
 
 
 def tabulate(results: Iterable[Result]) -> tuple[pa.Table, pa.Table | None]:
-    """The table of trials, by number, and that of their curves if there are any: `trial` and the curves' columns."""
+    """Returns the table of trials in the order of their numbers, and the table of their curves or None."""
     trials = sorted(results, key=lambda result: result["row"]["trial"])
     table = _table([trial["row"] for trial in trials])
     curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]
@@ -554,14 +574,14 @@ def tabulate(results: Iterable[Result]) -> tuple[pa.Table, pa.Table | None]:
 
 
 def _table(rows: Sequence[Mapping[str, Any]]) -> pa.Table:
-    """Rows that need not have the same columns."""
+    """Builds a table from rows that may have different columns."""
     names = dict.fromkeys(name for row in rows for name in row)
     order = [*(n for n in names if n not in _LAST), *(n for n in _LAST if n in names)]
     return pa.table({name: _column([row.get(name) for row in rows]) for name in order})
 
 
 def _column(values: Sequence[Any]) -> pa.Array:
-    """Whole numbers of 64 bits, numbers, truth values or texts; what is none of these, or of several kinds, as JSON."""
+    """Builds a column of integers, floats, booleans or strings. Other or mixed values are encoded as JSON."""
     present = [v for v in values if v is not None]
     if present and all(isinstance(v, bool) for v in present):
         return pa.array(values, pa.bool_())

@@ -1,4 +1,4 @@
-"""Running the trials of a study in parallel."""
+"""Plays the trials of a study in parallel."""
 
 import contextlib
 import itertools
@@ -7,7 +7,7 @@ import time
 import warnings
 from collections import deque
 from collections.abc import Callable, Generator, Mapping, Sequence
-from typing import Any
+from typing import Any, TypeAlias
 
 import joblib
 import numpy as np
@@ -18,7 +18,9 @@ from ...games import Game
 from ...topology import trusting
 from ...topology.ignored import IgnoredSettingWarning, warn_ignored
 from ...topology.old_names import forward_moved_names
+from ...topology.plugins import Reference
 from ..evaluation.outcome import Outcome
+from ..experiments.experiment import Experiment
 from ..experiments.ignored import Review, review_for_game, review_settings, warnings_of
 from ..experiments.loading import experiment_of
 from ..experiments.prepare import prepare
@@ -26,8 +28,11 @@ from ..plain_values import finite
 from ..runs.records import evenly_spaced
 from ..storage.credentials import without_credentials
 from ..storage.paths import RunPath, run_path
+from .column_checks import measure_columns, require_figures, require_objective
 from .curves import CURVE_POINTS, RECORDED_CURVES, curve_of
-from .measures import Played, measured, require_figures
+from .measures import Played, measured, user_metrics
+from .metric_references import metric_entries, stored_entries
+from .metrics import StudyMetric, StudyMetricError, load_metric, metric_columns
 from .overwrites import applying_order, overwrite_warnings
 from .results import (
     FAILED,
@@ -46,10 +51,15 @@ from .study import StudyError, StudyFile, load_study, parse_study
 from .trials import Trial, plan_trials
 
 _SECONDS = 5.0
-"""Between two writings of the tables while trials are played."""
+"""The interval at which the tables are rewritten during play."""
 
 _REVIEW = "review"
-"""Optional key of the result of a trial: the `Review` of settings whose effect is known only once it is played."""
+"""An optional key of the result of a trial: the `Review` of settings whose effect is known only after play."""
+
+_STOP = "stop"
+"""The only key of the result of a trial whose study metric failed. Ray would log an exception that is raised."""
+
+_Metric: TypeAlias = StudyMetric | Reference
 
 
 def study(
@@ -57,40 +67,46 @@ def study(
     *,
     out: RunPath | str | None = None,
     settings: Sequence[str] = (),
+    measure: _Metric | Sequence[_Metric] = (),
+    objective: str | None = None,
     seed: int | None = None,
     jobs: int | None = None,
     on_start: Callable[[RunPath, int, int], None] | None = None,
     on_trial: Callable[[dict[str, Any]], None] | None = None,
 ) -> Study:
-    """Plays the trials of a study that are not finished yet, side by side, and returns what was found.
+    """Plays the unfinished trials of a study in parallel, and returns the results.
 
-    Trials that failed are played again when a study goes on. A setting that has no effect in any trial, or that another
+    Failed trials are played again when a study is resumed. A setting that has no effect in any trial, or that another
     one replaces, gets one `IgnoredSettingWarning`, which is kept in `Study.notes`.
 
     Arguments:
-        source: a built-in study's name, a YAML file, a mapping as YAML gives it, or the directory of a study to go on
-            with.
-        out: directory of the study; if it holds this very study already, only what is not finished is played. A new one
-            in `runs` if left out, or that of `source`.
-        settings: `key=value` each, see `load_study`.
-        seed: of the study, instead of that in the file.
-        jobs: trials at a time; as many as there are processors if left out.
-        on_start: called with the directory, how many trials are finished, and how many are to be played.
-        on_trial: called with the row of each trial as it ends.
+        source: the name of a built-in study, a YAML file, a mapping with the same keys, or the directory of a study
+            to resume.
+        out: the directory of the study. If it already holds this study, only the unfinished trials are played. The
+            default is `source` if that is a directory, and else a new directory in `runs`.
+        settings: strings `key=value`; see `load_study`.
+        measure: further study metrics: one, a list, or a dictionary by column name. Each is a function or an object
+            that takes the `Outcome` of a trial, or a name as in a study file. A metric that cannot be imported, such
+            as a lambda or a function of the main script, must be passed again to resume the study.
+        objective: `max:COLUMN` or `min:COLUMN`, which replaces that of the file. Changing it replays no trial.
+        seed: the seed of the study, which replaces that of the file.
+        jobs: the number of trials at a time. The default is the number of processors.
+        on_start: called with the directory and the numbers of finished and of pending trials.
+        on_trial: called with the row of each trial when it ends.
 
     Raises:
-        UnknownNameError: no such built-in study.
-        StudyError: a file, a setting, a column of a figure or a directory that is wrong.
-        NewerVersionError: a newer version of the program wrote the directory.
-        ExperimentError: a key or value that the experiment refuses.
-        BusyError: another process plays the study in this directory.
-        KeyboardInterrupt: SIGINT came; what is finished stands in the directory.
+        UnknownNameError: there is no such built-in study or metric.
+        StudyError: a file, a setting, a column or the directory is invalid, or a study metric failed.
+        NewerVersionError: a newer version wrote the directory.
+        ExperimentError: a key or value of the experiment is invalid.
+        BusyError: another process is playing the study in this directory.
+        KeyboardInterrupt: the study was interrupted. The finished trials are kept.
     """
     if jobs is not None and jobs < 1:
         raise StudyError(f"jobs is {jobs}, expected at least 1")
     if isinstance(source, StudyFile):
         source = source.model_dump(mode="json", by_alias=True)
-    file = parse_study(source, settings=settings) if isinstance(source, Mapping) else load_study(source, settings)
+    file, measures = _read(source, settings, measure, objective)
     if seed is not None:
         if seed < 0:
             raise StudyError(f"seed is {seed}, expected a whole number of at least 0")
@@ -98,16 +114,28 @@ def study(
     file = file.whole() if out is None else as_begun(file.whole(), out)
     base = file.base()
     reviews: list[Review] = []
-    trials = plan_trials(file, base, lambda plan: reviews.append(review_settings(plan)))
-    require_figures(file)
+    player_metrics: dict[str, Any] = {}
+
+    def on_point(plan: Experiment) -> None:
+        reviews.append(review_settings(plan))
+        player_metrics.update(plan.play.metrics)
+
+    trials = plan_trials(file, base, on_point)
+    require_figures(file, player_metrics)
+    if out is None and not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
+        out = source  # the study is resumed
+    # What the user's metrics need is checked before the directory is changed.
+    rows = _stored_rows(out, file) if user_metrics(measures) else []
+    objective_checked = require_objective(file, player_metrics, rows)
+    if len(rows) < len(trials):
+        for name, entry in user_metrics(measures).items():
+            load_metric(name, entry)
     order = applying_order(file, base["variants"])
     points = [{key: trial.values[key] for key in order} for trial in trials if trial.replicate == 0]
     ignored = warnings_of(*reviews)
     messages = [*overwrite_warnings(file, base, points), *ignored.values()]
     for message in messages:
         warn_ignored(message)
-    if out is None and not isinstance(source, Mapping) and (run_path(source) / "study.yaml").is_file():
-        out = source  # the study goes on
     with open_study(out, file) as where:
         write_warnings(where, messages)
         stored, _ = read_trials(where, file)
@@ -118,20 +146,29 @@ def study(
             on_start(where, len(finished), len(pending))
         written = time.monotonic()
         try:
-            with contextlib.closing(_play_all(file, base, pending, jobs or joblib.cpu_count())) as results:
+            with contextlib.closing(_play_all(file, base, measures, pending, jobs or joblib.cpu_count())) as results:
                 for result in results:
+                    if _STOP in result:
+                        raise result[_STOP]
                     if order != list(file.vary):
                         result[REORDERED] = True
                     finished.append(result)
                     write_trial(where, result)
                     if on_trial is not None:
                         on_trial(result["row"])
+                    if not objective_checked and result["row"]["outcome"] != FAILED:
+                        rows.append(result["row"])
+                        objective_checked = require_objective(file, player_metrics, rows)
                     if time.monotonic() - written > _SECONDS:
                         write_tables(where, file, finished)
                         written = time.monotonic()
         except KeyboardInterrupt:
             write_tables(where, file, finished)
             raise KeyboardInterrupt(f"go on with: nashgossip study {where}") from None
+        except StudyError as error:
+            write_tables(where, file, finished)
+            error.args = (f"{error} (finished trials are kept; correct this and resume the study in {where})",)
+            raise
         late = warnings_of(*(result.get(_REVIEW, {}) for result in finished))
         for key in sorted(late.keys() - ignored.keys()):
             messages.append(late[key])
@@ -140,39 +177,76 @@ def study(
         return write_tables(where, file, finished)
 
 
+def _read(
+    source: str | RunPath | Mapping[str, Any], settings: Sequence[str], measure: Any, objective: str | None
+) -> tuple[StudyFile, dict[str, Any]]:
+    """Returns the study, and its entries of `measure` with the Python objects that the caller has supplied."""
+    file = parse_study(source, settings=settings) if isinstance(source, Mapping) else load_study(source, settings)
+    try:
+        given, added = (
+            metric_entries(source.get("measure", ()) if isinstance(source, Mapping) else ()),
+            metric_entries(measure),
+        )
+    except ValueError as error:
+        raise StudyError(f"measure: {error}") from None
+    if added or objective is not None:
+        changes = {"measure": file.measure | added, "objective": file.objective if objective is None else objective}
+        file = parse_study(file.model_dump(by_alias=True) | changes)
+    objects = {name: entry for name, entry in (given | added).items() if callable(entry)}
+    # A setting may have replaced the entry of an object.
+    kept = {name: objects[name] for name, entry in stored_entries(objects).items() if file.measure.get(name) == entry}
+    return file, file.measure | kept
+
+
+def _stored_rows(out: RunPath | str | None, file: StudyFile) -> list[dict[str, Any]]:
+    """Returns the rows of the successful trials that a directory already holds."""
+    results = [] if out is None else read_trials(run_path(out), file)[0]
+    return [result["row"] for result in results if result["row"]["outcome"] != FAILED]
+
+
 _LATE = 0.75
-"""Share of a run after which mean parameters are kept for the measures."""
+"""The fraction of a run after which mean parameters are kept for the built-in measures."""
 
 _MOST_LATE, _MOST_NUMBERS = 50, 5_000_000
-"""Records of them that are kept, and numbers in these."""
+"""The largest number of such records, and of the values in all of them."""
 
 
-def _play_all(file: StudyFile, base: Mapping[str, Any], trials: Sequence[Trial], jobs: int) -> Generator[Result]:
-    """Plays trials, `jobs` at a time, and yields the result of each as it ends.
+def _play_all(
+    file: StudyFile, base: Mapping[str, Any], measures: Mapping[str, Any], trials: Sequence[Trial], jobs: int
+) -> Generator[Result]:
+    """Plays `jobs` trials at a time, and yields the result of each when it ends.
 
-    One job plays in this process, more play as tasks of Ray. Ray's session is the one that is open, or one of this
-    machine that ends with the study. A trial that raises, or whose process dies, has failed, and the others go on.
+    A single job runs in this process. Several run as Ray tasks, in the open Ray session or in a local one that ends
+    with the study. A trial fails if it raises an exception or its process dies, and the others continue.
 
     Raises:
         ConnectionError: there is no cluster at RAY_ADDRESS.
     """
     if min(jobs, len(trials)) <= 1:
         for trial in trials:
-            yield play_trial(base, trial, file.measure, curves=file.curves)
+            yield play_trial(base, trial, measures, curves=file.curves)
         return
     import ray  # not at import: one job needs none of it
+    import ray.cloudpickle
 
     from ..engines.cluster.deployment import Deployment
     from ..engines.cluster.session import ray_session
 
+    for name, entry in measures.items():
+        try:
+            ray.cloudpickle.dumps(entry)  # type: ignore[no-untyped-call]
+        except Exception as error:
+            raise StudyError(
+                f"the study metric {name!r} cannot be sent to other processes ({error}); use jobs=1"
+            ) from error
     with ray_session(Deployment(workers=min(jobs, len(trials)))):
         task: Any = ray.remote(num_cpus=1, max_retries=0)(trusting(play_trial))
-        experiment, measures, folder = ray.put(dict(base)), ray.put(dict(file.measure)), os.getcwd()
+        experiment, metrics, folder = ray.put(dict(base)), ray.put(dict(measures)), os.getcwd()
         waiting, running = iter(trials), dict[Any, Trial]()
 
         def start(count: int) -> None:
             for trial in itertools.islice(waiting, count):
-                running[task.remote(experiment, trial, measures, curves=file.curves, folder=folder)] = trial
+                running[task.remote(experiment, trial, metrics, curves=file.curves, folder=folder)] = trial
 
         start(jobs)
         try:
@@ -195,18 +269,19 @@ def _play_all(file: StudyFile, base: Mapping[str, Any], trials: Sequence[Trial],
 def play_trial(
     base: Mapping[str, Any],
     trial: Trial,
-    measures: Mapping[str, Mapping[str, Any]],
+    measures: Mapping[str, Any],
     *,
     curves: bool = True,
     folder: str = ".",
 ) -> Result:
-    """Plays a trial, and measures what is asked for; an exception becomes the row's `error`.
+    """Plays a trial and computes its metrics. An exception in play becomes the `error` of the row.
 
     Arguments:
         base: the experiment of the study.
-        measures: name → options.
-        curves: whether a curve is wanted.
-        folder: where relative paths begin, if this machine has it: another process may have started elsewhere.
+        trial: the settings and the seed.
+        measures: the entries of `StudyFile.measure`, or Python objects in their place.
+        curves: whether to return a curve.
+        folder: the base of relative paths, if it exists on this machine. A worker may have started elsewhere.
     """
     begun, row, curve = time.perf_counter(), trial.row(), None
     review: Review = {}
@@ -216,6 +291,9 @@ def play_trial(
         with here, quiet, threadpool_limits(1):  # the same numbers, to the last bit, whatever plays beside it
             played = _play(base, trial)
             metrics = measured(played, measures)
+            for name, entry in user_metrics(measures).items():
+                taken = [*row, "seconds", *measure_columns(measures), *metrics]
+                metrics |= metric_columns(name, entry, played.outcome, taken, str(trial))
         row |= metrics | dict(trial.values)
         review = review_for_game(played.plan, played.game) | {
             f"vary.{key}": f"vary.{key} hides the metric {key!r} in the table; use the full key, or rename the variant"
@@ -223,6 +301,8 @@ def play_trial(
             if metrics.get(key, value) != value
         }
         curve = _curve(played.outcome) if curves else None
+    except StudyMetricError as error:
+        return {_STOP: error}
     except Exception as error:
         row |= {"outcome": FAILED, "error": f"{type(error).__name__}: {error}"}
     row["seconds"] = round(time.perf_counter() - begun, 4)
@@ -231,7 +311,7 @@ def play_trial(
 
 
 def _play(base: Mapping[str, Any], trial: Trial) -> Played:
-    """Plays a trial, and keeps the mean parameters of its last quarter where all players have some of one shape."""
+    """Plays a trial, and keeps the mean parameters of its last quarter if they have one shape for all players."""
     plan = experiment_of(dict(base), settings=trial.settings)
     ready = prepare(plan)
     steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
@@ -246,7 +326,7 @@ def _play(base: Mapping[str, Any], trial: Trial) -> Played:
 
 
 def _curve(outcome: Outcome) -> dict[str, list[Any]]:
-    """The curve of a trial, of evenly spaced records and all measurements."""
+    """Returns the curve of a trial, from evenly spaced records and all measurements."""
     records = [outcome.trace[int(k)].without_players() for k in evenly_spaced(len(outcome.trace), CURVE_POINTS)]
     rows = [{name: getattr(record, name) for name in RECORDED_CURVES} for record in records]
     return curve_of(rows, outcome.measurements)

@@ -1,4 +1,4 @@
-"""Study files: their keys, how they are read and written, and whether the claim that one quotes holds."""
+"""Study files: their schema, how they are read and written, and the check of a published claim."""
 
 import difflib
 import math
@@ -29,6 +29,8 @@ from ..storage.credentials import without_credentials
 from ..storage.directory import format_of, require_readable
 from ..storage.file_names import require_file_name
 from ..storage.paths import RunPath, run_path
+from .metric_references import metric_entries, stored_entries
+from .objective import Objective
 
 _MOST_SEEDS = 10_000
 
@@ -36,18 +38,20 @@ _MOST_SEEDS = 10_000
 class StudyError(ValueError):
     """An invalid study file or setting.
 
-    Not `ExperimentError`: that is about a key or value of the experiment that is studied.
+    An invalid key or value of the underlying experiment raises `ExperimentError` instead.
     """
 
 
 class FigureSection(Section):
-    """A figure of the table: columns `y` over column `x`, a colour for each value of `by`.
+    """A figure of the columns `y` against the column `x`, with a colour for each value of `by`.
 
-    `lines` joins the means over seeds and shows their 95 % confidence band, `dots` shows every trial, `scatter` shows
-    them beside the diagonal of what is predicted, `curves` shows column `y` of `curves.parquet` over time, or over its
-    column `x`. `map` shows settings as places, over `x` and the first of `y`, shaded by the second, and the line on
-    which the third, a prediction, has the value `level`. `where` keeps the trials that have these values: column →
-    value. `best` keeps of each setting the value of a varied key with the largest mean of a column: key → column.
+    `lines` joins the means over seeds and shows 95 % intervals, which come from within-seed differences if the seeds
+    are paired. `dots` shows every trial, and `scatter` adds the diagonal on which `y` equals the prediction `x`.
+    `curves` shows the column `y` of `curves.parquet` against time or against `x`. `map` places the settings by `x` and
+    the first of `y`, shades them by the second, and draws the contour on which the third, a prediction, equals `level`.
+
+    `where` maps columns to the values that a trial must have to be shown. `best` maps a varied key to a column, and
+    keeps for each setting the value of that key with the largest mean of the column.
     """
 
     kind: Literal["lines", "scatter", "dots", "curves", "map"] = "lines"
@@ -69,9 +73,10 @@ class FigureSection(Section):
 
 
 class Expectation(Section):
-    """What the claim says of one setting: column `of` is above, below or near a number, or above that of another one.
+    """One statement of a claim, which compares the column `of` with a number or with another setting.
 
-    `where` is the setting, varied key → value. `more_than` and `less_than` name the other one, as far as it differs.
+    `where` selects the setting by the values of varied keys. `more_than` and `less_than` give the keys in which the
+    other setting differs.
     """
 
     of: str
@@ -91,17 +96,17 @@ class Expectation(Section):
 
     @property
     def other(self) -> dict[str, Any] | None:
-        """The setting that it is compared with; None for a number."""
+        """The setting to compare with, or None if the comparison is with a number."""
         return self.more_than if self.less_than is None else self.less_than
 
     @property
     def rises(self) -> bool:
-        """Whether more is expected, and not less."""
+        """Whether the column is expected to be the larger of the two."""
         return self.above is not None or self.more_than is not None
 
     @property
     def words(self) -> str:
-        """What is expected, as text."""
+        """The expectation as text."""
         if self.other is not None:
             return f"{'more' if self.rises else 'less'} than with {_setting_text(self.other)}"
         if self.near is not None:
@@ -117,28 +122,28 @@ class ClaimSection(Section):
     expected: list[Expectation] = Field(min_length=1)
 
 
-def _options_by_name(value: Any) -> Any:
-    """Converts a list of names, or of mappings from a name to its options, into one mapping."""
-    if not isinstance(value, list):
-        return value
-    options: dict[str, Any] = {}
-    for entry in value:
-        options |= entry if isinstance(entry, dict) else {str(entry): {}}
-    return options
+def _stored_measures(value: Any) -> Any:
+    """Converts any accepted form of `measure` into the stored one."""
+    return value if value is None else stored_entries(metric_entries(value))
+
+
+def _objective(text: str) -> str:
+    return str(Objective.parse(text))
 
 
 def _figure_name(name: str) -> str:
-    """The name of a figure, which is that of its files too."""
+    """Checks that the name of a figure is usable as a file name."""
     require_file_name(f"{name}.svg")
     return name
 
 
 class StudyFile(Section):
-    """A whole study: a grid, or a sample, of settings of one experiment, each played with several seeds.
+    """A grid or a sample of settings of one experiment, each played with several seeds.
 
-    `experiment` is a name, a file, or a whole experiment; `variants` are added to its own; `set` changes keys for all
-    trials, and `vary` takes them through lists of values (`grid`: all combinations) or laws (`sample`: `trials` draws).
-    `claim` is what was published about it.
+    `experiment` is a name, a file or a complete experiment, and `variants` are added to its own. `set` changes keys for
+    all trials. `vary` gives keys lists of values, of which `grid` plays all combinations, or distributions, from which
+    `sample` draws `trials` points. `measure` adds metrics, and `objective` (`max:COLUMN` or `min:COLUMN`) ranks the
+    settings. `claim` is a published result to check.
     """
 
     name: str = Field("study", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
@@ -152,7 +157,8 @@ class StudyFile(Section):
     seeds: int | list[int] = 3
     seed: int = Field(0, ge=0)
     paired: bool = False
-    measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(_options_by_name)] = Field(default_factory=dict)
+    measure: Annotated[dict[str, dict[str, Any]], BeforeValidator(_stored_measures)] = Field(default_factory=dict)
+    objective: Annotated[str, AfterValidator(_objective)] | None = None
     curves: bool = True
     figures: dict[Annotated[str, AfterValidator(_figure_name)], FigureSection] = Field(default_factory=dict)
     claim: ClaimSection | None = None
@@ -170,23 +176,23 @@ class StudyFile(Section):
 
     @property
     def replicates(self) -> int:
-        """Runs at each point."""
+        """The number of trials at each point."""
         return self.seeds if isinstance(self.seeds, int) else len(self.seeds)
 
     @property
     def points(self) -> int:
-        """Settings that are played, each with all seeds."""
+        """The number of settings, each of which is played with all seeds."""
         if self.mode == "sample":
             return self.trials or 0
         return math.prod(map(len, self.vary.values()))
 
     @property
     def planned(self) -> int:
-        """Runs in all."""
+        """The total number of trials."""
         return self.points * self.replicates
 
     def base(self) -> dict[str, Any]:
-        """The experiment that is varied, as a mapping, with the variants of the study.
+        """Returns the experiment as a mapping, including the variants of the study.
 
         Raises:
             ValueError: see `load_experiment`; an experiment that is given whole cannot be played.
@@ -200,7 +206,7 @@ class StudyFile(Section):
         return content
 
     def whole(self) -> "StudyFile":
-        """The same study with the experiment written out, which means the same wherever and whenever it is read."""
+        """Returns the study with its experiment written out, so that it no longer depends on other files."""
         return self.model_copy(update={"experiment": self.base(), "variants": {}})
 
 
@@ -209,38 +215,38 @@ class StudyFile(Section):
 _KEYS = [field.alias or name for name, field in StudyFile.model_fields.items()]
 
 _OF_EXPERIMENTS = ("name", "description", "mode", "measure", "seed", "variants")
-"""Keys that experiments have too, or a section of them: of the experiment, when they are set from outside."""
+"""The keys that experiments have too. In `--set` they refer to the experiment."""
 
 _MAPPINGS = ("measure", "variants")
-"""Those of them that hold keys in a study alone."""
+"""Those of these keys whose subkeys refer to the study."""
 
 
 def study_names() -> dict[str, str]:
-    """The built-in studies: name → description, sorted."""
+    """Returns the description of each built-in study, sorted by name."""
     return built_in_names("studies")
 
 
 def claim_names() -> dict[str, str]:
-    """The built-in claims: name → what is claimed, sorted."""
+    """Returns the description of each built-in study that checks a claim, sorted by name."""
     return {name: claim for name, claim in study_names().items() if "\nclaim:\n" in built_in_text("studies", name)}
 
 
 def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile:
-    """A built-in study by name, or one from a YAML file or the directory of a study, with settings applied.
+    """Loads a built-in study, a YAML file or the directory of a study, and applies settings.
 
-    An experiment, built in or in a file, is as good as a study of it in which nothing varies but the seed.
+    An experiment is accepted too, as a study in which only the seed varies.
 
     Arguments:
-        source: a name of `study_names()` or `experiment_names()`, or the path or URL of a file, or of a directory that
+        source: a name from `study_names()` or `experiment_names()`, or the path or URL of a file or of a directory that
             holds a `study.yaml`.
-        settings: `key=value` each: of the study, where only a study has such a key (`seeds=5`, `vary.KEY=[…]`,
-            `measure.NAME={}`), else of its experiment, as `nashgossip run --set` takes them.
+        settings: strings `key=value`. A key that only studies have (`seeds=5`, `vary.KEY=[…]`, `measure.NAME={}`)
+            changes the study, and any other key changes the experiment, as in `nashgossip run --set`.
 
     Raises:
-        UnknownNameError: no built-in study has this name, and there is no such file.
-        StorageError: nothing here can reach the storage of the URL.
-        StudyError: the file cannot be read, or a key or value is wrong; the nearest key is suggested.
-        NewerVersionError: it is of a study that a newer version played.
+        UnknownNameError: there is no built-in study and no file of this name.
+        StorageError: the storage of the URL cannot be reached.
+        StudyError: the file cannot be read, or a key or value is invalid. The message suggests the nearest key.
+        NewerVersionError: a newer version wrote the directory.
     """
     names, where = study_names(), run_path(source)
     source = str(source)
@@ -267,7 +273,7 @@ def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile
 def parse_study(content: str | Mapping[str, Any], source: str = "the study", settings: Sequence[str] = ()) -> StudyFile:
     """Parses a study from YAML text or from a mapping.
 
-    Arguments, Raises as `load_study`; `source` is where it comes from, for errors.
+    `source` names the origin in error messages. The settings and the errors are those of `load_study`.
     """
     if isinstance(content, str):
         try:
@@ -287,12 +293,12 @@ def parse_study(content: str | Mapping[str, Any], source: str = "the study", set
 
 
 def dump_study(study: StudyFile) -> str:
-    """The study with every default written out, as YAML without the credentials in its URLs."""
+    """Returns the study as YAML, with all defaults written out and without the credentials in its URLs."""
     return dump_yaml(without_credentials(study.model_dump(mode="json", by_alias=True)))
 
 
 def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
-    """The study in a file, or a study of the experiment in it; the text itself for `parse_study` to refuse."""
+    """Returns the study in a file, or a study of the experiment in it. Invalid text is left to `parse_study`."""
     stored = (where.parent / "about.json").is_file()
     try:
         content = read_yaml(text, stored=stored)
@@ -322,14 +328,14 @@ def _apply_setting(tree: dict[str, Any], setting: str) -> None:
     if first not in _KEYS or (first in _OF_EXPERIMENTS and not (rest and first in _MAPPINGS)):
         first, rest = "set", key
     if rest:
-        inner = _options_by_name(tree.get(first)) if first == "measure" else tree.get(first)
+        inner = _stored_measures(tree.get(first)) if first == "measure" else tree.get(first)
         tree[first] = {**(inner if isinstance(inner, dict) else {}), rest: value}
     else:
         tree[first] = value
 
 
 def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
-    """A study whose settings, varied keys and columns have the names of today; see `experiments.files`."""
+    """Replaces the old names of keys and columns in a study; see `experiments.old_keys`."""
     study, experiment = dict(tree), tree.get("experiment")
     whole = isinstance(experiment, dict) and is_whole_of_format_1(experiment)
     if isinstance(experiment, dict):
@@ -349,7 +355,7 @@ def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
 
 
 def _renewed_figure(vary: Mapping[str, Any], figure: Any) -> Any:
-    """A figure whose columns have today's names of the varied keys."""
+    """Replaces the old names of varied keys in a figure."""
     if not isinstance(figure, dict):
         return figure
     section = {key: renewed_column(value, vary) if key in ("x", "by") else value for key, value in figure.items()}
@@ -359,7 +365,7 @@ def _renewed_figure(vary: Mapping[str, Any], figure: Any) -> Any:
 
 
 def _explain(error: Any) -> str:
-    """An error of pydantic as a sentence; for an unknown key the nearest one is suggested."""
+    """Formats a pydantic error as a sentence, and suggests the nearest key for an unknown one."""
     key = ".".join(str(part) for part in error["loc"] if part != "[key]")
     if error["type"] == "extra_forbidden":
         last = str(error["loc"][-1])
@@ -378,25 +384,25 @@ def _explain(error: Any) -> str:
 # --- whether a claim holds --------------------------------------------------------------------------------------------
 
 _SURE = 2.0
-"""Standard errors by which a mean has to be on one side of what it is compared with."""
+"""The number of standard errors by which a mean must differ to count as above or below."""
 
 _SAME, _CLOSE = 3.0, 0.05
-"""Standard errors, or share of a published number, within which a mean counts as that number."""
+"""The number of standard errors, and the relative distance, within which a mean agrees with a published number."""
 
 _Verdict = Literal["agrees", "does not agree", "undecided", "not measured"]
 
 
 @dataclass(frozen=True)
 class ClaimFinding:
-    """One expectation beside what was measured.
+    """One expectation of a claim, with the measured value.
 
     Arguments:
-        setting: what was played.
-        figure: the column that was looked at.
-        expected: what the claim says of it.
-        measured: mean over seeds; None if no trial has a value for it.
-        error: its standard error; None of a single seed.
-        verdict: `agrees`, `does not agree`, `undecided` where the seeds do not tell, or `not measured`.
+        setting: the setting that was played.
+        figure: the column that was compared.
+        expected: what the claim expects of it.
+        measured: the mean over seeds, or None if no trial has a value.
+        error: the standard error of that mean, or None for a single seed.
+        verdict: `agrees`, `does not agree`, `not measured`, or `undecided` if the difference is within the noise.
     """
 
     setting: str
@@ -437,14 +443,14 @@ def check_claim(claim: ClaimSection, points: list[dict[str, Any]]) -> list[Claim
 
 
 def finding_cells(finding: ClaimFinding) -> tuple[str, str, str, str, str]:
-    """A finding as the cells of a table: setting, figure, what is claimed, what was measured, verdict."""
+    """Returns the table cells of a finding: setting, column, claimed value, measured value and verdict."""
     error = "" if finding.error is None else f" ± {finding.error:.1g}"
     measured = number_text(finding.measured, ".3g") + error
     return finding.setting, finding.figure.replace("_", " "), finding.expected, measured, finding.verdict
 
 
 def _mean(points: list[dict[str, Any]], where: Mapping[str, Any], column: str) -> tuple[float | None, float | None]:
-    """The mean of a column over the points with these settings, and its standard error."""
+    """Returns the mean of a column over the points with these settings, and its standard error."""
     points = [p for p in points if p.get(column) is not None and all(p.get(key) == where[key] for key in where)]
     if not points:
         return None, None

@@ -2,7 +2,8 @@
 
 from ...agents.measures import MEASURES
 from ..evaluation.columns import RUN_COLUMNS
-from .measures import PLAYER_NUMBERS, SUMMARY_COLUMNS
+from .measures import PLAYER_NUMBERS
+from .run_columns import SUMMARY_COLUMNS
 
 _TITLES = {SUMMARY_COLUMNS[c.name]: c.meaning for c in RUN_COLUMNS if c.name in SUMMARY_COLUMNS} | {
     "rate_ratio": "measured ÷ predicted slope",
@@ -33,7 +34,7 @@ _AXES = {
 
 
 def column_title(name: str) -> str:
-    """The display title of a study column; keys of the experiment stay as they are.
+    """Returns the heading of a column in a table. Keys of the experiment are left unchanged.
 
     >>> column_title("predicted_noise_floor_rms"), column_title("alpha.self_weight")
     ('predicted distance', 'alpha.self_weight')
@@ -42,7 +43,7 @@ def column_title(name: str) -> str:
 
 
 def axis_title(name: str) -> str:
-    """The title of a column at an axis, where common keys are put into words too.
+    """Returns the axis label of a column. Common keys of the experiment are spelled out too.
 
     >>> axis_title("accuracy_2")
     'accuracy of player 2'

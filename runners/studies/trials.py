@@ -23,7 +23,7 @@ from .results import (
 from .study import StudyError, StudyFile
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
-"""Keys of the random streams for sampled points and for the seeds of trials."""
+"""The keys of the random streams for sampled points and for the seeds of trials."""
 
 _ENGINES = ("fleet", "rounds", "virtual")
 _MOST_TRIALS = 100_000
@@ -36,12 +36,12 @@ class Trial:
     """One run of a study.
 
     Arguments:
-        number: of the trial, from 0.
-        point: of its settings, from 0.
-        replicate: which of the seeds of this point, from 0.
-        seed: of the run, spawned from that of the study.
-        values: the varied keys → their values at this point.
-        settings: what is applied to the experiment, `key=value` each, the seed included.
+        number: the index of the trial, from 0.
+        point: the index of its setting, from 0.
+        replicate: the index of its seed at this point, from 0.
+        seed: the seed of the run, derived from that of the study.
+        values: the value of each varied key.
+        settings: the strings `key=value` that are applied to the experiment, including the seed.
     """
 
     number: int
@@ -51,8 +51,12 @@ class Trial:
     values: Mapping[str, Any]
     settings: tuple[str, ...]
 
+    def __str__(self) -> str:
+        settings = "".join(f"{key}={value}, " for key, value in self.values.items())
+        return f"trial {self.number} ({settings}seed {self.seed})"
+
     def row(self, error: str | None = None) -> dict[str, Any]:
-        """Its row in the table of the study before anything is measured of it: it counts as failed."""
+        """Returns its row of the table before any metric is added. The outcome is `failed` until it is replaced."""
         names = {"trial": self.number, "point": self.point, "replicate": self.replicate}
         return {**names, **self.values, "seed": self.seed, "outcome": FAILED, "error": error}
 
@@ -60,11 +64,11 @@ class Trial:
 def plan_trials(
     study: StudyFile, base: Mapping[str, Any], on_point: Callable[[Experiment], None] = lambda plan: None
 ) -> list[Trial]:
-    """All trials of a study, point by point, each with a seed of its own.
+    """Returns all trials of a study, ordered by point.
 
-    The seed of replicate r at point p is the first word of SeedSequence(study.seed, spawn_key=(…, p, r)); of a `paired`
-    study it is that of (…, r), the same at all points, so that points can be compared seed by seed. Seeds that are
-    listed are taken as they are, at all points.
+    The seed of replicate r at point p is the first word of SeedSequence(study.seed, spawn_key=(…, p, r)). A `paired`
+    study uses (…, r), so all points have the same seeds and can be compared seed by seed. A list of seeds is used
+    unchanged at all points.
 
     Arguments:
         base: its experiment, as `StudyFile.base` gives it.
@@ -104,7 +108,7 @@ def plan_trials(
 
 
 def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
-    """The experiment at one point, if it can be played as a trial."""
+    """Returns the experiment at one point, after checking that it can be played as a trial."""
     plan = experiment_of(dict(base), f"study {study.name}", settings)
     if plan.play.runner not in _ENGINES:
         raise StudyError(
@@ -128,7 +132,7 @@ def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Seq
 
 
 def _setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:
-    """`key=value` as `experiment_of` takes it: the name of a variant as it is, any other value as YAML."""
+    """Formats `key=value` for `experiment_of`. The value is YAML unless it is the name of a variant."""
     if key in variants:
         return f"{key}={value}"
     if key == "seed":
@@ -150,7 +154,7 @@ def _grid(study: StudyFile) -> list[dict[str, Any]]:
 
 
 def _sample(study: StudyFile) -> list[dict[str, Any]]:
-    """Points drawn one after the other, so that more `trials` add points and change none."""
+    """Draws the points in sequence, so that raising `trials` adds points without changing the earlier ones."""
     if study.trials is None:
         raise StudyError("mode is sample, but `trials`, the number of points to draw, is missing")
     if not study.vary:
@@ -162,7 +166,7 @@ def _sample(study: StudyFile) -> list[dict[str, Any]]:
 
 
 def _law(key: str, law: Any) -> Draw:
-    """How a value is drawn: from a list with equal chances, or by a law such as `{uniform: [0.1, 0.9]}`."""
+    """Returns the sampler for a list of equally likely values, or for a law such as `{uniform: [0.1, 0.9]}`."""
     if isinstance(law, list) and law:
         law = {"choice": law}
     if len(law) != 1 or next(iter(law)) not in _LAWS:
@@ -180,7 +184,7 @@ def _law(key: str, law: Any) -> Draw:
 
 
 def _between(draw: Callable[..., Any]) -> Callable[..., Draw]:
-    """A law with a lower and an upper limit, and perhaps a step."""
+    """Builds a distribution that has a lower limit, an upper limit and optionally a step."""
 
     def law(low: float, high: float, *step: float) -> Draw:
         if not low < high:
@@ -203,4 +207,4 @@ _LAWS: dict[str, Callable[..., Draw]] = {
     "randint": _between(lambda rng, low, high: int(rng.integers(low, high))),
     "uniform": _between(lambda rng, low, high: float(rng.uniform(low, high))),
 }
-"""How a value is drawn, by the names that study files use; upper limits of whole numbers are left out."""
+"""The distributions by their names in study files. Those of integers exclude the upper limit."""

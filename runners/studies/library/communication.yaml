@@ -11,6 +11,7 @@ vary:
   gossip.every: [1, 2, 4, 8]
 seeds: 3
 measure: [{reach: {gap: 0.001}}, {averaging: {gap: 0.001}}]
+objective: min:bytes_to_target
 figures:
   bytes: {x: play.samples, y: [bytes_to_target, averaging_bytes], by: gossip.every, x_scale: log, y_scale: log, title: bytes until the Nash gap is 0.001 nats}
   moves: {x: play.samples, y: [moves_to_target], by: gossip.every, x_scale: log, y_scale: log, title: moves until the Nash gap is 0.001 nats}

@@ -18,6 +18,7 @@ vary:
   alpha.self_weight: [0.0, 0.3]
 seeds: 3
 measure: [players]
+objective: min:mean_distance_real
 figures:
   diversity: {x: alpha.self_weight, y: [mean_diversity], by: memory, title: variety of what the networks draw after 60 moves}
   distance: {x: alpha.self_weight, y: [mean_distance_real], by: memory, title: distance of what they draw from real digits}

@@ -25,6 +25,7 @@ vary:
   graph: [ring, path, grid, torus, tree, star, complete, regular, small world, scale-free, two communities, directed cycle]
 seeds: 3
 measure: [graph, likeness, {reach: {floors: 1.5}}]
+objective: min:measured_rate
 figures:
   rates: {kind: scatter, x_scale: log, y_scale: log, x: predicted_rate, y: [measured_rate], by: graph, title: speed of convergence}
   floors: {kind: scatter, x: predicted_noise_floor_rms, y: [equilibrium_error_rms], by: graph, title: noise floor}

@@ -181,17 +181,6 @@ def test_a_trial_counts_without_what_theory_cannot_say_of_it(tmp_path: Path) -> 
     assert 0 < row["variance_measured"] <= 0.25, "that of bits"
 
 
-def test_a_study_says_which_setting_is_the_best_and_whether_that_is_sure(tmp_path: Path) -> None:
-    changes = ["set.play.moves=40", "set.topology.arguments={n: 5}", "seeds=3", "figures={}"]
-    found = study("ring", settings=["vary.play.samples=[20, 2000]", *changes], out=tmp_path / "a", jobs=1)
-    assert found.answer is not None
-    assert found.answer.startswith("play.samples=2000 has the smallest distance to the equilibrium, 0.0")
-    assert "chance" not in found.answer
-    assert [file.name for file in draw_study(found)] == ["error.png", "error.svg"]
-    same = study("ring", settings=["vary.play.samples=[99, 100]", *changes], out=tmp_path / "b", jobs=1)
-    assert str(same.answer).endswith("; the difference can be chance.")
-
-
 @pytest.mark.parametrize("name", [n if n in QUICK else pytest.param(n, marks=pytest.mark.slow) for n in study_names()])
 def test_the_first_trial_of_a_built_in_study_plays(name: str, require_data: Callable[[str], None]) -> None:
     """Some are of experiments on `virtual`, some on `rounds`, some on `fleet`."""

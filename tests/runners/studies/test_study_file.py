@@ -12,8 +12,9 @@ from nashgossip.runners import ExperimentError, build_game, load_study, study_na
 from nashgossip.runners.cli.main import varying
 from nashgossip.runners.experiments.loading import experiment_of
 from nashgossip.runners.studies import StudyError
+from nashgossip.runners.studies.column_checks import require_figures, require_objective, table_columns
 from nashgossip.runners.studies.curves import CURVE_COLUMNS
-from nashgossip.runners.studies.measures import TRIAL_MEASURES, require_figures, require_measures, table_columns
+from nashgossip.runners.studies.measures import TRIAL_MEASURES, require_measures
 from nashgossip.runners.studies.run import play_trial
 from nashgossip.runners.studies.study import dump_study, parse_study
 from nashgossip.runners.studies.trials import Trial, plan_trials
@@ -125,7 +126,7 @@ def test_keys_and_values_of_the_experiment_are_checked_before_any_trial() -> Non
         trials_of(vary={"play.samples": [10, 0]})
     with pytest.raises(ExperimentError, match="the seeds of trials come from that of the study"):
         trials_of(vary={"seed": [1, 2]})
-    with pytest.raises(UnknownNameError, match=r"unknown measure 'grph'; did you mean 'graph'\?"):
+    with pytest.raises(UnknownNameError, match=r"unknown study metric 'grph'; did you mean 'graph'\?"):
         require_measures({"grph": {}})
 
 
@@ -195,6 +196,7 @@ def test_built_in_studies_can_be_planned(name: str) -> None:
     assert study.name == name
     assert study.figures
     require_figures(study)
+    assert require_objective(study)
 
 
 def test_a_trial_measures_what_the_theory_names() -> None:

@@ -38,7 +38,7 @@ def made(**columns: Any) -> Study:
             "replicate": seed,
             "x": x,
             "kind": kind,
-            "seed": seed,
+            "seed": number,
         }
         row |= {"outcome": "converged", "y": x + 0.1 * seed, "minus": -x - 0.1 * seed, "some": None if seed else 1.0}
         times = [0.0, 1.0, 2.0]

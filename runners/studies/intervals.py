@@ -1,0 +1,67 @@
+"""The confidence intervals of the means that a figure compares."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.special import stdtrit
+
+
+@dataclass(frozen=True)
+class Sample:
+    """The trials behind one mean: their `seeds`, and their `values` of shape `[trials]` or `[trials, times]`."""
+
+    seeds: Sequence[int]
+    values: NDArray[np.float64]
+
+
+@dataclass(frozen=True)
+class Intervals:
+    """Student's 95 % intervals for several samples.
+
+    Arguments:
+        halves: the half-width for each sample, which is 0 for a single trial.
+        reference: the index of the sample from which within-seed differences were taken. None if each interval is that
+            of the sample's own mean.
+    """
+
+    halves: Sequence[NDArray[np.float64]]
+    reference: int | None = None
+
+    def describe(self, reference: str) -> str:
+        """Returns what the intervals are, given the words for the reference sample; nothing if none has a width."""
+        if not any(np.any(half > 0) for half in self.halves):
+            return ""
+        if self.reference is None:
+            return "95 % confidence intervals of each mean over seeds"
+        return f"95 % intervals of within-seed differences from {reference}"
+
+
+def intervals_of(samples: Sequence[Sample], *, comparable: bool = True, reference: int | None = None) -> Intervals:
+    """Returns intervals of within-seed differences if all samples have the same seeds, and else of each mean.
+
+    What a seed adds to all settings alike cancels in a difference. An interval that is drawn around a sample's mean
+    then excludes the mean of the reference exactly if a paired t-test of the two is significant at the 5 % level.
+
+    Arguments:
+        samples: the samples that a figure compares.
+        comparable: whether their values refer to the same times, so that they can be subtracted.
+        reference: the index of the reference. The default is the sample that varies least between seeds, because the
+            noise of the reference enters every interval.
+    """
+    seeds = {tuple(sorted(set(sample.seeds))) for sample in samples}
+    if not comparable or len(samples) < 2 or len(seeds) > 1 or len(shared := seeds.pop()) < 2:
+        return Intervals([_student(sample.values) for sample in samples])
+    means = np.array([[one.values[np.equal(one.seeds, seed)].mean(axis=0) for seed in shared] for one in samples])
+    if reference is None:
+        reference = int(np.argmin([one.var(axis=0).sum() for one in means]))
+    return Intervals([_student(one - means[reference]) for one in means], reference)
+
+
+def _student(values: NDArray[np.float64]) -> NDArray[np.float64]:
+    n = len(values)
+    if n < 2:
+        return np.zeros(values.shape[1:])
+    spread = (values - values[0]).std(axis=0, ddof=1)  # exactly 0 for equal values
+    return np.asarray(spread / np.sqrt(n) * stdtrit(n - 1, 0.975))

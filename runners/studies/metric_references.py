@@ -1,0 +1,96 @@
+"""The forms in which a study names its metrics, and the one form in which it stores them.
+
+`StudyFile.measure` is a mapping with three kinds of entries:
+
+- `NAME: OPTIONS`, where the name is that of a built-in measure or `my_module:Name`;
+- `COLUMN: {kind: NAME, options: OPTIONS}`, for a metric whose column the user has named;
+- `COLUMN: {object: NAME}`, for a Python object that another process cannot import, such as a lambda. Code is never
+  stored, so the caller has to supply the object again to play more trials.
+"""
+
+import json
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ...topology.plugins import plugin_name, split_reference
+from ..experiments.loading import plain_content
+
+ROLE = "study metric"
+
+OBJECT = "object"
+"""The key that marks an entry whose metric cannot be imported."""
+
+
+def metric_entries(given: Any) -> dict[str, Any]:
+    """Converts one metric, a list of metrics or a mapping by name into entries. Python objects stay as they are.
+
+    Raises:
+        ValueError: a reference has an invalid form, or two different metrics have the same name.
+
+    >>> metric_entries(["graph", {"kind": "mine:f", "options": {"q": 2}}, {"worst": "mine:g"}])
+    {'graph': {}, 'mine:f': {'q': 2}, 'worst': {'kind': 'mine:g', 'options': {}}}
+    """
+    entries: dict[str, Any] = {}
+    for name, entry in _entries(given):
+        is_own = ":" in name or callable(entry) or _is_named(name, entry)
+        if is_own and entries.get(name, entry) != entry:
+            raise ValueError(f"two study metrics are called {name!r}; name each of them, as in {{a: ..., b: ...}}")
+        entries[name] = entry
+    return entries
+
+
+def stored_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the entries with each Python object replaced by what a file can store of it."""
+    return {name: _stored(name, entry) if callable(entry) else entry for name, entry in entries.items()}
+
+
+def reference_of(name: str, entry: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Returns a stored entry as `{kind, options}`, or as `{object}` if it cannot be imported."""
+    return entry if _is_named(name, entry) else {"kind": name, "options": entry}
+
+
+def column_name(name: str) -> str:
+    """Returns the column of a metric that returns a single number."""
+    return name.rpartition(":")[2]
+
+
+def _entries(given: Any) -> Iterator[tuple[str, Any]]:
+    if isinstance(given, list | tuple):
+        for one in given:
+            yield from _entries(one)
+    elif callable(given):
+        stored = _reference(given)
+        name = column_name(plugin_name(given)).rpartition(".")[2].replace("<lambda>", "metric")
+        yield stored.get("kind", name), given
+    elif not isinstance(given, Mapping):
+        yield str(given), {}
+    elif isinstance(given.get("kind"), str):
+        yield split_reference(ROLE, given)
+    else:
+        for name, entry in given.items():
+            if isinstance(entry, str) or (_is_named(str(name), entry) and OBJECT not in entry):
+                kind, options = split_reference(ROLE, entry)
+                entry = {"kind": kind, "options": options}
+            yield str(name), entry
+
+
+def _is_named(name: str, entry: Any) -> bool:
+    """Returns whether the key of an entry is a column that the user chose, and not the name of the metric."""
+    return ":" not in name and isinstance(entry, Mapping) and ("kind" in entry or OBJECT in entry)
+
+
+def _stored(name: str, metric: Any) -> Any:
+    reference = _reference(metric)
+    return reference["options"] if reference.get("kind") == name else reference
+
+
+def _reference(metric: Any) -> dict[str, Any]:
+    """Returns the reference by which another process finds a Python object, or else a description of the object."""
+    try:
+        reference: dict[str, Any] = plain_content(metric)
+        json.dumps(reference)
+    except (ValueError, TypeError):
+        return {OBJECT: plugin_name(metric)}
+    if reference["kind"].startswith("__main__:"):  # another process has another main module
+        return {OBJECT: reference["kind"], "options": reference["options"]}
+    return reference

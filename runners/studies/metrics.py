@@ -1,0 +1,93 @@
+"""Study metrics: numbers that are computed from the outcome of each trial."""
+
+import math
+from collections.abc import Collection, Mapping
+from typing import Any, Protocol
+
+from ...agents.plugins import Plugin, describe_exception, is_number
+from ...topology.plugins import load_plugin, plugin_name
+from ..evaluation.outcome import Outcome
+from .metric_references import OBJECT, ROLE, column_name, reference_of
+from .study import StudyError
+
+
+class StudyMetric(Protocol):
+    """Measures one trial of a study. Any function of an `Outcome` is a study metric."""
+
+    def __call__(self, outcome: Outcome, /) -> float | Mapping[str, float | None] | None:
+        """Returns a number, or a dictionary with a number for each column. None stands for a missing value."""
+        ...
+
+
+class StudyMetricError(StudyError):
+    """A study metric raised an exception or returned an invalid value.
+
+    Unlike an error in play, which fails one trial, it stops the study.
+    """
+
+
+def load_metric(name: str, entry: Any) -> StudyMetric:
+    """Returns a new instance of the user's metric, so that no trial sees state that another one has left.
+
+    Arguments:
+        name: its key in `StudyFile.measure`.
+        entry: its value there, or the function or object that was given in Python.
+
+    Raises:
+        ValueError: see `load_plugin`; or the stored entry stands for an object that only Python can supply.
+    """
+    if not callable(entry):
+        entry = reference_of(name, entry)
+        if OBJECT in entry:
+            raise StudyError(
+                f"the {ROLE} {name!r} was given in Python as {entry[OBJECT]}, which cannot be imported; run that "
+                f"script again with the same `out`, or call study(DIRECTORY, measure={{{name!r}: ...}})"
+            )
+    return Plugin(ROLE, load_plugin(ROLE, entry)).function
+
+
+def metric_columns(name: str, entry: Any, outcome: Outcome, taken: Collection[str], trial: str) -> dict[str, Any]:
+    """Evaluates the user's metric, and returns its values by column.
+
+    Arguments:
+        name: as in `load_metric`.
+        entry: as in `load_metric`.
+        outcome: the result of the trial.
+        taken: the other columns of the table.
+        trial: a description of the trial for the error message.
+
+    Raises:
+        StudyMetricError: the metric raised an exception or returned an invalid value.
+    """
+    source = plugin_name(entry) if callable(entry) else reference_of(name, entry).get("kind", name)
+    failed = f"the {ROLE} {source if ':' in name else f'{name!r} ({source})'} failed for {trial}"
+    try:
+        result = load_metric(name, entry)(outcome)
+    except Exception as error:
+        raise StudyMetricError(f"{failed}: it raised {describe_exception(error)}") from error
+    values = result if isinstance(result, Mapping) else {column_name(name): result}
+    columns: dict[str, Any] = {}
+    for column, value in values.items():
+        if not isinstance(column, str) or not column:
+            raise StudyMetricError(f"{failed}: it returned the key {column!r:.60}, expected the name of a column")
+        if value is not None and not (is_number(value) and math.isfinite(value)):
+            text = " ".join(repr(value).split())[:60]
+            what = f"{text} for {column!r}, expected" if values is result else f"{text}, expected a dictionary,"
+            raise StudyMetricError(f"{failed}: it returned {what} a finite number or None")
+        if other := clashing_column(column, [*taken, *columns]):
+            raise StudyMetricError(f"{failed}: its column {column!r} clashes with the column {other!r}; rename it")
+        columns[column] = None if value is None else float(value)
+    return columns
+
+
+def clashing_column(name: str, taken: Collection[str]) -> str | None:
+    """Returns the column with which a new one would clash, given that `Study.points` adds an error and a count to each.
+
+    >>> clashing_column("moves_count", ["moves"]), clashing_column("test_error", ["moves"])
+    ('moves', None)
+    """
+
+    def derived(column: str) -> set[str]:
+        return {column, f"{column}_error", f"{column}_count"}
+
+    return next((other for other in (*taken, "trials") if derived(name) & derived(other)), None)

@@ -1,0 +1,122 @@
+"""The objective of a study: how it ranks the settings, and whether the best one differs significantly from the rest."""
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeAlias
+
+import numpy as np
+
+from ..reports.numbers import with_error
+
+_LEVEL = 0.05
+"""The significance level of the two-sided tests. It matches the 95 % intervals of the figures."""
+
+_Row: TypeAlias = Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class Objective:
+    """A column of the table, and whether higher values are better."""
+
+    column: str
+    maximise: bool
+
+    @staticmethod
+    def parse(text: str) -> "Objective":
+        """Parses `max:COLUMN` or `min:COLUMN`.
+
+        Raises:
+            ValueError: the text has another form.
+        """
+        direction, _, column = (part.strip() for part in text.partition(":"))
+        if direction not in ("max", "min") or not column:
+            raise ValueError("expected max:COLUMN or min:COLUMN, such as max:accuracy_mean")
+        return Objective(column, direction == "max")
+
+    def __str__(self) -> str:
+        return f"{'max' if self.maximise else 'min'}:{self.column}"
+
+    def is_known(self, point: _Row) -> bool:
+        """Returns whether all trials of a point have a value. A mean over only some seeds is biased."""
+        return bool(point.get(f"{self.column}_count") == point["trials"])
+
+    def ranked(self, points: Sequence[_Row]) -> list[_Row]:
+        """Returns rows of `Study.points` from the best to the worst, followed by those that cannot be ranked."""
+        known = sorted(filter(self.is_known, points), key=lambda point: point[self.column], reverse=self.maximise)
+        return [*known, *(point for point in points if not self.is_known(point))]
+
+
+def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row], varied: Sequence[str]) -> str:
+    """Names the best setting, and states whether the seeds distinguish it from each of the others.
+
+    Arguments:
+        objective: the criterion.
+        points: the rows of `Study.points`.
+        trials: the rows of the trials that did not fail.
+        varied: the varied keys.
+    """
+    column, ranked = objective.column, [point for point in objective.ranked(points) if objective.is_known(point)]
+
+    def setting(point: _Row) -> str:
+        return ", ".join(f"{key}={point[key]}" for key in varied)
+
+    if not ranked:
+        return f"No setting is ranked, because none has a value of {column} for all its seeds."
+    best, *others = ranked
+    value = with_error(best[column], best[f"{column}_error"], 2)
+    if not others:
+        return f"Only {setting(best)} has a value of {column} for all its seeds, {value}, so nothing is ranked."
+    values: dict[int, list[tuple[int, float]]] = {}
+    for row in trials:
+        values.setdefault(row["point"], []).append((row["seed"], row[column]))
+    leads = [_difference(values[best["point"]], values[other["point"]]) for other in others]
+    lead, second = leads[0], setting(others[0])
+    sentences = [f"{setting(best)} has the {'highest' if objective.maximise else 'lowest'} {column}, {value}."]
+    evidence = f"{with_error(lead.size, lead.error, 2)} ({lead.test})"
+    if lead.size == 0 and not lead.error:
+        sentences.append(f"It is tied with {second}.")
+    elif lead.p is None:
+        sentences.append(f"It leads {second} by {lead.size:.3g}, but one seed cannot show whether that is chance.")
+    elif lead.p > _LEVEL:
+        sentences.append(f"It is not distinguishable from the runner-up, {second}: the difference is {evidence}.")
+    else:
+        sentences.append(f"It leads the runner-up, {second}, by {evidence}.")
+    close = [other for other, one in zip(others[1:], leads[1:], strict=True) if one.p is None or one.p > _LEVEL]
+    if close and lead.p is not None:
+        which = setting(close[0]) if len(close) == 1 else f"{len(close)} further settings"
+        sentences.append(f"It is not distinguishable from {which}{' either' if lead.p > _LEVEL else ''}.")
+    if left_out := len(points) - len(ranked):
+        sentences.append(f"Not ranked for lack of values: {left_out} of {len(points)} settings.")
+    return " ".join(sentences)
+
+
+@dataclass(frozen=True)
+class _Difference:
+    """The absolute difference of two means with its standard error and p-value, which are None for a single seed."""
+
+    size: float
+    error: float | None = None
+    p: float | None = None
+    test: str = ""
+
+
+def _difference(one: Sequence[tuple[int, float]], other: Sequence[tuple[int, float]]) -> _Difference:
+    """Compares two lists of (seed, value) with a paired t-test if they have the same seeds, and else with Welch's."""
+    from scipy.special import stdtr  # slow to import
+
+    seeds = [sorted(seed for seed, _ in trials) for trials in (one, other)]
+    a, b = (np.array([value for _, value in sorted(trials)], float) for trials in (one, other))
+    size = 0.0 if math.isclose(a.mean(), b.mean(), rel_tol=1e-12) else abs(float(a.mean() - b.mean()))
+    if min(len(set(own)) for own in seeds) < 2:
+        return _Difference(size)
+    paired = seeds[0] == seeds[1]
+    samples = [a - b] if paired else [a, b]
+    variances = np.array([sample.var(ddof=1) / len(sample) for sample in samples])
+    error = math.sqrt(variances.sum())
+    if error <= 1e-12 * max(np.abs(a).max(), np.abs(b).max()):  # rounding alone
+        return _Difference(size, None, 0.0 if size else 1.0, "the same for every seed")
+    freedom = 1 / ((variances / variances.sum()) ** 2 / [len(sample) - 1 for sample in samples]).sum()
+    p = float(2 * stdtr(freedom, -size / error))
+    test = f"paired t-test over {len(a)} seeds" if paired else "Welch's t-test, seeds not paired"
+    return _Difference(size, error, p, f"{test}, {'p < 0.001' if p < 0.001 else f'p = {p:.2g}'}")

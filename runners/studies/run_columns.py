@@ -1,0 +1,23 @@
+"""The columns that every trial has: the scalar metrics of its run, and the means of the user's player metrics."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from ..evaluation.columns import RUN_COLUMNS
+from ..plain_values import flat
+
+SUMMARY_COLUMNS = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name != "seconds"}
+"""The column of each metric of a run. The column `seconds` is the duration of the whole trial instead."""
+
+
+def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns `Outcome.figures()` by column, with `rate_ratio` (measured ÷ predicted rate) and each `mean_NAME`."""
+    row = {column: metrics[name] for name, column in SUMMARY_COLUMNS.items() if name in metrics}
+    rate, predicted = row["measured_rate"], row["predicted_rate"]
+    row["rate_ratio"] = rate / predicted if rate is not None and predicted else None
+    return row | {f"mean_{name}": mean for name, mean in (metrics.get("metrics") or {}).items()}
+
+
+def summary_columns(summary: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the same columns from the content of a `summary.json`."""
+    return run_columns(dict.fromkeys(SUMMARY_COLUMNS) | flat(summary) | {"metrics": summary.get("metrics")})

@@ -46,7 +46,9 @@ def stored_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
 
 def reference_of(name: str, entry: Mapping[str, Any]) -> Mapping[str, Any]:
     """Returns a stored entry as `{kind, options}`, or as `{object}` if it cannot be imported."""
-    return entry if _is_named(name, entry) else {"kind": name, "options": entry}
+    if not _is_named(name, entry):
+        return {"kind": name, "options": entry}
+    return {OBJECT: entry[OBJECT]} if OBJECT in entry else entry
 
 
 def column_name(name: str) -> str:

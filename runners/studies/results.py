@@ -319,6 +319,8 @@ def objective_of(study: Study) -> Objective | None:
     """Returns the objective of a study. Without one it is the highest accuracy, if that was measured."""
     if study.file.objective is not None:
         return Objective.parse(study.file.objective)
+    if _DEFAULT_OBJECTIVE.column not in study.table.column_names:
+        return None
     return _DEFAULT_OBJECTIVE if any(map(_DEFAULT_OBJECTIVE.is_known, study.points.to_pylist())) else None
 
 
@@ -517,7 +519,7 @@ def _writing(folder: RunPath) -> Iterator[None]:
 
 
 def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
-    """Returns the study with the holdout rule of the study in a directory, which may be older.
+    """Returns the study with the rule for held-out rows under which it was begun, perhaps by an earlier version.
 
     Arguments:
         study: with its experiment written out.

@@ -78,7 +78,7 @@ def test_a_study_says_what_was_varied_and_what_happened(small: Path, page: str) 
 def test_the_tables_hold_the_means_and_every_trial(small: Path, page: str) -> None:
     found = read_study(small)
     points = columns_of(page, "Means over seeds ± standard error")
-    assert list(points)[:3] == ["topology.arguments", "trials", "distance to the equilibrium"]
+    assert list(points)[:4] == ["topology.arguments", "trials", "measured slope", "predicted slope"]
     assert [html.unescape(cell) for cell in points["topology.arguments"]] == ['{"n": 4}', '{"n": 6}']
     for row, text in zip(found.points.to_pylist(), points["distance to the equilibrium"], strict=True):
         assert text == mean_words(row, "equilibrium_error_rms")

@@ -83,6 +83,7 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     specs = game.specs.values() if isinstance(game, Game) else ()
     names = list(dict.fromkeys(name for spec in specs for name in spec.metrics))
     taken = {"time", "seconds", "trial", "shares", "regret_error", "error_rms", "nash_gap", "messages", "bytes"}
+    taken |= {"amplitude", "bits_together"}
     taken |= {column.name for column in PLAYER_COLUMNS} | {one.name for one in (*fields(Scores), *fields(Variety))}
     for name in names:
         if name in taken:

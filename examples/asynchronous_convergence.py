@@ -30,12 +30,12 @@ for delay, slope in zip(delays, slopes, strict=True):
 # The engine ``virtual`` plays the same players in virtual time. A network says how long moves and messages take. Each
 # run is long enough for the error to fall to its noise floor and stay there.
 
-from nashgossip.runners import Duration, Link, Network, play
+from nashgossip.runners import Duration, Link, Network, Virtual, play
 
 runs = []
 for delay, slope in zip(delays, slopes, strict=True):
     network = Network(compute=Duration("exponential"), link=Link(latency=Duration("constant", delay)))
-    runs.append(play(game, "virtual", seed=1, moves=round(14 / abs(slope)), network=network))
+    runs.append(play(game, Virtual(network), seed=1, moves=round(14 / abs(slope))))
 
 # %%
 # Chance decides who moves when, so that a single run is faster or slower than the formula. But the run has on record

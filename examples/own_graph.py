@@ -38,13 +38,13 @@ print("an error shrinks by", round(spectral_radius(G), 3), "a round")
 # A game has a player at every node. These are Gaussians, whose equilibrium is known.
 
 from nashgossip.games import Game, Gaussian, PlayerSpec, equilibrium
-from nashgossip.runners import play
+from nashgossip.runners import Rounds, play
 
 family, rng = Gaussian((2,)), np.random.default_rng(0)
 centres = {"Oslo": (0.0, 4.0), "Rome": (0.0, -4.0), "Lyon": (0.0, 0.0), "Bern": (4.0, 0.0), "Kiel": (-4.0, 2.0)}
 specs = {p: PlayerSpec(family, data=family.sample(np.array(centres[p]), 500, rng), samples=500) for p in G}
 game = Game(G, specs)
-outcome = play(game, "rounds", moves=60, measure=500)
+outcome = play(game, Rounds(), moves=60, measure=500)
 outcome
 
 # %%

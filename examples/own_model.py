@@ -50,14 +50,14 @@ for name in check_model(Histogram):
 # Four players on a ring, each with data in a place of its own.
 
 from nashgossip.games import Game, PlayerSpec
-from nashgossip.runners import play
+from nashgossip.runners import Rounds, play
 from nashgossip.topology import attach_alpha, blend, generate_graph, influence
 
 G = attach_alpha(generate_graph("ring", n=4), self_weight=0.4)
 space, rng = Histogram().space, np.random.default_rng(0)
 data = {i: space.batch({"x": rng.beta(2 + 6 * i, 20 - 6 * i, 2000)}) for i in G}
 game = Game(G, {i: PlayerSpec(model=Histogram, data=data[i], samples=1000) for i in G})
-outcome = play(game, "rounds", moves=40, measure=20_000)
+outcome = play(game, Rounds(), moves=40, measure=20_000)
 outcome
 
 # %%

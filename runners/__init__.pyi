@@ -12,9 +12,14 @@ from .audits.findings import Audit as Audit
 from .audits.page import write_audit as write_audit
 from .engines.cluster.deployment import Deployment as Deployment
 from .engines.cluster.deployment import Resources as Resources
+from .engines.cluster.engine import Cluster as Cluster
 from .engines.cluster.play import cluster as cluster
 from .engines.durations import Duration as Duration
 from .engines.fleet import fleet as fleet
+from .engines.fleet_engine import Fleet as Fleet
+from .engines.functions import ENGINES as ENGINES
+from .engines.local import Rounds as Rounds
+from .engines.local import Virtual as Virtual
 from .engines.loop import rounds as rounds
 from .engines.loop import virtual as virtual
 from .engines.network import Churn as Churn
@@ -33,7 +38,6 @@ from .experiments.experiment import Experiment as Experiment
 from .experiments.experiment import ExperimentError as ExperimentError
 from .experiments.loading import experiment_names as experiment_names
 from .experiments.loading import load_experiment as load_experiment
-from .playing import ENGINES as ENGINES
 from .playing import Playthrough as Playthrough
 from .playing import play as play
 from .reports.figures import animate as animate

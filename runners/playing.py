@@ -7,11 +7,10 @@ from typing import Any, final
 
 from ..games import FleetGame, Game, Prediction
 from ..games.phases import Change
-from ..topology import named
-from ..topology.old_names import compatible
-from .engines.fleet import fleet
-from .engines.loop import rounds, virtual
-from .engines.observation import Engine, Measurements, Observation
+from ..topology.old_names import compatible, forward_moved_names
+from .engines.base import BaseEngine
+from .engines.observation import Measurements, Observation
+from .engines.registry import engine_of
 from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
 from .evaluation.examiner import Examiner, Measurement
@@ -20,20 +19,10 @@ from .evaluation.outcome import Outcome
 from .evaluation.prediction import monitor_of
 
 
-def _ray(game: Game, **options: Any) -> Iterator[Observation]:
-    from .engines.cluster.play import cluster  # Ray is slow to import
-
-    return cluster(game, **options)
-
-
-ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual}
-"""The engines that `play` knows by name."""
-
-
 @compatible
 def play(
     game: Game | FleetGame,
-    runner: str = "rounds",
+    runner: BaseEngine | str = "rounds",
     *,
     seed: int = 0,
     moves: int = 200,
@@ -47,35 +36,38 @@ def play(
     """Plays a game to the end.
 
     Arguments:
-        runner: `rounds` (synchronous, in this process), `virtual` (asynchronous, in virtual time), `ray` (one Ray actor
-            per player) or `fleet` (arrays instead of players, for exponential families); or `my_module:engine`, an
-            engine of a module that you trust, see `topology.named`.
-        seed: of all random streams.
-        moves: rounds, or moves per player on average.
-        measure: rows that each player generates for measurement before and after: short for
+        runner: the engine, which is a `Rounds`, `Virtual`, `Cluster` or `Fleet`. It may also be given by name, as
+            `rounds`, `virtual`, `ray` or `fleet`, or as `my_module:engine` for a function in a trusted module; see
+            `topology.named`.
+        seed: the seed of all random streams.
+        moves: the number of rounds, or of moves per player on average.
+        measure: the number of rows that each player generates for a measurement before and after play. It is short for
             `measurements=Measurements(measure)`.
-        measurements: when players are looked at closely, and what they are asked.
-        examiner: holds what players generate against real rows; by default their own labels tell their classes.
+        measurements: what is measured of the players, and when.
+        examiner: compares generated rows with real ones. By default the rows' own labels give their classes.
         keep_states: whether the outcome holds the players' states.
-        on_record: called with each record as it comes. `Playthrough` gives more: each step with what was seen.
-        options: what the engine takes; see `rounds`, `virtual`, `cluster` and `fleet`.
+        on_record: a callback that gets each record. Use `Playthrough` to get the observations too.
+        options: the arguments of an engine that is given by name. `play(game, "virtual", network=network)` is the same
+            as `play(game, Virtual(network=network))`.
 
     Returns:
-        The outcome. Not converging is one, not an exception.
+        The outcome. A run that does not converge also has an outcome, and raises no exception.
 
     Raises:
         UnknownNameError: no engine has this name.
-        NoShortcutError: `fleet` cannot play the game.
+        TypeError: an option is unknown, or is given together with an engine object.
+        NoShortcutError: `Fleet` cannot play the game.
         ModelError: a model failed.
-        ValueError: moves below 1, or players who come or go after the end.
+        ValueError: `moves` is below 1, or players join or leave after the end.
 
     >>> from nashgossip.games import Gaussian, PlayerSpec
+    >>> from nashgossip.runners import Rounds
     >>> from nashgossip.topology import attach_alpha, generate_graph
     >>> import numpy as np
     >>> family, G = Gaussian((2,)), attach_alpha(generate_graph("ring", n=4), 0.5)
     >>> data = {i: family.sample(np.full(2, float(i)), 50, np.random.default_rng(i)) for i in G}
     >>> game = Game(G, {i: PlayerSpec(family=family, data=data[i]) for i in G})
-    >>> play(game, seed=1, moves=100).outcome
+    >>> play(game, Rounds(), seed=1, moves=100).outcome
     'converged'
     """
     steps = Playthrough(
@@ -99,10 +91,10 @@ class Step:
     """One observation of a run, with its record and measurement.
 
     Arguments:
-        observed: the observation, with rows that players generated if they were looked at closely.
-        record: the observation, held against the equilibrium.
-        measurement: what a measurement showed; None where there was none.
-        changes: players who came or went since the step before; without what is measured later.
+        observed: the observation. At a measurement it includes the rows that players generated.
+        record: the observation compared with the equilibrium.
+        measurement: the results of the measurement, or None if there was none.
+        changes: the players that joined or left since the previous step, without the errors that are measured later.
     """
 
     observed: Observation
@@ -114,22 +106,22 @@ class Step:
 @final
 @compatible
 class Playthrough:
-    """A game that is being played: iterate over its steps to play it, then ask for its outcome.
+    """A game in progress. Iterate over its steps to play it, then call `outcome`.
 
     Arguments:
         game: as for `play`, and so are `runner`, `seed`, `moves`, `measurements`, `examiner`, `keep_states` and
             `options`.
-        history: records of the same run before it was interrupted, for an engine that resumes.
-        earlier_measurements: measurements of the same run before it was interrupted.
+        history: the records from before an interruption, if the engine resumes the run.
+        earlier_measurements: the measurements from before an interruption.
 
     Raises:
-        UnknownNameError, NoShortcutError, ValueError: as `play`.
+        UnknownNameError, NoShortcutError, TypeError, ValueError: as for `play`.
     """
 
     def __init__(
         self,
         game: Game | FleetGame,
-        runner: str = "rounds",
+        runner: BaseEngine | str = "rounds",
         *,
         seed: int = 0,
         moves: int = 200,
@@ -142,15 +134,11 @@ class Playthrough:
     ) -> None:
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
-        engine = named("runner", runner, ENGINES)
-        if isinstance(game, FleetGame) and engine is not fleet:
-            raise ValueError(
-                f"runner {runner!r} needs one object for each player; a game of arrays is played by runner 'fleet'"
-            )
+        engine = engine_of(runner, options)
         metric_names(game)
-        self._game, self._runner, self._seed, self._moves = game, runner, seed, moves
+        self._game, self._runner, self._seed, self._moves = game, engine.traits.name, seed, moves
         self._examiner = examiner or (Examiner(game) if isinstance(game, Game) else None)
-        self._monitor = monitor_of(runner, game, options, self._examiner)
+        self._monitor = monitor_of(engine, game, examiner=self._examiner)
         phases = self._monitor.phases
         if phases is not None and phases.starts[-1] >= moves:
             raise ValueError(
@@ -160,21 +148,22 @@ class Playthrough:
         for record in history:
             self._monitor.remember(record)
         self._monitor.measurements.extend(earlier_measurements)
-        options.update(seed=seed, moves=moves, measurements=measurements or Measurements(), keep_states=keep_states)
-        self._observe = partial(engine, game, **options)
+        self._observe = partial(
+            engine, game, seed=seed, moves=moves, measurements=measurements or Measurements(), keep_states=keep_states
+        )
         self._first: Observation | None = None
         self._last: Observation | None = None
 
     @property
     def ended(self) -> bool:
-        """Whether the run has come to its end, by its steps or by its history."""
+        """Whether the steps or the history have reached the end of the run."""
         return self._monitor.last is not None and self._monitor.last.time >= self._moves
 
     def __iter__(self) -> Iterator[Step]:
         monitor, phases = self._monitor, self._monitor.phases
         if self.ended:
             return
-        for observed in self._observe():  # held by this loop alone, so that the engine ends as soon as it is left
+        for observed in self._observe():  # Only this loop holds the generator, so leaving the loop stops the engine.
             self._first, self._last = self._first or observed, observed
             phase = monitor.phase
             record = monitor.read(observed)
@@ -184,11 +173,11 @@ class Playthrough:
 
     @property
     def prediction(self) -> Prediction:
-        """What theory says of the run."""
+        """The theoretical prediction for the run."""
         return self._monitor.prediction
 
     def outcome(self) -> Outcome:
-        """The outcome of the run, once its steps or its history have reached the end."""
+        """Returns the outcome, once the steps or the history have reached the end of the run."""
         last = self._last
         if last is None:
             record = self._monitor.last
@@ -198,3 +187,6 @@ class Playthrough:
                 record.time, record.seconds, record.messages, record.bytes, record.players, record.undelivered
             )
         return conclude(self._runner, self._seed, self._game, self._monitor, self._first or last, last, self._examiner)
+
+
+forward_moved_names(__name__)

@@ -1,7 +1,6 @@
 """Functions and arguments of released versions that have no successor of their shape."""
 
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
 from itertools import chain, repeat
 from pathlib import Path
@@ -14,11 +13,12 @@ from ..agents import JointTable
 from ..games import Batch, Game, GameError, PlayerSpec, Space, StepSize, Variable
 from ..games.families import Cells
 from ..games.phases import Change, Phases
+from ..games.theory.schedule import Schedule
 from ..topology import attach_alpha
 from .engines.cluster import capacity
-from .engines.cluster.deployment import Deployment
 from .engines.cluster.nodes import StartEstimate
 from .engines.observation import Measurements, Observation
+from .engines.registry import engine_of
 from .evaluation.examiner import Examiner, Measurement
 from .evaluation.monitor import Record, examine_present
 from .evaluation.outcome import Outcome
@@ -45,7 +45,7 @@ def play(
     on_samples: Callable[[Observation], None] | None = None,
     **options: Any,
 ) -> Outcome:
-    """Iterate over the steps of a `runners.Playthrough`; the clock of `ray` is set by `Deployment(rate=...)`.
+    """Iterate over the steps of a `runners.Playthrough`.
 
     Arguments:
         call: `runners.play`, whose arguments the others are.
@@ -53,8 +53,6 @@ def play(
         on_change: called as players come or go, before the first record after that.
         on_samples: called with each observation that holds rows which players generated for measurement.
     """
-    if "rate" in options:
-        options = _deployed(**options)
     steps = Playthrough(game, runner, measurements=measurements or Measurements(measure), **options)
     for step in steps:
         if on_change is not None:
@@ -69,22 +67,14 @@ def play(
     return steps.outcome()
 
 
-def cluster(call: Callable[..., Iterator[Observation]], game: Game, **options: Any) -> Iterator[Observation]:
-    """Give `runners.cluster` a `Deployment`, which holds these settings; `resume` and others are its `persistence`."""
-    return call(game, **_deployed(**options))
+def played_schedule(runner: str, game: Game, options: Mapping[str, Any]) -> Schedule:
+    """Call the method `played_schedule` of an engine, such as `runners.Virtual`."""
+    return engine_of(runner, options).played_schedule(game)
 
 
-_OF_PERSISTENCE = ("resume", "kept", "on_start", "on_observation", "on_checkpoint")
-
-
-def _deployed(*, deployment: Deployment | None = None, **options: Any) -> dict[str, Any]:
-    """Options of `cluster` as they are today."""
-    given = {name: options.pop(name) for name in ("rate", "patience", "source") if name in options}
-    workers = options.pop("workers", None)
-    deployment = deployment or Deployment(workers=workers)
-    kept = {name: options.pop(name) for name in _OF_PERSISTENCE if name in options}
-    persistence = replace(deployment.persistence, **kept)
-    return {**options, "deployment": replace(deployment, **given, persistence=persistence)}
+def phases_of(runner: str, game: Game, options: Mapping[str, Any]) -> Phases | None:
+    """Call the method `phases` of an engine, such as `runners.Virtual`."""
+    return engine_of(runner, options).phases(game)
 
 
 # --- observers -------------------------------------------------------------------------------------------------------

@@ -65,7 +65,7 @@ MODULES: dict[str, str] = {
     "runners.evaluation.failures": "runners.evaluation.signatures",
     "runners.evaluation.forecast": "runners.evaluation.prediction",
     "runners.evaluation.outcome": "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.verdict",
-    "runners.evaluation.prediction": "runners.evaluation.graph_summary",
+    "runners.evaluation.prediction": "runners.evaluation.graph_summary runners.released",
     "runners.evaluation.resemblance": "runners.evaluation.examiner",
     "runners.evaluation.senders": "runners.evaluation.comparison",
     "runners.evaluation.variety": "runners.evaluation.examiner",
@@ -88,13 +88,16 @@ MODULES: dict[str, str] = {
     "runners.figure_shares": "runners",
     "runners.figure_sheets": "runners.reports",
     "runners.pictures": "runners",
+    "runners.playing": "runners.engines.functions",
     "runners.reports.animation": "runners.reports.figures",
     "runners.reports.layout": "runners.reports.figures",
     "runners.reports.live": "runners.reports.run_page",
     "runners.reports.run_page": "runners.reports.live",
+    "runners.runs.checkpointing": (
+        "runners.engines.checkpointing runners.engines.cluster.checkpointing runners.runs.upgrade"
+    ),
     "runners.runs.meanwhile": "runners.runs.progress",
     "runners.runs.story": "runners.runs.samples",
-    "runners.runs.upgrade": "runners.runs.checkpointing",
     "runners.storage.formats": "runners.storage.directory",
     "runners.storage.lock": "runners.storage.directory",
     "runners.storage.mirror": "runners.storage.directory",
@@ -110,20 +113,20 @@ MODULES: dict[str, str] = {
     "runners.studies.run": "runners.studies.compare runners.studies.trials",
 }
 
+_NOW_IN_DEPLOYMENT = (
+    "runners.engines.cluster.released.deployed",
+    *("rate", "workers", "patience", "source", "resume", "kept", "on_start", "on_observation", "on_checkpoint"),
+)
+
 ADAPTERS: dict[str, list[Adapter]] = {
     "runners.engines.cluster.nodes.StartEstimate": [old_members(called=True, sentence="__str__")],
-    "runners.engines.cluster.play.cluster": [
-        takes_old(
-            "runners.released.cluster",
-            *("rate", "workers", "patience", "source", "resume", "kept", "on_start", "on_observation", "on_checkpoint"),
-            looks="measurements",
-        )
-    ],
+    "runners.engines.cluster.play.cluster": [takes_old(*_NOW_IN_DEPLOYMENT, looks="measurements")],
     "runners.engines.fleet.fleet": [takes_old(looks="measurements")],
     "runners.engines.loop.Simulation.observe": [takes_old(looks="measurements")],
     "runners.engines.loop.rounds": [takes_old(looks="measurements")],
     "runners.engines.loop.virtual": [takes_old(looks="measurements")],
     "runners.engines.observation.Observation": [old_field("held_out", "figures", "runners.released.observed_figures")],
+    "runners.engines.registry.cluster": [takes_old(*_NOW_IN_DEPLOYMENT)],
     "runners.evaluation.examiner.Examiner": [old_members(look="examine")],
     "runners.evaluation.examiner.Measurement": [
         old_field("surprises", "distance_to_expected", "runners.released.renamed_field"),
@@ -136,7 +139,7 @@ ADAPTERS: dict[str, list[Adapter]] = {
     "runners.experiments.remote_rows.build_lean_game": [takes_old(ask="read")],
     "runners.playing.Playthrough": [takes_old(looked="earlier_measurements")],
     "runners.playing.play": [
-        takes_old("runners.released.play", "on_look", "on_change", "on_samples", "rate", looks="measurements")
+        takes_old("runners.released.play", "on_look", "on_change", "on_samples", looks="measurements")
     ],
     "runners.reports.figures.draw_graph": [takes_old(view="run")],
     "runners.reports.figures.draw_influence": [takes_old(view="run")],

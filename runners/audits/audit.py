@@ -18,14 +18,13 @@ from ...agents import ModelError
 from ...games import Batch, ExponentialFamily, Game, GameError, PlayerSpec, Space
 from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
-from ..engines.loop import rounds, virtual
 from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
 from ..evaluation.copying import equal_to_any
 from ..experiments.budgets import with_new_noise
 from ..experiments.building import build_game
 from ..experiments.canaries import canaries_of
+from ..experiments.engine_settings import twin
 from ..experiments.experiment import Experiment
-from ..experiments.loading import experiment_of
 from ..experiments.prepare import prepare
 from ..runs.run import Run
 from ..storage.paths import RunPath
@@ -456,26 +455,10 @@ def _play_shadow(
         )
     game, settings = Game(game.graph, specs, anchored=game.anchored), experiment.play
     kept = PublishedBatches.of(game, experiment.audit.batches, experiment.audit.stride)
-    options: dict[str, Any] = {**prepare(experiment, game=game, examined=False).options, "every": settings.moves}
-    engine = rounds if settings.runner == "rounds" else virtual
-    for _ in engine(game, seed=seed, moves=settings.moves, on_delivery=kept.add, **options):
+    engine = prepare(experiment, game=game, examined=False).engine.with_options(every=settings.moves)
+    for _ in engine.with_outputs(kept)(game, seed=seed, moves=settings.moves):
         pass
     return kept.batches
-
-
-def twin(experiment: Experiment) -> Experiment:
-    """The same experiment in this process, for one on `ray`: in rounds, or by Poisson clocks in virtual time.
-
-    Rounds with players that join and leave are played in virtual time too, where each move takes one unit and no
-    message any. What real time has beside, messages that are late or replaced and machines that are slow, is not in it.
-    """
-    if experiment.play.runner != "ray":
-        return experiment
-    synchronous = experiment.play.mode == "synchronous"
-    runner = "rounds" if synchronous and experiment.changes.kind == "none" else "virtual"
-    clock = [] if synchronous else ["network.compute.kind=exponential"]
-    settings = [f"play.runner={runner}", "play.every=null", "play.workers=null", *clock]
-    return experiment_of(experiment.model_dump(mode="json"), settings=settings)
 
 
 # --- the attacks ------------------------------------------------------------------------------------------------------

@@ -721,19 +721,18 @@ def _predicted(ready: "Prepared", *, influenced: bool) -> tuple[dict[str, Any], 
     from ...games import FleetGame, predict
     from ...topology import validate
     from ..evaluation.graph_summary import array_figures, graph_figures
-    from ..evaluation.prediction import phases_of, played_schedule, simulate_run
+    from ..evaluation.prediction import simulate_run
 
-    game, runner, options = ready.game, ready.plan.play.runner, ready.options
+    game, engine, runner = ready.game, ready.engine, ready.engine.traits.name
     if isinstance(game, FleetGame):
-        return array_figures(game, options["schedule"]), None, []
-    last, phases = game, phases_of(runner, game, options)
-    if phases is not None:
-        last, options = phases.games[-1], {**options, "graphs": None}
+        return array_figures(game, engine.array_schedule(), runner=runner), None, []
+    phases = engine.phases(game)
+    last = game if phases is None else phases.games[-1]
     validate(last.graph, anchored=last.anchored)
-    played = played_schedule(runner, last, options)
+    played = (engine if phases is None else engine.without_graphs()).played_schedule(last)
     prediction = predict(last, played) if phases is None else phases.prediction(len(phases) - 1)
     if prediction.noise_floor_rms is None:
-        prediction = simulate_run(runner, game, ready.options, moves=ready.plan.play.moves) or prediction
+        prediction = simulate_run(engine, game, moves=ready.plan.play.moves) or prediction
     changes = [] if phases is None else list(phases.planned())
     figures = graph_figures(
         last.graph, last, runner=runner, played=played, prediction=prediction, influenced=influenced

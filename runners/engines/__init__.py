@@ -1,6 +1,7 @@
-"""Engines play a game and yield what is seen of it.
+"""Engines play a game and yield observations of it.
 
-`rounds` and `virtual` are one loop, in `loop.py`. `ray` is in `cluster/`, and `fleet` in `fleet.py`.
+`base.py` defines their interface. `Rounds` and `Virtual` (`local.py`) share the loop in `loop.py`, `Cluster` is in
+`cluster/`, and `Fleet` (`fleet_engine.py`) runs `fleet.py`. `registry.py` builds an engine from a name and options.
 """
 
 import lazy_loader as _lazy

@@ -1,12 +1,12 @@
-"""The loop: players learn, and say what they have learned; the world between them delivers it; the laboratory looks.
+"""The simulation loop, in which players train and publish, and the simulated network delivers their messages.
 
-`Simulation` plays it on clocks of any kind, over any network. In `rounds` all clocks tick at once, and nothing else
-takes time. A message goes this way:
+`Simulation` supports any clocks and any network. In `rounds` all clocks tick together and nothing else takes time. A
+message takes this path:
 
     Player.publish → Speaker.publish → Simulation → World.send … World.until → Simulation → Player.receive → Mailbox
 
-and the listener's next `Player.learn` reads it there. The rows that are sent are promised: models make them when the
-block of `DeferredCalls` ends, or as soon as their values are needed. `Request.answer` is what calls a model.
+The receiver's next `Player.learn` reads it from the mailbox. Sent rows are computed lazily: models generate them when
+the `DeferredCalls` block ends, or as soon as their values are needed. `Request.answer` makes the call to the model.
 """
 
 import time as wall
@@ -36,22 +36,22 @@ from .world import MOVE, OBSERVE, Event, World
 
 
 class Simulation:
-    """The players of a game, and the world between them.
+    """The players of a game and the simulated network between them.
 
     Arguments:
-        seed: of all random streams.
-        network: how long moves and messages take, and what goes wrong.
-        graphs: graphs that take over from each other, or None.
-        each: calls a function for every player of a moment, as `map` does. That of a pool of threads lets players work
-            side by side.
-        alone: whether players learn from their own rows alone.
+        seed: the seed of all random streams.
+        network: compute times, latencies and failures.
+        graphs: a sequence of graphs that replace each other, or None.
+        each: a function like `map` that applies a function to all players that move at one moment. The `map` of a
+            thread pool runs them in parallel.
+        alone: whether players train on their private rows only.
 
     Raises:
         ValueError: the network or the graphs name players or edges that are not in the game.
     """
 
     every = 1.0
-    """Units of time between observations."""
+    """The time between observations."""
 
     def __init__(
         self,
@@ -72,13 +72,11 @@ class Simulation:
         self.on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None
         self._game, self._seed, self._graphs, self._each, self._alone = game, seed, graphs, each, alone
         self._world = World(self.players, edges, seed, network, graphs, partial(_moves_of, self.players))
-        # Some two moves of each player may wait: they learn, and generate for each listener at most.
+        # About two moves per player may be deferred. A move trains once, and generates at most once per receiver.
         self._calls = DeferredCalls(most=4 * (len(self.players) + len(edges)))
-        self._placements: dict[Hashable, Placement] = {}  # of the players present in the graph numbered `_placed`
+        self._placements: dict[Hashable, Placement] = {}  # The present players of graph number `_placed`.
         self._placed = -1
         self._connect()
-
-    # --- the loop ---------------------------------------------------------------------------------------------------
 
     def _run(
         self,
@@ -89,7 +87,7 @@ class Simulation:
         resume: Mapping[str, Any] | None,
         keep_states: bool,
     ) -> Iterator[Observation]:
-        """Plays up to each observation by `advance`, which leads to `_play`, and looks at the players."""
+        """Calls `advance` up to each observation time, and yields the observations."""
         measurements = measurements or Measurements()
         if resume is None:
             self.open(every)
@@ -104,9 +102,9 @@ class Simulation:
             yield self.observe(self.began, due, last=last, keep_states=keep_states)
 
     def _play(self, events: Iterable[Event]) -> None:
-        """Players learn and say what they have learned, and the world delivers it, event by event."""
+        """Processes events in order, so that players train, publish, answer requests and receive messages."""
         players, world, delivered, size = self.players, self._world, 0, 0
-        with self._calls:  # calls of models may be deferred until the block ends, so that alike models run batched
+        with self._calls:  # Model calls may be deferred until the block ends, so that similar models are batched.
             for kind, data in events:
                 if kind in ("open", "move"):
                     movers, first = [players[name] for name in data], kind == "open"
@@ -130,7 +128,7 @@ class Simulation:
         world.counts.update(delivered=delivered, bytes=size)
 
     def _learn(self, movers: Sequence[Player], first: bool) -> None:
-        """All players of a moment learn before any of them generates, so that alike models do both batched."""
+        """Trains all players of a moment before any of them generates, so that similar models can be batched."""
 
         def learn(player: Player) -> None:
             player.learn(0 if first else player.moves + 1, alone=self._alone)
@@ -139,30 +137,30 @@ class Simulation:
             for player in movers:
                 learn(player)
         else:
-            self._calls.flush()  # other threads defer nothing: a model would learn before it has answered requests
+            self._calls.flush()  # Other threads do not defer, so a model would train before answering requests.
             list(self._each(learn, movers))
 
     def _say(self, movers: Sequence[Player], first: bool) -> list[tuple[Hashable, Move]]:
-        """Players generate rows for their listeners; returns name and move of each, in the order of `movers`."""
+        """Generates the players' messages, and returns the name and move of each in the order of `movers`."""
 
         def say(player: Player) -> tuple[Hashable, Move]:
             return player.name, player.publish(0 if first else player.moves + 1)
 
-        if len(movers) == 1:  # the common case on clocks
+        if len(movers) == 1:  # This is the common case in asynchronous play.
             return [say(movers[0])]
         # Attackers come last: an attack may read its rows, which flushes all deferred calls.
         moves = dict(self._each(say, sorted(movers, key=lambda player: player.spec.conduct is not None)))
         return [(player.name, moves[player.name]) for player in movers]
 
     def _connect(self) -> None:
-        """Gives all players their places in the graph in force."""
+        """Updates the neighbours and weights of all players to the current graph."""
         graphs = self._graphs
         if graphs is None:
             return
         number = graphs.number_at(self._world.graph_at)
-        if number < self._placed:  # an earlier state was loaded
+        if number < self._placed:  # An earlier state was loaded.
             self._placements, self._placed = {}, -1
-        for k in range(self._placed + 1, number + 1):  # former edges depend on all earlier graphs
+        for k in range(self._placed + 1, number + 1):  # Former edges depend on all earlier graphs.
             before, absent = self._placements, graphs.absent[k]
             self._placements = {
                 new.name: before[new.name].followed_by(new, absent) if new.name in before else Placement(new)
@@ -174,45 +172,43 @@ class Simulation:
         for name in graphs.absent[number]:
             self.players[name].connect(1.0, {}, {}, number)
 
-    # --- step by step -----------------------------------------------------------------------------------------------
-
     @property
     def time(self) -> float:
-        """Units of time played so far."""
+        """The virtual time that has been played."""
         return self._world.time
 
     @property
     def counts(self) -> Counter[str]:
-        """Messages `delivered` and their `bytes`, those `lost`, and those `missed` because a player was away."""
+        """The numbers of messages `delivered`, `lost` and `missed` by absent players, and the delivered `bytes`."""
         return self._world.counts
 
     @property
     def number(self) -> int:
-        """The round that comes next, from 1."""
+        """The number of the next round, from 1."""
         return int(self.time) + 1
 
     @property
     def observations(self) -> int:
-        """Observations made after the first."""
+        """The number of observations after the first."""
         return int(np.floor(self.time / self.every + 1e-9))
 
     @property
     def next_observation(self) -> float:
-        """When the next observation is due."""
+        """The time of the next observation."""
         return (self.observations + 1) * self.every
 
     def open(self, every: float) -> None:
-        """Lets every player that is present make its first publication; `every` is the time between observations."""
+        """Makes the first publication of every present player, and sets the time between observations."""
         self.every = every
         self._play(self._world.open())
         self.began = wall.perf_counter()
 
     def hear(self) -> None:
-        """Delivers what was said in the last round, and stops before any player moves in the next."""
+        """Delivers the messages of the last round, and stops before any player moves in the next."""
         self._play(self._world.until(self.number, MOVE))
 
     def advance(self, until: float) -> None:
-        """Plays what happens before the observation at time `until`."""
+        """Processes all events that precede the observation at time `until`."""
         self._play(self._world.until(until, OBSERVE))
         self._world.time = until
 
@@ -226,10 +222,9 @@ class Simulation:
         last: bool = False,
         keep_states: bool = False,
     ) -> Observation:
-        """All players at this moment, closely if there are `measurements`; `began` is the wall clock's time of the
-        start.
+        """Returns an observation of all players, with a measurement of the present ones if `measurements` is given.
 
-        Those that are absent from the graph in force are not looked at closely.
+        `began` is the wall-clock time of the start.
         """
         absent = frozenset[Hashable]() if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
         here = {name: p for name, p in self.players.items() if name not in absent}
@@ -247,7 +242,7 @@ class Simulation:
         )
 
     def state(self) -> dict[str, Any]:
-        """Everything that the rest of the run depends on, messages on their way included; players by position."""
+        """Returns the complete state, including messages in transit. Players are identified by position."""
         players = self.players.values()
         return {
             **self._world.state(),
@@ -258,13 +253,13 @@ class Simulation:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Goes on exactly as the simulation of the same game, seed and network whose `state()` this is.
+        """Restores the `state()` of a simulation with the same game, seed and network.
 
         Raises:
-            CheckpointError: it is no such state.
+            CheckpointError: the state does not belong to such a simulation.
         """
         try:
-            if "number" in state:  # saved in `rounds` by an earlier version: all have been heard, and move next
+            if "number" in state:  # An earlier version saved `rounds` after all deliveries and before the moves.
                 queue = [[state["number"], MOVE, k, "move", [k, 0]] for k in range(len(self.players))]
                 time, counts = state["number"] - 1.0, {"delivered": state["sent"], "bytes": state["size"]}
                 state = {**self._world.state(), **state, "time": time, "queue": queue, "counts": counts}
@@ -301,32 +296,33 @@ def virtual(
     on_observation: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
 ) -> Iterator[Observation]:
-    """Plays asynchronously in virtual time.
+    """Plays asynchronously in virtual time, as a discrete-event simulation. `Virtual` calls this function.
 
-    A move reads the mailbox, learns and publishes, all at the end of its compute time. Time is counted in mean compute
-    times, so that every player with speed 1 makes one move per unit of time on average. With constant compute times
-    and a perfect network this is `rounds`, bit for bit.
+    A move reads the mailbox, trains and publishes, all at the end of its compute time. The unit of time is the mean
+    compute time, so a player of speed 1 makes one move per unit on average. With constant compute times and a perfect
+    network, the results equal those of `rounds` bit for bit.
 
-    Models work later than their players move, when their rows are needed, and at the latest before an observation.
-    Networks of one shape then work at once, so that `every` may change the last digits of their results.
+    Calls to models are deferred until their rows are needed, and at most until the next observation. Neural networks of
+    the same shape are then batched, so `every` may change the last digits of their results.
 
     Arguments:
-        seed: of all random streams.
-        moves: units of time to play.
-        every: units of time between observations.
-        measurements: when players are looked at closely, and what they are asked.
+        seed: the seed of all random streams.
+        moves: the units of time to play.
+        every: the units of time between observations.
+        measurements: what is measured of the players, and when.
         keep_states: whether the last observation holds the players' states.
-        network: the world; perfect by default.
-        graphs: graphs that take over from each other; the game's own by default. Players that are absent from one
-            neither move nor hear nor send while it is in force; one that comes for the first time publishes what it
-            makes of its own data, one that comes back goes on from its own state. A message that was sent along an
-            earlier graph is still used once; see `games.former_edges`.
-        resume: a `Simulation.state()` to go on from; the observations before it are not repeated.
-        on_observation: called after each observation has been consumed, with the simulation, which can be saved then.
-        on_delivery: called with sender, listener and message of each delivery.
+        network: compute times, latencies and failures. The default is a perfect network.
+        graphs: a sequence of graphs that replace the game's own. A player that is absent from the current graph does
+            not move, send or receive. One that joins for the first time publishes a model of its private data, and one
+            that returns continues from its state. A message that was sent along an earlier graph is still used once;
+            see `games.former_edges`.
+        resume: a `Simulation.state()` to continue from. Earlier observations are not repeated.
+        on_observation: a callback that gets the simulation after each observation has been consumed, when it can be
+            saved.
+        on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
 
     Yields:
-        Observations: before the first move, then every `every` units of time, and at the end.
+        An observation before the first move, one every `every` units of time, and one at the end.
 
     Raises:
         ModelError: a model failed.
@@ -358,34 +354,30 @@ def rounds(
     on_round: Callable[[Simulation], None] | None = None,
     on_delivery: Callable[[Hashable, Hashable, Message], None] | None = None,
 ) -> Iterator[Observation]:
-    """Plays in rounds: all batches of a round are delivered before any player moves.
+    """Plays in rounds, in which all messages are delivered before any player moves. `Rounds` calls this function.
 
     Arguments:
         game, seed, measurements, keep_states, on_delivery: as for `virtual`.
-        moves: rounds to play.
-        every: rounds between observations.
-        workers: threads in which players move side by side. It changes no result; it pays where a move is long and
-            leaves Python alone, as a network's is.
-        exchange: what players give each other. With `parameters` and `fedavg` each learns from its own rows alone in a
-            round, and their parameters are averaged after it, see `average_parameters`.
-        resume: a `Simulation.state()` to go on from; the observations before it are not repeated.
-        on_round: called in each round before the moves, with the simulation, which can be saved then. Its `number`
+        moves: the number of rounds.
+        every, workers, exchange: as for `Rounds`.
+        resume: a `Simulation.state()` to continue from. Earlier observations are not repeated.
+        on_round: a callback that gets the simulation before the moves of each round, when it can be saved. Its `number`
             is that of the round.
 
     Yields:
-        Observations: before the first round, then every `every` rounds, and after the last.
+        An observation before the first round, one every `every` rounds, and one after the last.
 
     Raises:
         ModelError: a model failed.
-        ExchangeError: parameters that cannot be averaged.
+        ExchangeError: the parameters cannot be averaged.
         ValueError: `moves`, `every` or `workers` is not a whole number of at least 1.
     """
     require_whole(moves=moves, every=every, workers=workers)
     warn_unknown("exchange", exchange, get_args(Exchange), treated_as="parameters")
-    pool = ThreadPoolExecutor(workers)  # starts no thread before it is used
+    pool = ThreadPoolExecutor(workers)  # It starts no thread until it is used.
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
-        # limited here too: some libraries count threads by process, so that the first to end would lift the limit
+        # Some libraries limit threads per process. Without this outer limit, the first player to finish would lift it.
         with limited_threads(min((player.threads or 1 for player in players), default=1)):
             return list(pool.map(function, players))
 
@@ -397,9 +389,9 @@ def rounds(
             raise ValueError(
                 f"exchange is {exchange!r}, which ignores weighting rules; use exchange 'data', or no rule"
             )
-        parameters_of(simulation.players)  # refuses models that cannot be averaged before any player learns
+        parameters_of(simulation.players)  # This refuses models that cannot be averaged, before any training.
         for player in simulation.players.values():
-            player.speaker.connect({})  # no rows are sent
+            player.speaker.connect({})  # No rows are sent.
 
     def advance(until: float) -> None:
         for number in range(simulation.number, int(until) + 1):
@@ -414,4 +406,4 @@ def rounds(
     try:
         yield from simulation._run(advance, moves, every, measurements, state, keep_states)
     finally:
-        pool.shutdown(wait=False, cancel_futures=True)  # an interrupted run does not wait for models that learn
+        pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.

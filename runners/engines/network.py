@@ -15,18 +15,18 @@ from .durations import Duration, DurationLike
 
 @dataclass(frozen=True, init=False)
 class Link:
-    """What happens to messages on an edge.
+    """The latency, bandwidth and failures of an edge.
 
     Arguments:
-        latency: the time in transit, in addition to the transfer time: a number, a `Duration`, or a function of sender,
-            receiver and time.
-        bandwidth: bytes per unit of time; None for no limit.
-        loss: probability that a message is lost.
-        duplication: probability that one arrives twice, each copy with a latency of its own.
+        latency: the time in transit, in addition to the transfer time. It is a number, a `Duration`, or a function of
+            sender, receiver and time.
+        bandwidth: the bytes per unit of time, or None for no limit.
+        loss: the probability that a message is lost.
+        duplication: the probability that a message arrives twice. Each copy has its own latency.
         ordered: whether messages arrive in the order in which they were sent.
 
     Raises:
-        ValueError: a probability outside [0, 1], or a bandwidth that is not above 0.
+        ValueError: a probability is outside [0, 1], or the bandwidth is not positive.
     """
 
     latency: Duration = field(default_factory=lambda: Duration("constant", 0.0))
@@ -56,14 +56,14 @@ class Link:
 
 @dataclass(frozen=True)
 class Churn:
-    """Players or links that go down and come up again, each as an independent two-state process.
+    """Random failure and recovery of players or links, each as an independent two-state process.
 
     Arguments:
-        up: mean time up, exponential.
-        down: mean time down, exponential.
+        up: the mean of the exponentially distributed uptime.
+        down: the mean of the exponentially distributed downtime.
 
     Raises:
-        ValueError: a time that is not above 0.
+        ValueError: a mean is not positive and finite.
     """
 
     up: float
@@ -76,10 +76,10 @@ class Churn:
 
 @dataclass(frozen=True)
 class Partition:
-    """A time window in which messages pass inside each group of players only. Players in no group form one more.
+    """A time window in which messages pass only within groups of players. Unlisted players form one more group.
 
     Raises:
-        ValueError: a window that ends before it begins, or a player in two groups.
+        ValueError: the window ends before it begins, or a player is in two groups.
     """
 
     start: float
@@ -93,7 +93,7 @@ class Partition:
             raise ValueError("a player is in two groups of a partition")
 
     def separates(self, time: float, sender: Hashable, listener: Hashable) -> bool:
-        """Whether a message of this moment cannot pass."""
+        """Returns whether the partition blocks a message that is sent at this time."""
         if not self.start <= time < self.end:
             return False
         return any((sender in group) != (listener in group) for group in self.groups)
@@ -101,22 +101,24 @@ class Partition:
 
 @dataclass(frozen=True, init=False)
 class Network:
-    """The world of a run in virtual time. The default is perfect: moves of length 1, and nothing else takes time.
+    """The simulated network of a run in virtual time. By default a move takes one unit, and nothing else takes time.
 
     Arguments:
-        compute: the time from one move of a player to its next: a number, a `Duration`, or a function of sender,
-            receiver and time, which gets the player as both. An `exponential` duration makes a Poisson clock.
-        speed: player → factor that divides its compute times; 1 for the others.
-        link: what happens on an edge.
-        links: (sender, listener) → another link for that edge.
-        churn: of players; None for none.
-        link_churn: of edges, each direction on its own, those that only a later graph has too; None for none.
-        events: (time, player, what), `what` one of `down`, `up`, `join`, `leave`. A player that has a `join` is absent
-            until then; one that leaves does not come back. Churn and events do not end each other's down times.
-        partitions: time windows.
+        compute: the time from one move of a player to its next. It is a number, a `Duration`, or a function of sender,
+            receiver and time, which gets the player as both. An `exponential` duration gives a Poisson clock.
+        speed: for each player, a factor that divides its compute times. The default is 1.
+        link: the properties of every edge.
+        links: the properties of single edges, by (sender, receiver), in place of `link`.
+        churn: random failures of players, or None.
+        link_churn: random failures of edges, or None. The two directions fail independently, and edges that only a
+            later graph has are included.
+        events: triples (time, player, event), where the event is `down`, `up`, `join` or `leave`. A player with a
+            `join` is absent until then, and one that leaves does not return. Churn does not end a downtime that an
+            event began, nor the reverse.
+        partitions: time windows in which the network is split.
 
     Raises:
-        ValueError: a speed that is not above 0, negative event times, an unknown event.
+        ValueError: a speed is not positive, or an event is unknown or has a negative time.
     """
 
     compute: Duration = field(default_factory=Duration)
@@ -153,17 +155,17 @@ class Network:
                 raise ValueError(f"player {player} has event {what!r}, expected down, up, join or leave")
 
     def durations(self) -> list[tuple[str, Duration]]:
-        """Returns the compute time and the latencies, each after its role."""
+        """Returns the compute time and the latencies, as pairs of role and duration."""
         return [
             ("compute time", self.compute),
             *(("latency", one.latency) for one in (self.link, *self.links.values())),
         ]
 
     def require_players(self, players: list[Hashable], edges: set[tuple[Hashable, Hashable]]) -> None:
-        """Checks that all players and edges named are in the game.
+        """Checks that every player and edge that the network names is in the game.
 
         Raises:
-            ValueError: one is not.
+            ValueError: a player or an edge is not in the game.
         """
         named = [
             *self.speed,
@@ -179,10 +181,10 @@ class Network:
 
 
 def edges_of(game: Game, graphs: GraphSequence | None) -> set[tuple[Hashable, Hashable]]:
-    """Every (sender, listener) that is an edge at some time; of a game whose graph stays, those of its graph.
+    """Returns every pair (sender, receiver) that is an edge of the game's graph or of one of `graphs`.
 
     Raises:
-        ValueError: the graphs have other players than the game.
+        ValueError: the graphs and the game have different players.
     """
     if graphs is not None and set(graphs.players) != set(game.players):
         raise ValueError("the graph sequence has other players than the game; give it the same ones")
@@ -191,11 +193,14 @@ def edges_of(game: Game, graphs: GraphSequence | None) -> set[tuple[Hashable, Ha
 
 
 def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
-    """What formulas can say of a run in virtual time: its clocks, delay, and the share of publications that arrive.
+    """Returns the schedule of a run in virtual time, which consists of its clock, delay and delivery probability.
+
+    The schedule is marked as unknown if no formula covers the network or the gossip policy.
 
     Arguments:
-        network, game: that are played.
-        changing: whether graphs take over from each other.
+        network: the simulated network.
+        game: the game, whose players have the gossip policies.
+        changing: whether the graph changes during the run.
     """
     clock: Literal["rounds", "poisson"] = "rounds" if network.compute.kind == "constant" else "poisson"
     unknown, link = Schedule(clock, known=False), network.link
@@ -210,13 +215,13 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
     ):
         return unknown
     if gossip.echo and (clock == "poisson" or gossip.fan_out is not None or link != Link()):
-        return unknown  # what a player says itself is neither late nor lost
+        return unknown  # A player's own messages are neither delayed nor lost.
     arrives = 1.0 - link.loss
     if gossip.fan_out is not None:
         speakers = [a for a, b in game.graph.edges if a != b and game.graph.edges[a, b]["alpha"] > 0]
         shares = {min(gossip.fan_out / listeners, 1.0) for listeners in Counter(speakers).values()}
         if len(shares) != 1:
-            return unknown  # some are heard more often than others
+            return unknown  # The delivery probability differs between senders.
         arrives *= shares.pop()
     return Schedule(clock, delay=link.latency.mean / network.compute.mean, delivery=arrives, fresh=gossip.fresh)
 

@@ -1,4 +1,4 @@
-"""What every engine yields, and when and how closely players are measured."""
+"""The observations that engines yield, and the settings of measurements."""
 
 import math
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
@@ -20,24 +20,25 @@ from ...topology.old_names import compatible
 @compatible
 @dataclass(frozen=True, eq=False)
 class Observation:
-    """All players at one moment.
+    """A snapshot of all players.
 
     Arguments:
-        time: moves per player so far, the unit of time of every prediction.
-        seconds: since the first publication.
-        messages: delivered so far.
-        bytes: of their values.
-        players: in the order of the graph; a list, or arrays that look like one.
-        undelivered: messages lost, replaced by newer ones before they were sent, or whose receiver was away or whose
-            sender had left.
-        close: whether the players were looked at closely, see `Measurements`; else the fields below are empty.
-        samples: rows generated for measurement.
-        figures: player → its figures by name, see `agents.measures`.
-        regret_estimates: of black boxes.
-        scores: how each does on test rows.
-        states: `Player.state()` of each, at the last observation if asked for.
-        mean_parameters: of all players, `[N, size]`, where the engine has them as one array.
-        aside: players that failed and that the run goes on without → why.
+        time: the moves per player so far, which is the unit of time of every prediction.
+        seconds: the wall-clock time since the first publication.
+        messages: the number of messages delivered so far.
+        bytes: the total size of their values.
+        players: a view of each player, in the order of the graph. It is a list or a `PlayerArrays`.
+        undelivered: the number of messages that were lost, were replaced by newer ones before they were sent, or were
+            dropped because the receiver was away or the sender had left.
+        close: whether this observation includes a measurement; see `Measurements`. If not, the next four fields are
+            empty.
+        samples: the rows that each player generated for the measurement.
+        figures: each player's metrics by name; see `agents.measures`.
+        regret_estimates: the estimated regret of each black-box model.
+        scores: each player's scores on the test rows.
+        states: each `Player.state()`, in the last observation and only if requested.
+        mean_parameters: the mean parameters of all players, `[N, size]`, if the engine holds them in one array.
+        aside: the reason for each player that failed and was dropped from the run.
     """
 
     time: float
@@ -57,12 +58,12 @@ class Observation:
 
     @property
     def held_out(self) -> Mapping[Hashable, float | None]:
-        """Mean log-density of each player's holdout, in nats a row."""
+        """The mean log-density of each player's held-out rows, in nats per row."""
         return {player: values.get("held_out") for player, values in self.figures.items()}
 
     @property
     def means(self) -> NDArray[Any] | None:
-        """Mean parameters of all players, `[N, size]`; None if a player has none, or one of another size."""
+        """The mean parameters of all players, `[N, size]`, or None if any are missing or differ in size."""
         if self.mean_parameters is not None:
             return self.mean_parameters
         means = [p.mean for p in self.players if p.mean is not None]
@@ -74,9 +75,9 @@ class Observation:
 Engine: TypeAlias = Callable[..., Iterator[Observation]]
 """The contract of engines.
 
-Called with the game and, by keyword, `seed`, `moves`, `measurements`, `keep_states` and options of its own, an engine
-plays until every player has made `moves` moves (on average, if it is asynchronous). It yields observations, the first
-before any move.
+An engine is called with a game and the keyword arguments `seed`, `moves`, `measurements` and `keep_states`. A function
+may take further options. It plays until every player has made `moves` moves (on average, if it is asynchronous), and
+yields observations, the first of them before any move.
 """
 
 
@@ -92,11 +93,11 @@ Element = TypeVar("Element")
 
 @final
 class LazySequence(Sequence[Element]):
-    """A sequence that makes an element whenever it is asked for it, and keeps none.
+    """A sequence that computes each element on access and caches none.
 
     Arguments:
-        n: number of elements.
-        make: position → element.
+        n: the number of elements.
+        make: returns the element at a position.
     """
 
     def __init__(self, n: int, make: Callable[[int], Element]) -> None:
@@ -118,15 +119,15 @@ class LazySequence(Sequence[Element]):
 
 @final
 class PlayerArrays(Sequence[PlayerView]):
-    """A sequence of `PlayerView` that holds arrays, and makes a view only when it is asked for one.
+    """A sequence of `PlayerView` that is stored as arrays, and creates each view on access.
 
     Arguments:
-        moves: moves made, `[N]`.
-        mean: mean parameters, `[N, size]`; None where they are not known.
-        received: what became of messages, name → `[N]`; what is not followed is missing.
-        staleness: mean age of the messages held, `[N]` or one number for all; NaN where it is not followed.
-        rejected: messages refused for any reason, `[N]`; None for none.
-        heard: of each player as in `PlayerView`; None where they are not known.
+        moves: the number of moves made, `[N]`.
+        mean: the mean parameters, `[N, size]`, or None if they are unknown.
+        received: message counts by name, each `[N]`. Counts that are not tracked are missing.
+        staleness: the mean age of the messages held, as `[N]` or one number for all. It is NaN if it is not tracked.
+        rejected: the number of messages rejected for any reason, `[N]`, or None if there are none.
+        heard: each player's `PlayerView.heard`, or None if they are unknown.
     """
 
     def __init__(
@@ -144,13 +145,13 @@ class PlayerArrays(Sequence[PlayerView]):
 
     @staticmethod
     def of(views: Sequence[PlayerView], present: NDArray[np.bool_] | None = None) -> "PlayerArrays":
-        """The counts, staleness and mean parameters of players.
+        """Collects the counts, staleness and mean parameters of players into arrays.
 
-        Mean parameters are known if those of all present are, and of one size; they are NaN for the absent.
+        Mean parameters are included if all present players have them in the same size. They are NaN for absent players.
 
         Arguments:
             views: the players.
-            present: which players take part, `[N]`; None for all.
+            present: a mask of the players that take part, `[N]`, or None for all.
         """
         if isinstance(views, PlayerArrays):
             return views
@@ -192,14 +193,14 @@ class PlayerArrays(Sequence[PlayerView]):
 
 
 def total_moves(players: Sequence[PlayerView]) -> int:
-    """Moves of all players together."""
+    """Returns the total number of moves of all players."""
     if isinstance(players, PlayerArrays):
         return int(players.moves.sum())
     return sum(p.moves for p in players)
 
 
 def total_rejected(players: Sequence[PlayerView]) -> int:
-    """Messages that all players together refused."""
+    """Returns the total number of messages that the players rejected."""
     if isinstance(players, PlayerArrays):
         return int(players.rejected.sum())
     return sum(sum(p.rejected.values()) for p in players)
@@ -211,16 +212,16 @@ class Measurements:
     """What is measured of the players, and how often.
 
     Arguments:
-        rows: rows that each player generates for measurement; 0 for none.
-        count: measurements spread evenly over the run, the first before any move and the last at the end.
-        regret_steps: calls of `learn` by which a clone of each player learns on to estimate its regret; 0 for none.
-            Not done before the first move.
-        test: rows on which players are tested, for all of them or player → rows; None for none. Rows that lack
-            variables come in batches of their own.
-        label: the variable of `test` that holds the class; texts do without.
+        rows: the number of rows that each player generates for a measurement. It may be 0.
+        count: the number of measurements. They are evenly spaced, from before the first move to the end.
+        regret_steps: the number of further `learn` calls on a clone of each player, by which its regret is estimated.
+            There is no estimate if it is 0, or before the first move.
+        test: the test rows, either for all players or by player, or None. Rows that lack variables are given in
+            separate batches.
+        label: the variable of `test` that holds the class. Texts need none.
 
     Raises:
-        ValueError: fewer than 2 measurements, negative numbers, or test rows without label.
+        ValueError: there are fewer than 2 measurements, a number is negative, or the test rows have no label.
     """
 
     rows: int = 0
@@ -244,29 +245,29 @@ class Measurements:
                     )
 
     def test_of(self, player: Hashable) -> Batch | Sequence[Batch] | None:
-        """The rows on which a player is tested; None for none."""
+        """Returns the test rows of a player, or None."""
         return self.test if self.test is None or isinstance(self.test, Batch) else self.test.get(player)
 
     def due(self, before: float, now: float, moves: float) -> bool:
-        """Whether a measurement falls into the time after `before` up to `now`, of a run of `moves` units of time."""
+        """Returns whether a measurement is due in the interval (`before`, `now`] of a run of length `moves`."""
         if now >= moves:
             return True
         spacing = moves / (self.count - 1)
         return math.floor(now / spacing + 1e-9) > math.floor(before / spacing + 1e-9)
 
     def asks_regrets(self, *, first: bool) -> bool:
-        """Whether a measurement estimates regrets; the one before the first move never does."""
+        """Returns whether a measurement estimates regrets. The first one never does."""
         return bool(self.regret_steps) and not first
 
     def asks_figures(self, *, first: bool, last: bool) -> bool:
-        """Whether a measurement asks for the figures of `agents.measures`."""
+        """Returns whether a measurement computes the player metrics of `agents.measures`."""
         return last or (self.count > 2 and not first)
 
 
 def measured(
     players: Mapping[Hashable, Player], measurements: Measurements, *, first: bool, last: bool
 ) -> dict[str, Any]:
-    """Measures players in this process; returns fields of an `Observation`."""
+    """Measures players in this process, and returns the results as fields of an `Observation`."""
     fields: dict[str, Any] = {}
     if measurements.rows:
         fields["samples"] = {name: measures.measure(p, measurements.rows) for name, p in players.items()}

@@ -1,4 +1,4 @@
-"""The reader of a user's file of times or events."""
+"""Reads a user's file of times or events."""
 
 import csv
 from pathlib import Path
@@ -8,10 +8,10 @@ _LARGEST_TEXT = 1 << 26
 
 
 def read_times(file: Path, *columns: str) -> list[tuple[Any, ...]]:
-    """Reads a user's text file: on each line a time, and after commas the texts of the named columns.
+    """Reads a CSV file in which each line holds a time, followed by a text for each of the named columns.
 
     Raises:
-        ValueError: it cannot be read, or holds something else.
+        ValueError: the file cannot be read, or has another format.
     """
     try:
         with file.open("rb") as opened:

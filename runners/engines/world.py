@@ -15,38 +15,38 @@ from .durations import CheckedDuration
 from .network import Link, Network
 
 CHANGE, MOVE, OBSERVE, REQUEST, DELIVER = range(5)
-"""What comes first at one moment. All who move do so before anything that was published then arrives."""
+"""The priorities of simultaneous events. All moves of a moment precede the delivery of what they publish."""
 
 Event: TypeAlias = tuple[str, Any]
-"""What happens to players at one moment, and to which.
+"""The kind of an event and its data.
 
-`open`, `move`: players. `request`: pairs (asker, neighbour). `deliver`: triples (sender, listener, message).
-`graph`: nothing; the graph of the time `World.graph_at` is in force from now on.
+`open` and `move` have players, `request` has pairs (asker, neighbour), and `deliver` has triples (sender, receiver,
+message). `graph` has no data, and means that the graph of the time `World.graph_at` now applies.
 """
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver"}
 
 _PLAYERS_IN = {"move": 1, "deliver": 2, "request": 2, "event": 1, "link": 2, "churn": 1, "graph": 0}
-"""How many players the data of an event begin with. A saved event names them by position."""
+"""The number of players at the start of each kind of event's data. A saved event identifies them by position."""
 
 _REASONS = ("absent", "gone", "event", "churn", "membership")
-"""Why a player can be away: it has not joined yet, it has left for good, an event or random churn took it down, or the
-graph in force leaves it out."""
+"""The reasons for absence. A player has not joined yet, has left permanently, was taken down by an event or by churn,
+or is not in the current graph."""
 
 
 @final
 class World:
-    """Virtual time and all that happens in it, but for what players do. It knows players by name only.
+    """The virtual clock and the event queue. It knows players only by name, and never calls them.
 
-    Events of one moment and priority stand in one list, in the order in which they came up. So all events of a run have
-    an order, which its seed alone decides. And a round, in which all move at one moment, takes no more than two lists.
+    Events with the same time and priority share one list, in the order of their creation. The seed alone therefore
+    determines the order of all events, and a synchronous round needs at most two lists.
 
     Arguments:
         players: all players, in the order of the game.
-        edges: every (sender, listener) that is an edge at some time.
-        seed: of the run.
-        network: how long things take, and what goes wrong.
-        graphs: graphs that take over from each other, or None.
+        edges: every pair (sender, receiver) that is an edge at some time.
+        seed: the seed of the run.
+        network: compute times, latencies and failures.
+        graphs: a sequence of graphs that replace each other, or None.
         moves_of: returns the number of moves that a player has made, for the errors of a user's durations.
     """
 
@@ -68,27 +68,25 @@ class World:
         custom = {(role, id(one)): one for role, one in network.durations() if one.is_custom}
         self._custom = {key: CheckedDuration(key[0], one, moves_of) for key, one in custom.items()}
         self._compute = self._custom.get(("compute time", id(network.compute)), network.compute)
-        self._pace = cache(lambda player: stream(seed, order[player], "pace"))  # made when first needed
+        self._pace = cache(lambda player: stream(seed, order[player], "pace"))  # Streams are created on first use.
         self._wire = cache(lambda player: stream(seed, order[player], "network"))
-        self._moments: list[tuple[float, int]] = []  # a heap of the keys of `_events`
+        self._moments: list[tuple[float, int]] = []  # A heap of the keys of `_events`.
         self._events: dict[tuple[float, int], list[tuple[Any, ...]]] = {}
         self._away: dict[Hashable, set[str]] = {
             player: {"absent"} for _, player, what in network.events if what == "join"
         }
         for player in () if graphs is None else graphs.absent_at(0.0):
             self._away.setdefault(player, set()).add("membership")
-        self._opened = set[Hashable]()  # players that have published
-        self._epoch = Counter[Hashable]()  # changes whenever a player goes, which makes the move void that it had begun
-        # Most often nothing between players takes time or gets lost, and a message arrives at the moment it is sent.
+        self._opened = set[Hashable]()  # The players that have published.
+        self._epoch = Counter[Hashable]()  # It increases when a player goes down, which cancels its pending move.
+        # A perfect network is the common case. It has a fast path, on which a message arrives when it is sent.
         self._instant = (network.link, network.links, network.link_churn, network.partitions) == (Link(), {}, None, ())
         self._cut = set[tuple[Hashable, Hashable]]()
         self._last_arrival = dict[tuple[Hashable, Hashable], float]()
-        self._turn, self._link_turn = Counter[Hashable](), Counter[tuple[Hashable, Hashable]]()  # in a trace of times
-
-    # --- what happens next --------------------------------------------------------------------------------------
+        self._turn, self._link_turn = Counter[Hashable](), Counter[tuple[Hashable, Hashable]]()  # Positions in traces.
 
     def open(self) -> Iterator[Event]:
-        """Begins: all players present publish for the first time."""
+        """Schedules the planned events, and yields the first publication of all present players."""
         network = self._network
         for at, player, what in network.events:
             self._at(at / self._unit, CHANGE).append(("event", player, what))
@@ -103,7 +101,7 @@ class World:
         yield from self._come([player for player in self._order if player not in self._away])
 
     def until(self, time: float, priority: int) -> Iterator[Event]:
-        """Everything that happens to players before a moment and priority."""
+        """Yields the events that precede a time and priority."""
         end = time, priority
         while self._moments and self._moments[0] < end:
             moment = self.time, what = heapq.heappop(self._moments)
@@ -120,7 +118,7 @@ class World:
                 yield _KINDS[what], self._not_missed(what, events) if self._away else events
 
     def send(self, sender: Hashable, messages: Iterable[tuple[Hashable, Message]]) -> None:
-        """Puts messages on their way to their listeners."""
+        """Schedules the delivery of messages to their receivers."""
         if self._instant:
             self._at(self.time, DELIVER).extend([(sender, listener, message) for listener, message in messages])
             return
@@ -129,13 +127,13 @@ class World:
                 self._at(at, DELIVER).append((sender, listener, message))
 
     def request(self, asker: Hashable, neighbours: Iterable[Hashable]) -> None:
-        """Puts requests for a message on their way."""
+        """Schedules the delivery of pull requests."""
         for neighbour in neighbours:
             for at in [self.time] if self._instant else self._arrivals((asker, neighbour), 0):
                 self._at(at, REQUEST).append((asker, neighbour))
 
     def _arrivals(self, edge: tuple[Hashable, Hashable], size: int) -> list[float]:
-        """When something of so many bytes arrives: never, once, or twice."""
+        """Returns the zero, one or two arrival times of a message of `size` bytes."""
         network, rng = self._network, self._wire(edge[0])
         link = network.links.get(edge, network.link) if network.links else network.link
         cut = bool(self._cut) and edge in self._cut
@@ -159,7 +157,7 @@ class World:
         return arrivals
 
     def _at(self, time: float, priority: int) -> list[tuple[Any, ...]]:
-        """The events of a moment and priority, to add to."""
+        """Returns the list of events with a time and priority, to which the caller may append."""
         moment = time, priority
         events = self._events.get(moment)
         if events is None:
@@ -177,10 +175,8 @@ class World:
         self.counts["missed"] += len(events) - len(arrived)
         return arrived
 
-    # --- presence -----------------------------------------------------------------------------------------------
-
     def _come(self, players: Sequence[Hashable]) -> Iterator[Event]:
-        """Players are here from now on: they publish if they never have, and begin a move."""
+        """Activates players. Each publishes if it has never done so, and begins a move."""
         new = [player for player in players if player not in self._opened]
         self._opened.update(new)
         yield "open", new
@@ -200,9 +196,9 @@ class World:
         self._epoch[player] += 1
 
     def _come_back(self, player: Hashable, why: str) -> Iterator[Event]:
-        """A reason to be away ends. A player is here again when all its reasons have ended.
+        """Removes one reason for a player's absence, and activates the player if none is left.
 
-        So churn does not bring back a player that an event took down, nor the other way round.
+        Churn therefore does not bring back a player that an event took down, nor the reverse.
         """
         reasons = self._away.get(player, set())
         if reasons == {why}:
@@ -243,14 +239,12 @@ class World:
                 yield from self._come_back(player, "membership")
 
     def _flip_later(self, mean: float, kind: str, *players: Hashable) -> None:
-        """Schedules the next step of churn after an exponential time, drawn from the wire of the first player."""
+        """Schedules the next churn transition, with a time from the network stream of the first player."""
         at = self.time + mean / self._unit * self._wire(players[0]).standard_exponential()
         self._at(at, CHANGE).append((kind, *players))
 
-    # --- what is saved ------------------------------------------------------------------------------------------
-
     def state(self) -> dict[str, Any]:
-        """Everything that the rest of the run depends on, messages on their way included; players by position."""
+        """Returns the complete state, including messages in transit. Players are identified by position."""
         order = self._order
         away = {why: [order[player] for player, reasons in self._away.items() if why in reasons] for why in _REASONS}
         queue: list[list[Any]] = []
@@ -259,7 +253,7 @@ class World:
                 kind, *data = event if priority == CHANGE else (_KINDS[priority], *event)
                 data[: _PLAYERS_IN[kind]] = [order[player] for player in data[: _PLAYERS_IN[kind]]]
                 if kind == "deliver":
-                    data[2:] = data[2].wire()[1:]  # number and arrays
+                    data[2:] = data[2].wire()[1:]  # The sequence number and the arrays.
                 queue.append([at, priority, len(queue), kind, data])
         return {
             "time": self.time,
@@ -285,7 +279,7 @@ class World:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Goes on exactly as the world of the same game, seed and network whose `state()` this is."""
+        """Restores the `state()` of a world with the same game, seed and network."""
         names, presence = list(self._order), state["presence"]
         self.time, self.graph_at, self.counts = state["time"], state["graph_at"], Counter(state["counts"])
         self._events = {}
@@ -294,9 +288,9 @@ class World:
             if kind == "deliver":
                 data[2:] = [Message.received(data[0], *data[2:])]
             self._events.setdefault((at, priority), []).append((kind, *data) if priority == CHANGE else tuple(data))
-        self._moments = sorted(self._events)  # which is a heap
+        self._moments = sorted(self._events)  # A sorted list is a heap.
         self._away = {}
-        away = {**presence, **presence.get("down", {})}  # earlier versions kept some reasons under `down`
+        away = {**presence, **presence.get("down", {})}  # Earlier versions stored some reasons under `down`.
         for why, players in away.items():
             for k in players if why in _REASONS else ():
                 self._away.setdefault(names[k], set()).add(why)

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -18,9 +17,6 @@ from .monitor import WINDOW, Monitor, Record, examine_present
 from .outcome import Outcome, PlayerOutcome, class_names_of
 from .verdict import diagnose_run
 
-if TYPE_CHECKING:
-    pass
-
 
 def conclude(
     runner: str,
@@ -31,7 +27,7 @@ def conclude(
     last: Observation,
     examiner: Examiner | None = None,
 ) -> Outcome:
-    """The outcome of a run from its monitor, its first and last observations and its examiner."""
+    """Computes the outcome of a run from its monitor, its first and last observations, and its examiner."""
     phases = monitor.phases
     if monitor.last is None:
         raise ValueError("the monitor has seen no observation, expected at least one")
@@ -41,7 +37,7 @@ def conclude(
     copying = copying_of(game, last.samples, first.samples if first.time == 0 else {})
     if copying is not None:
         diagnosis = replace(diagnosis, signatures=(*copying.signatures, *diagnosis.signatures))
-    # Summary and diagnosis tell the same two slopes, fitted to the same records. In prompt rounds the formula is exact.
+    # The summary and the diagnosis report the same two fitted slopes. In rounds without delay the formula is exact.
     speed = next((comparison for comparison in diagnosis.comparisons if comparison.figure == "rate"), None)
     if speed is not None and not is_certain(prediction.schedule):
         prediction = replace(prediction, rate=speed.predicted)
@@ -83,7 +79,7 @@ def conclude(
 def _players(
     monitor: Monitor, last: Observation, regrets: Array | None, errors: Array | None, floors: Array | None
 ) -> Sequence[PlayerOutcome]:
-    """The outcomes of players as far as records tell them, each made on demand; the arrays are `[N]`."""
+    """Returns the part of each player's outcome that the records determine, lazily. The arrays are `[N]`."""
 
     def make(i: int) -> PlayerOutcome:
         view, present = last.players[i], monitor.phases is None or bool(monitor.phases.present[-1][i])
@@ -120,7 +116,7 @@ def _with_measurements(
     for i, (name, player) in enumerate(zip(game.players, players, strict=True)):
         spec, scores = game.specs[name], measurement.scores[i]
         if scores is not None and monitor.measurements and (initial := monitor.measurements[0].scores[i]) is not None:
-            scores = replace(scores, untouched=initial.untouched)  # only the first measurement has it
+            scores = replace(scores, untouched=initial.untouched)  # Only the first measurement has it.
         yield replace(
             player,
             figures=measurement.figures[i],
@@ -139,10 +135,10 @@ def _with_measurements(
 
 
 def _changes(trace: Sequence[Record], now: float, phases: Phases) -> Iterator[Change]:
-    """The changes up to time `now`, each with the root mean square error over the last quarter of its phase."""
+    """Yields the changes up to time `now`, each with the RMS error over the last quarter of its phase."""
     ends = [*phases.starts[1:], np.inf]
     for k in range(1, phases.at(now) + 1):
         late = phases.starts[k] + (min(ends[k], now) - phases.starts[k]) * (1 - WINDOW)
-        errors = [r.error_rms for r in trace if late <= r.time < ends[k]]  # at its very end the next phase is in force
+        errors = [r.error_rms for r in trace if late <= r.time < ends[k]]  # The end belongs to the next phase.
         rms = float(np.sqrt(np.mean(np.array(errors) ** 2))) if errors and None not in errors else None
         yield phases.change(k, rms)

@@ -22,13 +22,13 @@ from ...topology import (
 )
 
 _MOST_SHOWN = 100
-"""Players up to whose number the influence matrix is given."""
+"""The largest number of players for which the influence matrix is reported."""
 
 _BASIC = {"synchronous": "rounds", "poisson": "poisson"}
 
 
 def describe(schedule: Schedule) -> str:
-    """A schedule in a few words."""
+    """Returns a short description of a schedule."""
     if not schedule.known:
         return "a schedule without a formula"
     words = ["rounds" if schedule.clock == "rounds" else "Poisson clocks"]
@@ -50,20 +50,20 @@ def graph_figures(
     prediction: Prediction | None = None,
     influenced: bool = True,
 ) -> dict[str, Any]:
-    """What a graph decides; with a game also the floors, and with a schedule also what is predicted for that one.
+    """Returns the properties of a graph, the noise floors of its game, and the prediction for a schedule.
 
     Arguments:
-        graph: a graph with α.
-        game: the game on it, if there is one.
-        runner: the engine that the game would be played on.
-        played: the schedule that it would be played by.
-        prediction: for that schedule, where it is not that of a game from its start.
-        influenced: whether influence and effective sources are given, which take time in proportion to players × edges.
+        graph: a graph with weights α.
+        game: the game on the graph, if there is one.
+        runner: the name of the engine that would play the game.
+        played: the schedule on which it would be played.
+        prediction: the prediction for that schedule, if it is not that of the game from its start.
+        influenced: whether to include influence and effective sources, whose cost is proportional to players × edges.
 
     Returns:
-        Figures for JSON, None where one is not known. `predicted` has the keys `synchronous` and `poisson`, and
-        `as_played` where there is a schedule: its `rate` is that of a start in general position, as for the others,
-        `rate_from_start` that of the slowest mode that this start lifts above the noise.
+        A dictionary for JSON, with None for unknown values. `predicted` has the keys `synchronous` and `poisson`, and
+            `as_played` if a schedule is given. Each `rate` is the convergence rate from a generic start, and
+            `rate_from_start` is that of the slowest mode that the actual start raises above the noise.
     """
     rho = spectral_radius(graph) if game is None else game_radius(game)
     predicted: dict[str, Any] = {
@@ -74,7 +74,7 @@ def graph_figures(
     if game is not None and closed_form is not None:
         basic = {key: predict(game, name, closed_form=closed_form) for key, name in _BASIC.items()}
         predicted = {key: _basic(one) for key, one in basic.items()}
-        if isinstance(closed_form, ClosedForm):  # which knows weights by rows too
+        if isinstance(closed_form, ClosedForm):  # It also accounts for weighting by rows.
             rho = basic["synchronous"].spectral_radius
     if game is not None and played is not None:
         prediction = None if closed_form is None else prediction or predict(game, played, closed_form=closed_form)
@@ -91,7 +91,7 @@ def graph_figures(
 
 
 def _collapse(graph: Any, clock: Literal["rounds", "poisson"]) -> dict[str, Any] | None:
-    """The players that collapse, by name, and what would save most, see `topology.fates`; None if none does."""
+    """Returns the players that collapse and the best remedy, or None if none does; see `topology.fates`."""
     fate = fates(graph, clock)
     if not fate.orphans:
         return None
@@ -106,7 +106,7 @@ def _collapse(graph: Any, clock: Literal["rounds", "poisson"]) -> dict[str, Any]
 
 
 def _influence(graph: Any) -> dict[str, Any]:
-    """Effective sources and influence; None of both unless real data reaches all players."""
+    """Returns effective sources and influence. Both are None unless real data reaches every player."""
     try:
         sources = effective_sources(graph)
     except UnanchoredError:
@@ -117,11 +117,11 @@ def _influence(graph: Any) -> dict[str, Any]:
     }
 
 
-def array_figures(game: FleetGame, played: FleetSchedule) -> dict[str, Any]:
-    """`graph_figures` of a game of arrays: floors are estimates with a standard error; nothing of single players."""
+def array_figures(game: FleetGame, played: FleetSchedule, *, runner: str = "fleet") -> dict[str, Any]:
+    """Returns `graph_figures` for a game of arrays, with estimated floors and no values for single players."""
     closed_form = FleetClosedForm(game)
 
-    @cache  # of a million players each takes half a minute
+    @cache  # With a million players, each estimate takes half a minute.
     def estimate(schedule: FleetSchedule) -> tuple[Prediction, float | None]:
         prediction, floor = predict_fleet(game, schedule, closed_form=closed_form)
         return prediction, None if floor is None else floor.standard_error
@@ -131,7 +131,7 @@ def array_figures(game: FleetGame, played: FleetSchedule) -> dict[str, Any]:
         prediction, error = estimate(schedule)
         predicted[name] = {**_basic(prediction), "standard_error": error}
     prediction, error = estimate(played)
-    predicted["as_played"] = {**_as_played("fleet", prediction.schedule, prediction), "standard_error": error}
+    predicted["as_played"] = {**_as_played(runner, prediction.schedule, prediction), "standard_error": error}
     radius = prediction.spectral_radius
     return {"players": game.size, "edges": game.edges, "spectral_radius": radius, "predicted": predicted}
 

@@ -1,4 +1,4 @@
-"""Holds each observation against the equilibrium: regret and error."""
+"""Compares each observation with the equilibrium, and keeps a trace of regrets and errors."""
 
 import contextlib
 import logging
@@ -37,21 +37,21 @@ from .shares import SharesTrace
 
 @dataclass(frozen=True, eq=False)
 class Record:
-    """One observation beside what the closed form of the game says of it; None where there is no closed form.
+    """One observation compared with the closed form of the game. Without a closed form, the comparisons are None.
 
     Arguments:
-        time: moves per player.
-        seconds: since the first publication.
-        messages: delivered so far.
-        bytes: of their values.
-        players: in the order of the graph.
-        regrets: in nats, `[N]`; NaN for players that are absent.
-        errors: root mean square over the statistics of μ_i − μ*_i, `[N]`; NaN for players that are absent.
-        amplitude: of the error along the mode whose speed is measured.
-        undelivered: messages that never reached their listener.
-        totals: figures of all players together, where those of each are no longer held.
-        present: which players take part, `[N]`; None for all. Figures of all players together are of these.
-        honest: which players keep to the rules, `[N]`; None where all do.
+        time: the moves per player so far.
+        seconds: the wall-clock time since the first publication.
+        messages: the number of messages delivered so far.
+        bytes: the total size of their values.
+        players: a view of each player, in the order of the graph.
+        regrets: the regrets in nats, `[N]`. They are NaN for absent players.
+        errors: the root mean square of μ_i − μ*_i over the statistics, `[N]`. It is NaN for absent players.
+        amplitude: the component of the error along the mode whose convergence rate is measured.
+        undelivered: the number of messages that never reached their receiver.
+        totals: the aggregate metrics, if those of single players have been dropped.
+        present: a mask of the players that take part, `[N]`, or None for all. Aggregates cover only these.
+        honest: a mask of the honest players, `[N]`, or None if all are honest.
     """
 
     time: float
@@ -74,13 +74,13 @@ class Record:
         errors: NDArray[np.float64] | None,
         amplitude: float | None,
     ) -> "Record":
-        """The record of an observation and of what is known of it; arguments as above."""
+        """Creates the record of an observation from its regrets, errors and amplitude."""
         counts = observed.time, observed.seconds, observed.messages, observed.bytes
         return Record(*counts, observed.players, regrets, errors, amplitude, observed.undelivered)
 
     @property
     def honest_error_rms(self) -> float | None:
-        """Root mean square of `errors` over the honest players that take part; None where all are honest."""
+        """The root mean square of `errors` over present honest players, or None if all are honest."""
         if self.honest is None or self.errors is None:
             return None
         errors = self.errors[self.honest if self.present is None else self.honest & self.present]
@@ -98,12 +98,12 @@ class Record:
 
     @property
     def error_rms(self) -> float | None:
-        """Root mean square over the players of `errors`."""
+        """The root mean square of `errors` over the players."""
         return self.all_players.error_rms
 
     @property
     def all_players(self) -> "Totals":
-        """Figures of all players together. They stay when those of each player are dropped."""
+        """The aggregate metrics, which remain when those of single players are dropped."""
         if self.totals is not None:
             return self.totals
         regrets, errors = (
@@ -117,18 +117,18 @@ class Record:
         )
 
     def without_players(self) -> "Record":
-        """The same record, with the figures of all players together alone."""
+        """Returns a copy that has only the aggregate metrics."""
         return replace(self, players=(), regrets=None, errors=None, totals=self.all_players)
 
 
 @dataclass(frozen=True)
 class Totals:
-    """Figures of all players together at one moment; None where they do not apply.
+    """The metrics of one moment, aggregated over the players. Each is None if it does not apply.
 
     Arguments:
         nash_gap: the largest regret, in nats.
         regret_mean: the mean regret, in nats.
-        error_rms: root mean square of μ_i − μ*_i over players and statistics.
+        error_rms: the root mean square of μ_i − μ*_i over players and statistics.
     """
 
     nash_gap: float | None
@@ -137,26 +137,26 @@ class Totals:
 
 
 _KEPT = 2048
-"""Records that a trace keeps. It must be even: the ring of `Trace` needs a slot for one more before it thins."""
+"""The number of records in a trace. It must be even, because the ring buffer needs one more slot before thinning."""
 
 _IN_MEMORY = 2**24
-"""Bytes of a trace from which on its file is on disk."""
+"""The size in bytes above which the file of a trace moves from memory to disk."""
 
 
 @final
 class Trace(Sequence[Record]):
     """The records of a run, evenly thinned to at most 2,048, so that memory does not grow with time.
 
-    Figures of single players are in an unnamed temporary file, and each record reads its own whenever it is asked for.
-    A pass over a long trace should therefore keep what it needs of a record, not the record. The trace knows
-    players by their counts, staleness and mean parameters alone; see `PlayerArrays.of`.
+    The metrics of single players are stored in a temporary file, and are read whenever a record is accessed. A pass
+    over a long trace should therefore keep the values that it needs, not the records. Of each player, the trace keeps
+    only counts, staleness and mean parameters; see `PlayerArrays.of`.
 
     Arguments:
-        records: the first ones.
-        detailed: how many of the newest records have figures of single players; None for all.
+        records: the initial records.
+        detailed: the number of newest records that keep the metrics of single players, or None for all.
 
     Attributes:
-        together: the same records with figures of all players together alone, which are in memory.
+        together: the same records with aggregate metrics only. These are held in memory.
     """
 
     def __init__(self, records: Iterable[Record] = (), detailed: int | None = None) -> None:
@@ -166,22 +166,22 @@ class Trace(Sequence[Record]):
         # The file is a ring of equal slots: record n of the run is in slot n mod `_slots`. Their number is odd and the
         # stride a power of two, so the records that are kept never share a slot, and thinning moves nothing.
         self._slots, self._slot_size = self._detailed | 1, 0
-        self._sizes: list[int] = []  # bytes of each record of `together` in the file; 0 once they are dropped
+        self._sizes: list[int] = []  # The bytes of each record of `together` in the file, or 0 once dropped.
         self._file = tempfile.SpooledTemporaryFile(_IN_MEMORY)  # noqa: SIM115 - it lives as long as the trace
         weakref.finalize(self, self._file.close)
         for record in records:
             self.append(record)
 
     def append(self, record: Record, *, means: bool = True) -> None:
-        """Adds a record, if it is not one of those that are thinned out.
+        """Adds a record, unless thinning skips it.
 
         Arguments:
-            record: a later one than all others.
-            means: whether mean parameters are kept.
+            record: a record that is later than all others.
+            means: whether to keep the mean parameters.
         """
         if self._count % self._stride == 0:
             data = _encode(record, means=means)
-            if len(data) > self._slot_size:  # widen all slots, the last first, so that none is overwritten
+            if len(data) > self._slot_size:  # Widen the slots from last to first, so that none is overwritten.
                 for slot in reversed(range(min(self._count, self._slots))):
                     self._file.seek(slot * self._slot_size)
                     self._write(slot * len(data), self._file.read(self._slot_size))
@@ -236,7 +236,7 @@ class Trace(Sequence[Record]):
 
 
 def _encode(record: Record, *, means: bool) -> bytes:
-    """The figures of single players as safetensors, name → `[N, …]`; unknown ones are left out."""
+    """Serialises the known metrics of single players as safetensors, with one `[N, …]` array for each."""
     arrays: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
     if record.players:
         players = PlayerArrays.of(record.players, record.present)
@@ -246,7 +246,7 @@ def _encode(record: Record, *, means: bool) -> bytes:
 
 
 def average(arrays: Iterable[NDArray[Any]]) -> NDArray[np.float64] | Any:
-    """The mean of arrays of one shape, of which it needs one at a time; None if there are none."""
+    """Returns the mean of arrays of one shape, holding one at a time, or None if there are none."""
     total, count = np.zeros(()), 0
     for count, array in enumerate(arrays, 1):  # noqa: B007 - the last one is their number
         total = total + array
@@ -254,26 +254,28 @@ def average(arrays: Iterable[NDArray[Any]]) -> NDArray[np.float64] | Any:
 
 
 WINDOW = 0.25
-"""The last share of a run or phase, over which stationary figures are taken."""
+"""The final fraction of a run or phase, over which stationary metrics are averaged."""
 
 _FLEET_FIGURES = 5_000_000
-"""Records × players of a game of arrays of which the trace has figures of single players."""
+"""The limit on records × players for which the trace of a game of arrays keeps the metrics of single players."""
 
 
 @compatible
 class Monitor:
-    """Turns observations into records and keeps a bounded trace of them for the summary.
+    """Turns observations into records, and keeps a bounded trace of them for the summary.
 
-    Stationary figures are means over the last quarter of the run, but only since the last player came or went.
+    Stationary metrics are means over the last quarter of the run, limited to the time since a player last joined or
+    left.
 
     Arguments:
-        schedule: which prediction it is held against.
-        graphs: graphs that take over from each other; each moment is then held against the equilibrium of its graph.
-        unit: length of a unit of the records' time, in that of `graphs`.
-        examiner: examines measurements; they are not kept without one.
-        phases: of presence, each with its prediction; made from `graphs` and the one schedule by default.
-            Those absent are left out, `prediction` is that of the last phase, with NaN as floors of the absent.
-        known: what formulas say of the game and schedule, where the caller has it already.
+        schedule: the schedule whose prediction the run is compared with.
+        graphs: a sequence of graphs. Each record is then compared with the equilibrium of its own graph.
+        unit: the length of one unit of the records' time, in the time of `graphs`.
+        examiner: evaluates measurements. Without one they are not kept.
+        phases: the phases between joins and departures, each with its prediction. By default they are derived from
+            `graphs` and `schedule`. Absent players are left out, and `prediction` is that of the last phase, with NaN
+            as their floors.
+        known: the prediction for the game and the schedule, if the caller already has it.
     """
 
     def __init__(
@@ -290,14 +292,14 @@ class Monitor:
         self.players: Sequence[Hashable] = game.players
         self.phases, self.graphs, self._examiner = phases, graphs, examiner
         self._game = game if isinstance(game, Game) else None
-        # A run is a list of periods, one for each graph; `_period` is the number of the one in force.
+        # A run is a list of periods, one for each graph; `_period` is the number of the current one.
         self._period, self._starts = 0, [0.0]
         self._closed_forms: list[ClosedForm | FleetClosedForm | TableClosedForm | None]
         self.prediction: Prediction
         if isinstance(game, FleetGame):
             if not isinstance(schedule, FleetSchedule):
                 raise ValueError(f"schedule is {schedule!r}, expected a FleetSchedule for a game of arrays")
-            import joblib  # a quarter of a second that only games of arrays pay
+            import joblib  # The import takes a quarter of a second, and only games of arrays need it.
 
             fleet_form = FleetClosedForm(game, joblib.cpu_count())
             self._closed_forms, self.prediction = [fleet_form], predict_fleet(game, schedule, closed_form=fleet_form)[0]
@@ -316,7 +318,7 @@ class Monitor:
                 games = (Game(graph, game.specs, anchored=game.anchored) for graph in graphs.graphs)
                 self._starts = [time / unit for time in graphs.times]
                 self._closed_forms = list(map(closed_form_or_none, games))
-                self.prediction = replace(self.prediction, mode=None)  # each graph has modes of its own
+                self.prediction = replace(self.prediction, mode=None)  # Each graph has its own modes.
         self.trace = Trace(detailed=max(1, _FLEET_FIGURES // len(self.players)) if self._game is None else None)
         self.measurements: list[Measurement] = []
         self.last: Record | None = None
@@ -334,7 +336,7 @@ class Monitor:
         self._late_means = RunningMean()
 
     def read(self, observed: Observation) -> Record:
-        """The record of an observation, which is also added to the trace."""
+        """Converts an observation into a record, adds it to the trace, and returns it."""
         self._period = self._period_at(observed.time)
         closed_form, present = self.closed_form, observed
         if self.phases is not None:
@@ -367,31 +369,31 @@ class Monitor:
 
     @property
     def phase(self) -> int:
-        """The number of the phase in force; 0 where no player comes or goes."""
+        """The number of the current phase, which is 0 if no player joins or leaves."""
         return 0 if self.phases is None else self._period
 
     @property
     def closed_form(self) -> ClosedForm | FleetClosedForm | TableClosedForm | None:
-        """The closed form of the game on the graph in force; None if it has none."""
+        """The closed form of the game on the current graph, or None if it has none."""
         return self._closed_forms[self._period]
 
     @property
     def periods(self) -> list[tuple[float, ClosedForm | FleetClosedForm | TableClosedForm | None]]:
-        """The start and the closed form of each graph that has been in force so far."""
+        """The start time and the closed form of each graph so far."""
         return list(zip(self._starts, self._closed_forms, strict=True))[: self._period + 1]
 
     @property
     def changing(self) -> bool:
-        """Whether the graph is not one and the same throughout."""
+        """Whether the graph changes during the run."""
         return self._game is not None and (self.graphs is not None or self.phases is not None)
 
     @property
     def evidence(self) -> Sequence[Record]:
         """The records from which a run is diagnosed.
 
-        They are the trace where the game has a closed form. Elsewhere class shares may still have one: the share of a
-        class is a mean over a model's rows, and its equilibrium is Σ_j B_ij h_j for any model that can represent a
-        mixture. There is then one record for each measurement, whose errors are those of the class shares.
+        If the game has a closed form, they are the trace. Otherwise the class shares may still have one, because the
+        share of a class is a mean over a model's rows, and its equilibrium is Σ_j B_ij h_j for any model that can
+        represent a mixture. There is then one record for each measurement, with the errors of the class shares.
         """
         predicted = None if self._examiner is None else self._examiner.predicted
         black_boxes = self._game is not None and all(spec.family is None for spec in self._game.specs.values())
@@ -408,43 +410,43 @@ class Monitor:
 
     @property
     def window(self) -> Sequence[Record]:
-        """The records of the last quarter of the run, but none before the last player came or went."""
+        """The records of the last quarter of the run, since a player last joined or left."""
         if not self.trace:
             return []
         late = np.flatnonzero(self._times >= self._window_start)
         return LazySequence(len(late), lambda k: self.trace[int(late[k])])
 
     def regrets(self) -> NDArray[np.float64] | None:
-        """Mean regret of each player over the window, in nats: `[N]`."""
+        """Returns each player's mean regret over the window, in nats, `[N]`."""
         return average(r.regrets for r in self.window if r.regrets is not None)
 
     def errors(self) -> NDArray[np.float64] | None:
-        """Root mean square error of each player over the window: `[N]`."""
+        """Returns each player's root mean square error over the window, `[N]`."""
         squares = average(r.errors**2 for r in self.window if r.errors is not None)
         return None if squares is None else np.sqrt(squares)
 
     def nash_gap(self) -> float | None:
-        """Mean over the window of the largest regret, in nats."""
+        """Returns the mean of the largest regret over the window, in nats."""
         regrets = [gap for r in self.window if (gap := r.nash_gap) is not None]
         return float(np.mean(regrets)) if regrets else None
 
     def rate(self) -> float | None:
-        """Slope of the log-error so far, along the mode that was predicted before play; None where there is none."""
+        """Returns the slope of the log-error along the predicted mode, or None if there is none."""
         mode = self.prediction.mode
         return None if mode is None else self._slope([record.amplitude for record in self.trace.together], mode)
 
     def _slope(self, amplitudes: Sequence[float | None], mode: Mode) -> float | None:
-        """The slope of one amplitude a record, since the last player came or went; see `measured_slope`."""
+        """Fits the slope of the amplitudes since a player last joined or left; see `measured_slope`."""
         times = self._times - (0.0 if self.phases is None else self.phases.starts[-1])
         first = int(np.searchsorted(times, 0.0))
         slope = measured_slope(times[first:].tolist(), amplitudes[first:], mode, self.prediction.schedule)
         return None if slope is None else slope.value
 
     def replayed(self) -> Prediction:
-        """The prediction with a replay of the moves that were made, and floors and rate of that schedule.
+        """Returns the prediction with a replay of the actual moves, and with the floors and the rate of that schedule.
 
-        In rounds where everything arrives the floors from before the run are exact, and stay. So does all of the
-        prediction where the moves are not known, or theory says nothing of them.
+        In rounds where every message arrives, the floors from before the run are exact and are kept. The whole
+        prediction is kept if the moves are unknown or the theory does not cover them.
         """
         prediction, mode, times = self.prediction, self.prediction.mode, self._times
         try:
@@ -454,7 +456,7 @@ class Monitor:
             return prediction
         prediction = replace(prediction, replay=expected)
         if prediction.noise_floor_rms == 0 or is_certain(prediction.schedule):
-            return prediction  # a step that decreases never reaches its floor of 0; prompt rounds are exact already
+            return prediction  # A decreasing step never reaches its floor of 0, and rounds without delay are exact.
         late = times >= self._window_start
         if mode is not None and expected.amplitudes is not None and expected.noise is not None:
             mode = replace(mode, noise=float(expected.noise[late].mean()))
@@ -465,7 +467,7 @@ class Monitor:
         return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=float(np.sqrt(np.nanmean(squares))))
 
     def _replay(self) -> Replay:
-        """Replays the moves of the run, each record against the equilibrium of its period."""
+        """Replays the moves of the run, and compares each record with the equilibrium of its period."""
         if self._game is None:
             raise ReplayError("the players are arrays")
         if not self.changing and not isinstance(self.closed_form, ClosedForm):
@@ -498,7 +500,7 @@ class Monitor:
         )
 
     def compared_measurements(self) -> tuple[Measurement, ...]:
-        """The measurements, each compared with the class shares expected from the messages heard until then."""
+        """Returns the measurements, each compared with the class shares expected from the messages received."""
         private = None if self._examiner is None or self.changing else self._examiner.private
         measurements, times = list(self.measurements), self._times.tolist()
         recorded = [k for k, measurement in enumerate(measurements) if measurement.time in times]
@@ -515,16 +517,16 @@ class Monitor:
         return tuple(measurements)
 
     def senders(self, replay: Replay | None) -> SenderScores | None:
-        """How far messages are from their senders' models; None where theory cannot tell, or the graph changes.
+        """Scores how far messages are from their senders' models. Returns None without theory or a fixed graph.
 
         Arguments:
-            replay: that of `replayed`.
+            replay: the replay of the prediction that `replayed` returns.
         """
         mean, closed_form = self._late_means.mean, self.closed_form
         if replay is None or mean is None or self.changing or not isinstance(closed_form, ClosedForm):
             return None
         if self._game is None or any(self._game.specs[p].gossip.every is None for p in self._game.players):
-            return None  # a player that speaks once does not push the others for good
+            return None  # A player that publishes only once has no lasting effect on the others.
         return score_senders(replay, mean, closed_form)
 
     def _period_at(self, time: float) -> int:
@@ -546,7 +548,7 @@ class Monitor:
         if self.honest is not None:
             record = replace(record, honest=self.honest)
         self.last, views = record, record.players
-        if self._game is None:  # a million views would not fit into the trace
+        if self._game is None:  # A million views would not fit into the trace.
             self.trace.append(replace(record, players=()))
             return record
         self.shares.add(record.time, views)
@@ -560,12 +562,12 @@ class Monitor:
 
 
 def _moves(records: Iterable[Record]) -> NDArray[np.int64]:
-    """The moves that each player had made at each record, `[T, N]`."""
+    """Returns the number of moves that each player had made at each record, `[T, N]`."""
     return np.stack([PlayerArrays.of(record.players).moves for record in records])
 
 
 def examine_present(examiner: Examiner, observed: Observation, phases: Phases | None) -> Measurement:
-    """Examines the players present in a close observation against the shares predicted for their phase."""
+    """Compares the present players of a measurement with the class shares predicted for their phase."""
     if phases is None:
         return examiner.examine(observed)
     measurement = replace(examiner, game=phases.games[phases.at(observed.time)]).examine(observed)

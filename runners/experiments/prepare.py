@@ -1,8 +1,9 @@
-"""From an experiment to play: its game, the options of its engine, measurements, examiner."""
+"""Builds the game, the engine, the measurements and the examiner of an experiment."""
 
 from collections.abc import Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, replace
+from inspect import signature
 from typing import Any, Literal, cast
 
 import numpy as np
@@ -13,15 +14,21 @@ from ...games.fleet.prediction import FleetSchedule
 from ...games.space import is_text
 from ...topology import GraphSequence, failing_edges, membership, named, read_graph, require_name, rewired, sequence
 from ...topology.ignored import warn_ignored
+from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
+from ..engines.cluster.engine import Cluster
 from ..engines.cluster.session import call_where_players_live, ray_session
 from ..engines.fleet import require_listeners
+from ..engines.fleet_engine import Fleet
+from ..engines.functions import ENGINES
+from ..engines.local import Rounds, Virtual
 from ..engines.network import Link, Network, Partition, edges_of
 from ..engines.observation import Measurements, require_whole
+from ..engines.registry import engine_of
 from ..engines.timetables import read_times
 from ..evaluation.columns import metric_names
 from ..evaluation.examiner import Examiner, References
-from ..playing import ENGINES, Playthrough
+from ..playing import Playthrough
 from .building import build_game
 from .data import Purpose, lexicon_of, load_data, load_tests, spawned_rng, unbounded
 from .experiment import Experiment, ExperimentError, given
@@ -33,8 +40,7 @@ from .private_rows import by_variables
 from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 
 _MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
-
-"""Test rows of a data set, and real rows that generated ones are compared with."""
+"""The limits on the test rows of a data set, and on the real rows with which generated ones are compared."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -44,24 +50,29 @@ class Prepared:
     Arguments:
         plan: the experiment.
         game: its game.
-        options: what its engine is called with, besides what every engine takes.
-        measurements: how often players are measured, and what is measured.
-        examiner: compares generated rows with real ones; None for a game of arrays, or if it was not wanted.
-        ignored: key → warning, for each setting without effect.
+        engine: its engine.
+        measurements: what is measured of the players, and how often.
+        examiner: compares generated rows with real ones. It is None for a game of arrays, or if it was not requested.
+        ignored: a warning for each setting without effect, by key.
     """
 
     plan: Experiment
     game: Game | FleetGame
-    options: dict[str, Any]
+    engine: BaseEngine
     measurements: Measurements
     examiner: Examiner | None
     ignored: dict[str, str] = field(default_factory=dict)
 
+    @property
+    def options(self) -> dict[str, Any]:
+        """The settings of the engine, as the keyword arguments that `play` takes with its name."""
+        return self.engine.options
+
     def playthrough(self, **more: Any) -> Playthrough:
-        """The steps of the run; iterate over them to play it.
+        """Returns the steps of the run. Iterate over them to play it.
 
         Arguments:
-            more: arguments of `Playthrough`, besides those of the experiment or in their place.
+            more: arguments of `Playthrough` or options of the engine, which override those of the experiment.
         """
         own = {
             "seed": self.plan.seed,
@@ -69,28 +80,30 @@ class Prepared:
             "measurements": self.measurements,
             "examiner": self.examiner,
         }
-        return Playthrough(self.game, self.plan.play.runner, **{**own, **self.options, **more})
+        if more.keys() <= signature(Playthrough).parameters.keys():
+            return Playthrough(self.game, self.engine, **{**own, **more})
+        return Playthrough(self.game, self.engine.traits.name, **{**own, **self.options, **more})
 
 
 def prepare(
     plan: Experiment, read: SpecReader | None = None, *, game: Game | FleetGame | None = None, examined: bool = True
 ) -> Prepared:
-    """Builds everything that is needed to play an experiment, and finds its errors before anything is written.
+    """Builds everything that an experiment needs, and finds its errors before anything is written.
 
-    Each setting without effect gets an `IgnoredSettingWarning`.
+    Each setting without effect causes an `IgnoredSettingWarning`.
 
     Arguments:
         plan: the experiment.
         read: reads the data in other processes, for `data.where: players`; see `reading`.
-        game: is played in place of the experiment's own.
-        examined: whether players are examined. That may take a judge, which is trained here.
+        game: a game to play in place of the experiment's own.
+        examined: whether to evaluate generated rows. This may need an evaluation classifier, which is trained here.
 
     Raises:
-        ExperimentError: a key that does not fit the others; the error says what to change.
-        ValueError: one of the errors of `topology`, `games` and the engines.
+        ExperimentError: a key conflicts with others. The message says what to change.
+        ValueError: an error of `topology`, `games` or the engines.
     """
     static = warnings_of(review_settings(plan))
-    warned = static if game is None else {}  # building the game warns of these
+    warned = static if game is None else {}  # Building the game warns about these.
     if game is None and plan.data.where == "players":
         if read is None:
             raise ExperimentError(
@@ -100,25 +113,25 @@ def prepare(
         game = build_lean_game(plan, read)
     game = game or build_game(plan)
     metric_names(game)
-    options = _engine_options(plan, game)
+    engine = build_engine(plan, game)
     ignored = warnings_of(review_for_game(plan, game)) | static
     for key, message in ignored.items():
         if key not in warned:
             warn_ignored(message)
     if isinstance(game, FleetGame) or not examined:
-        return Prepared(plan, game, options, Measurements(plan.play.measure), None, ignored)
-    return Prepared(plan, game, options, build_measurements(plan, game.players), build_examiner(plan, game), ignored)
+        return Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored)
+    return Prepared(plan, game, engine, build_measurements(plan, game.players), build_examiner(plan, game), ignored)
 
 
 @contextmanager
 def reading(plan: Experiment) -> Iterator[SpecReader | None]:
-    """The `SpecReader` for `prepare`; it joins a Ray cluster for the duration of the block.
+    """Yields the `SpecReader` for `prepare`, or None if the data is read in this process.
 
-    The run is played in the block too. One task reads what players share; a player with data of its own is asked on a
-    node on which its actor may live. None where the data is read in this process.
+    It stays connected to a Ray cluster during the block, in which the run is also played. One task reads the data that
+    players share. A player's own data is read on a node where its actor may run.
 
     Raises:
-        StartError: no node takes a task up, or its process dies.
+        StartError: no node accepts a task, or its process dies.
     """
     if plan.data.where == "driver":
         yield None
@@ -136,37 +149,35 @@ def reading(plan: Experiment) -> Iterator[SpecReader | None]:
         yield read
 
 
-def _engine_options(plan: Experiment, game: Game | FleetGame) -> dict[str, Any]:
-    """The keyword arguments of the experiment's engine."""
+def build_engine(plan: Experiment, game: Game | FleetGame) -> BaseEngine:
+    """Builds the engine of an experiment, and checks its settings against the game."""
     settings = plan.play
-    named("runner", settings.runner, ENGINES)
+    named("runner", settings.runner, ENGINES)  # An unknown name is reported before any setting that depends on it.
     require_play(plan)
     if settings.runner == "fleet":
-        fleet = fleet_options(plan)
-        require_listeners(game if isinstance(game, FleetGame) else FleetGame.of(game), fleet["schedule"])
+        fleet = Fleet(**fleet_options(plan))
+        require_listeners(game if isinstance(game, FleetGame) else FleetGame.of(game), fleet.array_schedule())
         return fleet
-    assert isinstance(game, Game)  # `require_game` leaves arrays to the fleet
+    assert isinstance(game, Game)  # `require_game` has refused a game of arrays on every other engine.
     if settings.runner == "rounds" or (settings.runner == "ray" and settings.mode == "synchronous"):
         require_whole(every=settings.every or 1)
     if settings.runner == "rounds":
-        return {"every": int(settings.every or 1), "workers": settings.workers or 1, "exchange": settings.exchange}
+        return Rounds(int(settings.every or 1), settings.workers or 1, settings.exchange)
     if settings.runner == "virtual":
         network = build_network(plan, game.players)
         changes = build_changes(plan, game, settings.moves * network.compute.average)
         network.require_players(game.players, edges_of(game, changes))
         for role, duration in network.durations():
             duration.load(role)
-        return {"every": settings.every or 1.0, "network": network, "graphs": changes}
-    if settings.runner != "ray":
-        return {} if settings.every is None else {"every": settings.every}  # an engine of the user's own
-    options: dict[str, Any] = {"mode": settings.mode, "every": settings.every, "deployment": deployment_of(plan)}
-    if plan.changes.kind != "none":
-        options["graphs"] = build_changes(plan, game, float(settings.moves))
-    return options
+        return Virtual(network, changes, settings.every or 1.0)
+    if settings.runner == "ray":
+        deployment = deployment_of(plan)
+        return Cluster(deployment, settings.mode, build_changes(plan, game, float(settings.moves)), settings.every)
+    return engine_of(settings.runner, {} if settings.every is None else {"every": settings.every})
 
 
 def deployment_of(plan: Experiment) -> Deployment:
-    """How an experiment is laid out on a cluster, without the storage that its directory gives it."""
+    """Returns the deployment of an experiment, without the storage that its run directory adds."""
     settings = {key: value for key, value in plan.cluster if key != "metrics"}
     settings |= {key: getattr(plan.play, key) for key in ("workers", "rate", "patience", "checkpoint_seconds")}
     for key in ("nodes", "players"):
@@ -177,7 +188,7 @@ def deployment_of(plan: Experiment) -> Deployment:
 
 
 def fleet_options(plan: Experiment) -> dict[str, Any]:
-    """The keyword arguments of the engine `fleet`; its delay is counted in moves."""
+    """Returns the arguments of `Fleet` for an experiment. The delay is measured in moves."""
     require_fleet(plan)
     network, gossip = plan.network, plan.gossip
     clock: Literal["rounds", "poisson"] = "rounds" if plan.play.mode == "synchronous" else "poisson"
@@ -191,7 +202,7 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
 
 
 def build_network(experiment: Experiment, players: Sequence[Hashable]) -> Network:
-    """The network of an experiment, its players found by name."""
+    """Builds the network of an experiment, and resolves the names of its players."""
     section = experiment.network
     link_keys = [one.name for one in fields(Link)]
     link = Link(**{name: getattr(section, name) for name in link_keys})
@@ -222,13 +233,13 @@ def build_network(experiment: Experiment, players: Sequence[Hashable]) -> Networ
 
 
 def _with_nodes(events: Sequence[tuple[float, str, str]], players: Sequence[Hashable], key: str) -> list[Any]:
-    """The events with graph nodes in place of player names."""
+    """Returns the events with graph nodes in place of player names."""
     nodes = players_named([name for _, name, _ in events], players, key)
     return [(time, player, what) for (time, _, what), player in zip(events, nodes, strict=True)]
 
 
 def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequence | None:
-    """The graphs that take over from each other up to a time; None for a graph that stays."""
+    """Builds the sequence of graphs up to a time, or returns None if the graph is fixed."""
     section, alpha = experiment.changes, experiment.alpha
     if section.kind == "none":
         return None
@@ -263,7 +274,7 @@ def build_changes(experiment: Experiment, game: Game, until: float) -> GraphSequ
 
 
 def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> Measurements:
-    """The measurement settings of an experiment, with each player's test rows."""
+    """Builds the measurement settings of an experiment, with each player's test rows."""
     play = experiment.play
     datasets = load_tests(experiment, players)
     if datasets is None:
@@ -278,7 +289,7 @@ def build_measurements(experiment: Experiment, players: Sequence[Hashable]) -> M
 
 
 def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch, ...]:
-    """A sample of a test set; with `data.test_groups`, a batch for each value of that variable, which is hidden."""
+    """Samples a test set. With `data.test_groups`, returns one batch for each group, without that variable."""
     if not len(dataset):
         raise ExperimentError(f"no test row of {dataset.name!r} has a {dataset.label}; set more aside")
     chosen = np.sort(spawned_rng(experiment, Purpose.REFERENCES).permutation(len(dataset))[:_MOST_TESTS])
@@ -297,7 +308,7 @@ def _test_rows(experiment: Experiment, dataset: Dataset) -> Batch | tuple[Batch,
 
 
 def build_examiner(experiment: Experiment, game: Game) -> Examiner:
-    """The examiner of an experiment; with `data.judge` it has a judge and reference rows."""
+    """Builds the examiner. With `data.judge`, it has an evaluation classifier and reference rows."""
     if not experiment.data.judge:
         several = any(sum(v.kind == "categorical" for v in game.space(p)) > 1 for p in game.players)
         label_names = {spec.label for spec in game.specs.values()}

@@ -135,10 +135,13 @@ class _Silent:
 
 
 @contextlib.contextmanager
-def showing_play(display: Progress, plan: "Experiment", players: int) -> Iterator[Callable[[float, str], None]]:
+def showing_play(
+    display: Progress, plan: "Experiment", players: int, *, in_process: bool = True
+) -> Iterator[Callable[[float, str], None]]:
     """Yields a function that shows the time of a record, in moves per player, and a line about it.
 
-    While no record arrives, a thread shows what the models do.
+    While no record arrives, a thread shows what the models do. If the players run in this process
+    (`in_process`), it also announces once how long their training will take.
     """
     from ...agents.models.protocol import busy_players, steps_taken
 
@@ -152,7 +155,7 @@ def showing_play(display: Progress, plan: "Experiment", players: int) -> Iterato
         display(done, moves, line)
 
     def watch() -> None:
-        announced = False
+        announced = not in_process
         while not over.is_set():
             if arrived.wait(_QUIET_S):
                 arrived.clear()
@@ -180,7 +183,7 @@ def _learning_seconds(step: "LearningProgress", plan: "Experiment", players: int
     """Seconds that all learning of the run takes if all steps are like this one; 0 where that is not known."""
     planned = getattr(step.model, "planned_steps", None)
     total = None if planned is None else planned(plan.play.moves)
-    if total is None or plan.play.runner == "ray":
+    if total is None:
         return 0.0
     return float(step.seconds * total * players / min(plan.play.workers or 1, players))
 

@@ -1,4 +1,4 @@
-"""Plays an experiment in its run directory, and concludes it whatever happens."""
+"""Plays an experiment in its run directory, and writes its records and results."""
 
 import contextlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -6,8 +6,9 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from ...games import FleetGame, Game, Prediction
+from ...games import Game, Prediction
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ..engines.base import BaseEngine
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
@@ -25,7 +26,7 @@ from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials
 from ..storage.directory import write_consent
 from ..storage.growing_table import RecordsError
-from .checkpointing import checkpointing_of, upgrade_run
+from .checkpointing import checkpointing_of
 from .generate import keep_columns, keep_models
 from .interruption import interruptible
 from .progress import Progress, optional_display, showing_play
@@ -33,9 +34,10 @@ from .records import RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
 from .trackers import Observer, PlayerMetrics, open_observers
+from .upgrade import upgrade_run
 
 _FEW = 20
-"""Largest game on Ray whose expected errors are computed for the live page, which takes about a second."""
+"""The most players outside this process for which the live page gets expected errors. That takes about a second."""
 
 
 def run_experiment(
@@ -45,17 +47,18 @@ def run_experiment(
     out: str | None = None,
     progress: bool = True,
 ) -> Run:
-    """Plays an experiment into a run directory, as `nashgossip run` does, and reads it back as `read_run` does.
+    """Plays an experiment into a run directory, as `nashgossip run` does, and returns it as `read_run` does.
 
     Arguments:
-        source: a built-in experiment by name, the path of a YAML file, the same as a dictionary, or an `Experiment`.
-            In a dictionary, a function, a class or a dataclass instance may stand in place of `my_module:Name`.
-        settings: `key=value` each.
-        out: the run directory; a new one in `runs` if left out.
-        progress: whether a terminal or a notebook shows how far the run is.
+        source: the name of a built-in experiment, the path of a YAML file, its content as a dictionary, or an
+            `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
+            `my_module:Name`.
+        settings: overrides, each of the form `key=value`.
+        out: the run directory. The default is a new one in `runs`.
+        progress: whether to show progress in a terminal or a notebook.
 
     Raises:
-        ValueError: the experiment cannot be played; the error says what to change.
+        ValueError: the experiment cannot be played. The message says what to change.
         ModelError: a model failed.
     """
     if isinstance(source, Experiment):
@@ -73,9 +76,9 @@ def run_experiment(
 
 @contextlib.contextmanager
 def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
-    """A new run directory that describes an experiment, and that this process alone writes to.
+    """Creates and locks a run directory, and writes the description of the experiment into it.
 
-    It is at `out`, or else in `runs`, and is removed again if the run fails before its first record.
+    The directory is `out`, or a new one in `runs`. It is removed if the run fails before its first record.
     """
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
     with run.writing():
@@ -89,32 +92,33 @@ def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
 
 
 class Session:
-    """Plays an experiment in a run directory that this process holds, see `Run.writing`.
+    """Plays an experiment in a run directory that this process has locked; see `Run.writing`.
 
-    Checkpoints are saved on the way, and when the process is told to stop; see `interruptible`.
-    `restore` makes `play` go on from the newest one.
+    Checkpoints are saved periodically and when the process is asked to stop; see `interruptible`. After `restore`,
+    `play` continues from the newest one.
 
     Arguments:
-        ready: the experiment, as `prepare` gives it.
+        ready: the experiment, as `prepare` returns it.
         progress: receives progress and warnings.
-        abandon: ends the process if a model does not return, see `interruptible`.
+        abandon: ends the process if a model does not return; see `interruptible`.
     """
 
     def __init__(
         self, ready: Prepared, run: Run, progress: Progress, abandon: Callable[[], None] | None = None
     ) -> None:
         self._ready, self._run, self._progress, self._abandon = ready, run, progress, abandon
-        self._plan, self._game = ready.plan, ready.game
-        self._checkpointing = checkpointing_of(ready.plan, run, ready.options)
-        self._resume: dict[str, Any] | None = None  # arguments of `RecordWriter`, if there is a checkpoint
+        self._plan, self._game, self._traits = ready.plan, ready.game, ready.engine.traits
+        self._checkpointing = checkpointing_of(ready.plan, run, ready.engine)
+        self._resume: dict[str, Any] | None = None  # The arguments of `RecordWriter`, if there is a checkpoint.
 
     def restore(self, *, changed: bool) -> None:
-        """Finds the newest whole checkpoint, to go on from there; without one the run is played from its beginning.
+        """Finds the newest intact checkpoint. Without one, the run is played from the beginning.
 
-        A run of an earlier version is one of today's format from then on, and its experiment counts as trusted.
+        A run of an earlier version is upgraded to the current format, and its experiment is trusted from then on.
 
         Arguments:
-            changed: whether the experiment differs from the stored one, as by more moves; it is then stored instead.
+            changed: whether the experiment differs from the stored one, for example by more moves. It then replaces the
+                stored one.
 
         Raises:
             CheckpointError: the checkpoint does not fit the experiment.
@@ -135,9 +139,9 @@ class Session:
 
         Raises:
             ModelError: a model failed.
-            Interrupted: the process was told to stop; a checkpoint was saved.
-            OSError: records cannot be written, as on a full disk. The run can go on later.
-            StorageError: the run is at a URL that cannot be written to.
+            Interrupted: the process was asked to stop, and a checkpoint was saved.
+            OSError: records cannot be written, for example on a full disk. The run can be resumed later.
+            StorageError: the run is at a URL that is not writable.
         """
         plan, game, run, say = self._plan, self._game, self._run, self._progress.say
         with contextlib.ExitStack() as stack:
@@ -150,7 +154,7 @@ class Session:
             writer = RecordWriter(
                 run.records,
                 game.players,
-                timed=plan.play.runner in ("rounds", "fleet", "ray"),  # records of virtual time repeat to the byte
+                timed=self._traits.wall_clock,
                 hostile=has_hostile(game),
                 private=has_private(game),
                 metrics=metric_names(game),
@@ -162,11 +166,13 @@ class Session:
             if writer.dropped:
                 say(f"dropped {writer.dropped} rows of players whose record was not written to its end")
 
-            options = self._engine_options(writer, published, stop_requested)
-            steps = self._playthrough(options, resumed=self._resume is not None)
+            engine = self._engine(writer, published, stop_requested)
+            steps = self._playthrough(engine, resumed=self._resume is not None)
             self._write_prediction(steps.prediction)
-            observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(options)))
-            show = stack.enter_context(showing_play(self._progress, plan, len(game.players)))
+            observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(engine)))
+            show = stack.enter_context(
+                showing_play(self._progress, plan, len(game.players), in_process=self._traits.in_process)
+            )
             try:
                 last = self._record(steps, writer, observers, show)
             finally:
@@ -174,7 +180,7 @@ class Session:
                     with self._optional("the published batches are lost"):
                         published.save(run.folder)
 
-            if last is not None and plan.data.where == "driver":  # else models, which may hold rows, stay away
+            if last is not None and plan.data.where == "driver":  # Remote models may hold private rows.
                 with self._optional("no rows can be generated from the models of this run"):
                     keep_models(run.folder, game, last)
             outcome = self._write_results(steps)
@@ -184,12 +190,12 @@ class Session:
     def conclude(self) -> Outcome:
         """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
 
-        Why single messages were refused, and how close generated rows are to real ones, is not on record.
+        The records lack the reasons for rejected messages, and the similarity of generated rows to real ones.
 
         Raises:
             RecordsError: the records end before the run does.
         """
-        steps = self._playthrough(self._ready.options, resumed=True)
+        steps = self._playthrough(self._ready.engine, resumed=True)
         if not steps.ended:
             where = self._run.path
             raise RecordsError(
@@ -200,7 +206,7 @@ class Session:
         return outcome
 
     def _introduce(self) -> None:
-        """Says what is played, and how its graph and data were understood."""
+        """Reports what is played, and how its graph and data were interpreted."""
         plan, game, say = self._plan, self._game, self._progress.say
         say(f"{plan.name}: {plan.description or f'players: {len(game.players):,}'}")
         if isinstance(game, Game):
@@ -209,48 +215,41 @@ class Session:
         for line in data_lines(game, data_notes(plan), f"nashgossip data {self._run.path}"):
             say(line)
 
-    def _engine_options(
+    def _engine(
         self, writer: RecordWriter, published: PublishedBatches | None, stop_requested: Callable[[], bool]
-    ) -> dict[str, Any]:
-        """The engine options of the experiment, and those that save checkpoints and collect published batches."""
+    ) -> BaseEngine:
+        """Returns the experiment's engine, set up to save checkpoints and to collect published batches."""
 
         def flush() -> dict[str, int]:
             if published is not None:
                 published.save(self._run.folder)
             return writer.flush()
 
-        options = dict(self._ready.options)
-        if self._checkpointing is not None:
-            options |= self._checkpointing.options(flush, stop_requested)
-        if self._plan.play.runner == "ray":
-            persistence = replace(options["deployment"].persistence, say=self._progress.say, kept=published)
-            options["deployment"] = replace(options["deployment"], persistence=persistence)
-        elif published is not None:
-            options["on_delivery"] = published.add
-        return options
+        checkpointing = self._checkpointing
+        engine = self._ready.engine if checkpointing is None else checkpointing.engine(flush, stop_requested)
+        return engine.with_outputs(published, self._progress.say)
 
-    def _playthrough(self, options: dict[str, Any], *, resumed: bool) -> Playthrough:
-        """The steps still to be played; if `resumed`, after those on record."""
+    def _playthrough(self, engine: BaseEngine, *, resumed: bool) -> Playthrough:
+        """Returns the remaining steps. If `resumed`, they follow the stored records."""
 
         def history() -> Iterator[Record]:
-            with contextlib.suppress(FileNotFoundError):  # the run was killed before its first record
+            with contextlib.suppress(FileNotFoundError):  # The run was killed before its first record.
                 yield from read_trace(self._run.records, [str(player) for player in self._game.players])
 
-        return self._ready.playthrough(
-            keep_states=self._plan.play.runner != "fleet" and self._plan.data.where == "driver",
+        return replace(self._ready, engine=engine).playthrough(
+            keep_states=self._traits.has_states and self._plan.data.where == "driver",
             history=history() if resumed else (),
             earlier_measurements=read_measurements(self._run.records) if resumed else (),
-            **options,
         )
 
     def _write_prediction(self, prediction: Prediction) -> None:
         game, play = self._game, self._plan.play
         self._run.predict(prediction, game.players)
         self._run.save()
-        if isinstance(game, Game) and play.runner == "ray" and len(game.players) <= _FEW:
-            # not in a thread beside the start of Ray: OpenBLAS waits forever if its process forks while it works
+        if isinstance(game, Game) and not self._traits.in_process and len(game.players) <= _FEW:
+            # This must not run in a thread while Ray starts, because OpenBLAS hangs if its process forks meanwhile.
             with self._optional("a live page has no band"):
-                expected = simulate_run(play.runner, game, self._ready.options, moves=play.moves, known=prediction)
+                expected = simulate_run(self._ready.engine, game, moves=play.moves, known=prediction)
                 if expected is not None and expected.replay is not None:
                     self._run.write_expected_errors(expected.replay, game.players)
 
@@ -295,16 +294,16 @@ class Session:
 
     @contextlib.contextmanager
     def _optional(self, lack: str) -> Iterator[None]:
-        """Turns an error in the block into a warning that begins with `lack`: the run can do without the block."""
+        """Turns an error in a non-essential block into a warning that begins with `lack`."""
         try:
             yield
         except Exception as error:
             self._progress.say(f"{lack}: {type(error).__name__}: {error}", warning=True)
 
     def _published(self) -> PublishedBatches | None:
-        """The store of batches for an audit, including those from before an interruption; None where none are kept."""
+        """Returns the store of batches for an audit, with those from before an interruption, or None."""
         settings = self._plan.audit
-        if settings.batches == 0 or isinstance(self._game, FleetGame):
+        if settings.batches == 0 or not isinstance(self._game, Game):
             return None
         published = PublishedBatches.of(self._game, settings.batches, settings.stride)
         if self._resume is not None:
@@ -312,14 +311,15 @@ class Session:
                 published.merge(read_published(self._run.folder, self._game))
         return published
 
-    def _metrics(self, options: dict[str, Any]) -> list[Observer]:
-        """The observer that sets Ray's metrics, where the run is on Ray and they are wanted."""
-        if self._plan.play.runner != "ray" or not self._plan.cluster.metrics or not isinstance(self._game, Game):
+    def _metrics(self, engine: BaseEngine) -> list[Observer]:
+        """Returns the observer that exports Ray's metrics, if the run uses Ray and they are enabled."""
+        name = engine.traits.ray_run
+        if name is None or not self._plan.cluster.metrics or not isinstance(self._game, Game):
             return []
         closed_form = None
         with contextlib.suppress(NoClosedFormError):
             closed_form = ClosedForm.of(self._game)
-        return [PlayerMetrics(options["deployment"].run, self._game.players, closed_form)]
+        return [PlayerMetrics(name, self._game.players, closed_form)]
 
 
 def _record_line(record: Record) -> str:

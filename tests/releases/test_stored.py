@@ -17,8 +17,8 @@ from typer.testing import CliRunner
 from nashgossip.runners import Run, read_run, read_study, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.loading import load_experiment
-from nashgossip.runners.runs.checkpointing import upgrade_run
 from nashgossip.runners.runs.records import RecordWriter, read_records
+from nashgossip.runners.runs.upgrade import upgrade_run
 from nashgossip.runners.storage import CheckpointStore, NewerVersionError
 from nashgossip.runners.storage.directory import FORMAT, format_of
 

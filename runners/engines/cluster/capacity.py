@@ -13,14 +13,14 @@ from .nodes import MIB, Node, StartEstimate
 
 
 def equal_share(actors: Sequence[tuple[float | None, Mapping[str, str]]], nodes: Sequence[Node]) -> float:
-    """The CPUs that each actor can ask for, 1 at most, so that all find a node.
+    """Returns the CPUs, at most 1, that each actor can request so that all of them can be placed.
 
-    An actor has to fit on one node, whatever all have together. The node with the most CPUs is left out where others
-    can do: should a node be lost, its players have somewhere to go.
+    An actor must fit on a single node. The node with the most CPUs is held in reserve if others are eligible, so that
+    the players of a lost node can be moved to it.
 
     Arguments:
-        actors: of each the CPUs that it asks for, None for an equal share, and the labels that its node must have.
-        nodes: of the cluster.
+        actors: for each actor, its requested CPUs (None for an equal share) and the labels that its node must have.
+        nodes: the nodes of the cluster.
 
     >>> three_hosts = [Node(1.0)] * 3
     >>> equal_share([(None, {})] * 10, three_hosts)
@@ -28,7 +28,7 @@ def equal_share(actors: Sequence[tuple[float | None, Mapping[str, str]]], nodes:
     """
     free, sharing = [node.cpus for node in nodes], [0] * len(nodes)
     largest = max(range(len(nodes)), key=free.__getitem__, default=0)
-    for cpus, labels in sorted(actors, key=lambda actor: actor[0] is None):  # those that know what they need come first
+    for cpus, labels in sorted(actors, key=lambda actor: actor[0] is None):  # Explicit requests come first.
         allowed = [k for k, node in enumerate(nodes) if node.cpus > 0 and node.fits(labels)]
         allowed = [k for k in allowed if k != largest] or allowed
         if allowed and cpus is not None:
@@ -40,19 +40,19 @@ def equal_share(actors: Sequence[tuple[float | None, Mapping[str, str]]], nodes:
 
 
 PROCESS_COSTS = {False: (70 * MIB, 1.4), True: (240 * MIB, 2.8)}
-"""Memory and processor seconds that a Ray worker takes to start, by whether it imports torch (measured in 2026): 60 to
-69 MiB and 1.2 s to 1.5 s; with torch 180 to 240 MiB and 2 s to 3.5 s, and the networks come on top."""
+"""The memory and CPU seconds that a Ray worker needs to start, by whether it imports torch. Measurements in 2026 gave
+60 to 69 MiB and 1.2 to 1.5 s without torch, and 180 to 240 MiB and 2 to 3.5 s with it, excluding the networks."""
 
 PLAYER_BYTES = 30_000
-"""Memory of a player besides its rows, its messages and its process: 20 kB were measured of Gaussian players
+"""The memory of a player, excluding its rows, messages and process. Gaussian players were measured at 20 kB
 (`benchmarks/cluster.py memory`)."""
 
 PROCESSES_PER_CPU = 100
-"""Processes on one processor from which on a run is refused: players that share one are late by a hundred turns."""
+"""The most processes per CPU that a run may have. At this limit, a player waits for a hundred others."""
 
 
 def estimate_start(game: Game, deployment: Deployment, cpus: float, moves: int = 1) -> StartEstimate:
-    """What it takes to start the actors of a game on so many CPUs, and to hold what they hear in so many moves."""
+    """Estimates the cost of starting a game's actors on `cpus` CPUs, and of storing messages for `moves` moves."""
     processes = len(set(deployment.homes(game.players).values()))
     neural = "torch" in sys.modules and any(spec.model is not None for spec in game.specs.values())
     base, seconds = PROCESS_COSTS[neural]
@@ -63,15 +63,15 @@ def estimate_start(game: Game, deployment: Deployment, cpus: float, moves: int =
 
 
 def _bytes_of_rows(game: Game, player: Hashable, kept: int, moves: int) -> int:
-    """Bytes of a player's own rows, of its neighbours' messages, and of the batches that are kept of it.
+    """Returns the bytes of a player's private rows, of its neighbours' messages, and of its batches kept for an audit.
 
-    Messages and batches that are replaced count twice: one is there while it replaces another.
+    Messages and batches that get replaced count twice, because the old and the new one briefly coexist.
     """
     spec, heard = game.specs[player], 0
     for other in (game.specs[j] for j in game.graph.pred[player] if j != player):
         if (most := spec.gossip.keeps.budget or other.samples * (spec.gossip.keeps.window or 0)) > 0:
             heard += 2 * most
-        else:  # everything that is said
+        else:  # Every message is kept.
             every = (other if other.gossip.pushes else spec).gossip.every
             heard += other.samples * (1 if every is None else 1 + moves // every)
     row = sum(math.prod(v.shape) * v.dtype.itemsize for v in game.space(player))
@@ -79,14 +79,14 @@ def _bytes_of_rows(game: Game, player: Hashable, kept: int, moves: int) -> int:
 
 
 def require_room(estimate: StartEstimate, resources: Mapping[str, float]) -> None:
-    """Refuses a run for which there is no room.
+    """Refuses a run that exceeds the available resources.
 
     Arguments:
-        estimate: what it takes.
-        resources: what there is, as `ray.cluster_resources()` tells: `CPU`, and `memory` in bytes.
+        estimate: the resources that the run needs.
+        resources: `CPU`, and `memory` in bytes, as `ray.cluster_resources()` returns them.
 
     Raises:
-        TooLargeError: more memory than there is, or more than `PROCESSES_PER_CPU` processes to a CPU.
+        TooLargeError: the run needs too much memory, or more than `PROCESSES_PER_CPU` processes per CPU.
     """
     cpus, memory = resources.get("CPU", 1.0), resources.get("memory", math.inf)
     most = int(PROCESSES_PER_CPU * cpus)
@@ -106,5 +106,5 @@ START_S, START_PER_PROCESS_S = 60.0, 5.0
 
 
 def start_limit(processes: int) -> float:
-    """Seconds that so many processes may take to start, while none of them does."""
+    """Returns the timeout in seconds for starting this many processes, during which none becomes ready."""
     return START_S + START_PER_PROCESS_S * processes

@@ -19,10 +19,10 @@ from .nodes import Node, StartEstimate
 _CHOICES = {"on_failure": ("fail", "skip", "restart"), "placement": ("default", "spread")}
 
 _FEW_PER_CPU = 5
-"""Players for each CPU up to which each has a process of its own: they start within 7 s, or 14 s with torch."""
+"""The most players per CPU that each get their own process. They start within 7 s, or 14 s with torch."""
 
 PACKING = "cluster.json"
-"""File in the storage of a run that the supervisor writes before it makes any actor; all nodes have to see it."""
+"""The file that the supervisor writes to the storage before it creates any actor. All nodes must be able to see it."""
 
 
 def _to_standard_error(sentence: str) -> None:
@@ -31,19 +31,22 @@ def _to_standard_error(sentence: str) -> None:
 
 @dataclass(frozen=True)
 class Persistence:
-    """The state and callbacks by which a run is resumed or audited.
+    """The state and the callbacks with which a run is resumed or audited.
 
     Arguments:
-        resume: what a run had come to: `moves` of each player, `time`, `messages`, `bytes`, `undelivered`, `seconds`,
-            and in rounds the `checkpoint` that all go back to; in gossip perhaps `heard`, of each player what the last
-            record says of messages to it. The actors start from their checkpoints. None begins a new run.
-        kept: takes in, at measurements and at the end, the batches that players have published and actors have kept.
-        on_start: called before any actor is made, with what the start will take.
-        say: is told of each step that takes more than a few seconds, while it lasts; by default the standard error is.
-        on_observation: called after each observation has been consumed, and while a resumed run repeats unsaved moves,
-            with a function that lets all actors save a checkpoint, after which the run can be given up and resumed.
-        on_checkpoint: called in rounds when all have saved a checkpoint, with its number and what the run has come to,
-            for `resume`.
+        resume: the progress of an interrupted run, or None for a new run. It has each player's `moves`, and `time`,
+            `messages`, `bytes`, `undelivered` and `seconds`. In rounds it also has the common `checkpoint`. In
+            asynchronous play it may have `heard`, each player's message counts in the last record. The actors start
+            from their checkpoints.
+        kept: receives the published batches that the actors have kept, at each measurement and at the end.
+        on_start: a callback that gets the estimated cost of the start, before any actor is created.
+        say: receives a message about each step that takes more than a few seconds. The default prints to standard
+            error.
+        on_observation: a callback that is called after each observation has been consumed, and while a resumed run
+            repeats unsaved moves. It gets a function that makes all actors save a checkpoint, after which the run can
+            be stopped and resumed.
+        on_checkpoint: a callback that is called in rounds when all actors have saved a checkpoint. It gets the number
+            of the checkpoint and the progress for `resume`.
     """
 
     resume: Mapping[str, Any] | None = None
@@ -56,15 +59,15 @@ class Persistence:
 
 @dataclass(frozen=True)
 class Resources:
-    """What the process of one player asks for, by Ray's count; None as the others do.
+    """The Ray resources that the process of one player requests. None means the same as the other actors.
 
     Arguments:
-        cpus: CPUs, which may be a fraction.
-        gpus: GPUs, which may be a fraction.
-        memory: bytes.
+        cpus: the number of CPUs, which may be a fraction.
+        gpus: the number of GPUs, which may be a fraction.
+        memory: the memory in bytes.
 
     Raises:
-        ValueError: a number below 0.
+        ValueError: a number is negative or not finite.
     """
 
     cpus: float | None = None
@@ -79,41 +82,41 @@ class Resources:
 
 @dataclass(frozen=True)
 class Deployment:
-    """Where and how the actors of a run live.
+    """Where the actors of a run are placed, and how they run.
 
     Arguments:
-        address: of a Ray cluster that is there (`host:port`, or `auto`), whose owner can run code here; `local` starts
-            one on this machine, on loopback, that ends with the run. None takes the session that is open, the one that
-            RAY_ADDRESS names, or starts one.
-        namespace: of the actors' names.
-        run: name of the run, by which several on one cluster are told apart.
-        workers: CPUs that Ray may use when it is started here; None for all.
-        players_per_actor: players that share a process. By default each has its own while there are at most five for
-            a CPU; more of them share as many processes as there are CPUs.
-        cpus: CPUs that each actor asks for, which may be a fraction; None shares all CPUs of the cluster equally.
-        gpus: GPUs that each actor asks for, which may be a fraction.
-        placement: `spread` puts actors on as many nodes as possible; `default` leaves it to Ray, which packs.
-        labels: nodes that actors may live on, by Ray's node labels.
-        nodes: player → labels of the nodes that it may live on. Such a player has a process of its own.
-        players: player → what its process asks for. Such a player has a process of its own.
-        rate: moves per second of each player's Poisson clock in asynchronous play; None moves without pause, of which
-            nothing is predicted. Time is counted in moves, so that slower clocks change no prediction. On a machine
-            that cannot keep up messages come late or are replaced, and errors settle below the predicted floor.
-        patience: seconds that a player may take for a move, or an actor for an answer, before the run is given up.
-        on_failure: when a model raises or a process dies: `fail` ends the run, `skip` goes on without its players,
-            `restart` takes them back to their last checkpoint.
-        restarts: times that each process is restarted, and that the models of a process are.
-        storage: folder for checkpoints and logs that all nodes can reach; None saves none.
-        checkpoint_seconds: between checkpoints.
-        lease: has no meaning any more: actors end with the process that started them.
-        oversubscribe: whether to start more processes than there is room for by estimate.
-        source: player → a function that makes its specification, rows and all, in the process where the player is
-            built; the game need then hold no rows. None takes the specifications of the game.
-        settled: called in each process when all of its players have been built, to let go of what `source` keeps.
-        persistence: what the run goes on from, and callbacks for its progress.
+        address: the address of an existing Ray cluster (`host:port` or `auto`), whose owner can run code on this
+            machine. `local` starts a cluster on loopback that ends with the run. None uses the open session or the one
+            that RAY_ADDRESS names, and otherwise starts one.
+        namespace: the Ray namespace of the actors.
+        run: the name of the run, which distinguishes runs on one cluster.
+        workers: the number of CPUs that Ray may use if it is started here, or None for all.
+        players_per_actor: the number of players that share a process. By default each has its own, up to five players
+            per CPU. Beyond that they share one process per CPU.
+        cpus: the CPUs that each actor requests, which may be a fraction. None divides the cluster's CPUs equally.
+        gpus: the GPUs that each actor requests, which may be a fraction.
+        placement: `spread` puts actors on as many nodes as possible. `default` leaves it to Ray, which packs them.
+        labels: the Ray node labels that restrict where actors run.
+        nodes: node labels for single players. Each of these players has its own process.
+        players: resources for single players. Each of these players has its own process.
+        rate: the moves per second of each player's Poisson clock in asynchronous play. With None, players move without
+            pause and nothing is predicted. Time is counted in moves, so the rate does not change predictions. If the
+            machine cannot keep up, messages are late or replaced, and errors settle below the predicted floor.
+        patience: the timeout in seconds for a player's move or an actor's answer, after which the run is abandoned.
+        on_failure: what happens when a model raises or a process dies. `fail` ends the run, `skip` continues without
+            the affected players, and `restart` rolls them back to their last checkpoint.
+        restarts: the limit on restarts of each process, and on restarts of the models in a process.
+        storage: a folder for checkpoints and logs that all nodes can reach, or None to save nothing.
+        checkpoint_seconds: the time between checkpoints.
+        lease: ignored. Actors end with the process that started them.
+        oversubscribe: whether to start even if the estimated resources exceed those available.
+        source: returns, for a player, a function that builds its specification and rows in the player's own process, so
+            that the game need not hold any rows. None uses the specifications of the game.
+        settled: a callback that each process calls after building its players, to release what `source` caches.
+        persistence: the state to resume from, and callbacks for the progress of the run.
 
     Raises:
-        ValueError: a number out of range, an unknown word, or settings that exclude each other.
+        ValueError: a number is out of range, a choice is unknown, or settings conflict.
     """
 
     address: str | None = None
@@ -154,13 +157,13 @@ class Deployment:
                 raise ValueError(f"{name} is {getattr(self, name)!r}, expected one of: {', '.join(choices)}")
 
     def fitted(self, players: Sequence[Hashable], nodes: Sequence[Node]) -> "Deployment":
-        """The same, with `players_per_actor` as these nodes can serve them, where it was left open."""
+        """Returns a copy in which an unset `players_per_actor` is chosen to fit the nodes."""
         if self.players_per_actor is not None:
             return self
         allowed = [node for node in nodes if node.fits(self.labels)]
 
         def room(cpus: float) -> int:
-            """Processes that there is room for if each takes so many CPUs."""
+            """Returns the number of processes that fit if each takes this many CPUs."""
             return sum(node.room(cpus, self.gpus) for node in allowed)
 
         sharing = sum(not self._alone(player) for player in players)
@@ -170,8 +173,10 @@ class Deployment:
         return replace(self, players_per_actor=math.ceil(sharing / processes))
 
     def homes(self, players: Sequence[Hashable]) -> dict[Hashable, int]:
-        """Player → number of its process. Players that follow each other share one, but for those with nodes or
-        resources of their own."""
+        """Returns the number of each player's process.
+
+        Consecutive players share a process, except for those with their own nodes or resources.
+        """
         homes: dict[Hashable, int] = {}
         numbers, shared, room = itertools.count(), 0, 0
         for player in players:
@@ -187,18 +192,18 @@ class Deployment:
         return str(player) in self.nodes or str(player) in self.players
 
     def labels_of(self, player: str) -> dict[str, str]:
-        """The labels of the nodes that a player may live on; none for any node."""
+        """Returns the node labels that restrict where a player runs. Without labels it may run anywhere."""
         return {**self.labels, **self.nodes.get(player, {})}
 
 
 def packed(deployment: Deployment, game: Game, there: Sequence[Node]) -> Deployment:
-    """The deployment with a number of players to a process, which is kept beside the checkpoints.
+    """Returns the deployment with `players_per_actor` decided, and stores that number beside the checkpoints.
 
-    A run that goes on has the processes of before, however many CPUs there are now: each has a checkpoint of its own.
+    A resumed run keeps its processes even if the number of CPUs has changed, because each has its own checkpoint.
     """
     storage, key = deployment.storage, "players_per_actor"
     if storage is not None and deployment.persistence.resume is not None:
-        saved = None  # earlier versions had no such file, and a process for each player unless told otherwise
+        saved = None  # Earlier versions had no such file, and by default one process per player.
         with contextlib.suppress(FileNotFoundError):
             saved = json.loads((storage / PACKING).read_text("utf-8")).get(key)
         deployment = replace(deployment, players_per_actor=saved or deployment.players_per_actor or 1)

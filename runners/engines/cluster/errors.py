@@ -6,49 +6,49 @@ from ....topology.old_names import forward_moved_names
 
 
 class LoopbackError(ValueError):
-    """This version of Ray has no switch that keeps it on loopback.
+    """This version of Ray cannot be restricted to the loopback interface.
 
     Not `StartError`: nothing has been started.
     """
 
 
 class TooLargeError(ValueError):
-    """A run needs more memory, or more processes, than this machine or cluster has room for.
+    """A run needs more memory or more processes than the machine or cluster provides.
 
     Not `StartError`: no actor has been started.
     """
 
 
 class StartError(RuntimeError):
-    """The players' actors, or the tasks that read their data, did not start in time, or died while starting.
+    """The players' actors, or the tasks that read their data, timed out or died while starting.
 
-    Not `ModelError`: no model was asked to do anything yet.
+    Not `ModelError`: no model has been called yet.
     """
 
 
 class PlayerLostError(RuntimeError):
-    """A player's process died during the run, and was not to be restarted, or not as often.
+    """A player's process died during the run, and restarts were disabled or used up.
 
-    Not `ModelError`: its model did not raise, the process ended. Memory is the usual cause.
+    Not `ModelError`: the model raised no exception. The usual cause is lack of memory.
     """
 
 
 class StallError(RuntimeError):
-    """A player has not moved, or not answered, for as long as `patience` allows.
+    """A player did not move or answer within the timeout `patience`.
 
-    Not `PlayerLostError`: its process lives, or is being restarted.
+    Not `PlayerLostError`: its process is alive, or is being restarted.
     """
 
 
 class StoreError(RuntimeError):
-    """An actor could not save a checkpoint, or read the one that it is to go back to.
+    """An actor could not save a checkpoint, or could not read the one to roll back to.
 
-    Not `StorageError`, which tells of a storage that cannot be had at all.
+    Not `StorageError`, which means that the storage is not accessible at all.
     """
 
 
 def named(players: Sequence[Hashable]) -> str:
-    """The first ten players of some, for a message."""
+    """Lists at most ten players for an error message."""
     shown = ", ".join(map(str, players[:10])) + (", …" if len(players) > 10 else "")
     return f"player {shown}" if players else "a player"
 

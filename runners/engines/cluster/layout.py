@@ -19,17 +19,21 @@ from .deployment import PACKING, Deployment, Resources
 
 @final
 class Layout:
-    """The actors of a game. Players that follow each other in the graph's order share a process.
+    """The actors of a game. Players that are consecutive in the graph's order share a process.
 
     Arguments:
-        seed: of all random streams.
-        deployment: how many players share a process, and what to do in trouble.
-        graphs: graphs that take over from each other; the game's own by default.
+        seed: the seed of all random streams.
+        deployment: the number of players per process, and the failure policy.
+        graphs: a sequence of graphs that replace the game's own.
         synchronous: whether the actors play in rounds.
 
-    `homes` is player → number of its actor, `indices` are these numbers. `changes` are the times, in moves, at which
-    the next graph takes over; `absent` holds the absent players of each graph. `first_graph` is the number of the graph
-    in which the run begins or is resumed. `pulls` says whether some players ask others.
+    Attributes:
+        homes: the number of each player's actor.
+        indices: the numbers of all actors.
+        changes: the times, in moves, at which the graph changes.
+        absent: the absent players of each graph.
+        first_graph: the number of the graph in which the run begins or is resumed.
+        pulls: whether any player sends pull requests.
     """
 
     def __init__(
@@ -54,18 +58,18 @@ class Layout:
         self.first_graph = self.saved_in(checkpoint) if synchronous else self.in_force(time)
 
     def in_force(self, now: float) -> int:
-        """The number of the graph at a time, in moves."""
+        """Returns the number of the graph at a time, which is given in moves."""
         return sum(at <= now for at in self.changes)
 
     def saved_in(self, now: float) -> int:
-        """The number of the graph in which a checkpoint in rounds was saved: before those that change at that time."""
+        """Returns the number of the graph of a checkpoint in rounds, which precedes changes at the same time."""
         return sum(math.ceil(at) < now for at in self.changes)
 
     def living(self, graph_index: int) -> list[int]:
-        """The actors there should be in the graph of this number.
+        """Returns the actors that should be running during a graph.
 
-        An actor whose players have all left ends. In rounds, and where nothing is saved, it stays if one of them comes
-        back later, as only its memory knows what that player knew.
+        An actor ends when all of its players have left. In rounds, or without storage, it keeps running if one of them
+        returns later, because that player's state exists only in its memory.
         """
 
         def needed(absences: Sequence[frozenset[Hashable]]) -> set[int]:
@@ -76,31 +80,31 @@ class Layout:
         return sorted(needed(self.absent[: graph_index + 1]) & needed(self.absent[graph_index:]))
 
     def players_of(self, *indices: int) -> list[Hashable]:
-        """The players of some actors."""
+        """Returns the players of the given actors."""
         return [player for player, home in self.homes.items() if home in indices]
 
     def labels_of(self, index: int) -> dict[str, str]:
-        """Labels of the nodes that an actor may live on."""
+        """Returns the node labels that restrict where an actor runs."""
         return self.deployment.labels_of(str(self.players_of(index)[0]))
 
     def resources_of(self, index: int) -> Resources:
-        """What an actor asks for besides what all do."""
+        """Returns the resources that an actor requests in place of the common ones."""
         return self.deployment.players.get(str(self.players_of(index)[0]), Resources())
 
     @cached_property
     def listening(self) -> list[dict[int, list[int]]]:
-        """For each graph: number of an actor → the others that may receive from it, also along earlier graphs."""
+        """For each graph and actor, the other actors that may receive from it, also along earlier graphs."""
         by_graph = []
         homes: dict[int, set[int]] = {index: set() for index in self.indices}
         for row in self._blueprints_by_graph:
             for blueprint in row:
-                others = (*blueprint.listeners, *blueprint.neighbours)  # requests travel against the edges
+                others = (*blueprint.listeners, *blueprint.neighbours)  # Requests travel against the edges.
                 homes[self.homes[blueprint.name]] |= {self.homes[other] for other in others}
             by_graph.append({index: sorted(others - {index}) for index, others in homes.items()})
         return by_graph
 
     def plan(self, index: int, **services: Callable[..., Any]) -> HostPlan:
-        """The plan of the actor of this number; `services` are its `find`, `put` and `restarted`."""
+        """Returns the plan of an actor. `services` are its functions `find`, `put` and `restarted`."""
         deployment, name = self.deployment, f"actor-{index:05d}"
         here = [[one for one in row if self.homes[one.name] == index] for row in self._blueprints_by_graph]
         involved = {p for row in here for one in row for p in (one.name, *one.neighbours, *one.listeners)}
@@ -132,7 +136,7 @@ class Layout:
         game, by_graph = self.game, list[Sequence[Blueprint]]()
         for graph in self._graphs:
             played = game if graph is game.graph else Game(graph, game.specs, anchored=game.anchored)
-            # Ray limits the threads of a process by the CPUs that it asked for
+            # Ray limits the threads of a process to the CPUs that it requested.
             by_graph.append([replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)])
         return by_graph
 

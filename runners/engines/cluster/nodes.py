@@ -1,4 +1,4 @@
-"""The resources of the nodes of a Ray cluster, and what a start needs of them."""
+"""The resources of the nodes of a Ray cluster, and the estimated cost of a start."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -10,14 +10,14 @@ from ....topology.old_names import compatible
 
 @dataclass(frozen=True)
 class Node:
-    """A machine of the cluster: its CPUs and GPUs by Ray's count, and its labels."""
+    """A machine of the cluster, with the CPUs, GPUs and labels that Ray reports for it."""
 
     cpus: float
     gpus: float = 0.0
     labels: Mapping[str, str] = field(default_factory=dict)
 
     def fits(self, selectors: Mapping[str, str]) -> bool:
-        """Whether processes that ask for these labels can live here. Selectors are Ray's: `a`, `!a`, `in(a, b)`."""
+        """Returns whether the node matches Ray label selectors of the forms `a`, `!a` and `in(a, b)`."""
         for name, selector in selectors.items():
             wanted = selector.removeprefix("!").strip()
             choices = wanted[3:-1].split(",") if wanted.startswith("in(") else [wanted]
@@ -27,9 +27,9 @@ class Node:
         return True
 
     def room(self, cpus: float, gpus: float) -> int:
-        """How many processes fit that take so many CPUs and GPUs each."""
+        """Returns the number of processes that fit if each takes this many CPUs and GPUs."""
         most = self.cpus / cpus if gpus == 0 else min(self.cpus / cpus, self.gpus / gpus)
-        return int(most + 1e-9)  # 0.3 / 0.1 is less than 3
+        return int(most + 1e-9)  # In floating point, 0.3 / 0.1 is less than 3.
 
 
 MIB = 2**20
@@ -38,7 +38,7 @@ MIB = 2**20
 @compatible
 @dataclass(frozen=True)
 class StartEstimate:
-    """What it takes to start the actors of a run: `memory` in bytes, and `seconds` if nothing else needs the CPUs."""
+    """The cost of starting a run's actors, as `memory` in bytes and `seconds` on otherwise idle CPUs."""
 
     processes: int
     players: int

@@ -17,6 +17,7 @@ from nashgossip.runners import (
     ExperimentError,
     Link,
     Network,
+    Rounds,
     build_game,
     load_experiment,
     play,
@@ -24,7 +25,6 @@ from nashgossip.runners import (
 from nashgossip.runners import rounds as by_rounds
 from nashgossip.runners import virtual as by_virtual
 from nashgossip.runners.evaluation.graph_summary import graph_figures
-from nashgossip.runners.evaluation.prediction import played_schedule
 from nashgossip.topology import UnknownNameError, influence
 
 from ...table_games import predicted_tables, random_table_game, total_variation_law
@@ -109,7 +109,7 @@ def test_the_built_in_experiment_measures_what_is_predicted() -> None:
 def test_what_is_predicted_can_be_asked_for_before_anyone_plays() -> None:
     game = build_game(load_experiment("tables"))
     assert isinstance(game, Game)
-    played = played_schedule("rounds", game, {})
+    played = Rounds().played_schedule(game)
     figures = graph_figures(game.graph, game, runner="rounds", played=played)["predicted"]
     assert figures["as_played"]["noise_floor_rms"] == predict(game).noise_floor_rms is not None
     assert np.log(0.6) < figures["synchronous"]["rate"] < 0  # completion from one's own conditional is slow

@@ -12,7 +12,6 @@ from nashgossip.games.fleet import FleetSchedule
 from nashgossip.games.theory import Schedule
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.evaluation.graph_summary import array_figures, describe
-from nashgossip.runners.evaluation.prediction import played_schedule
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.loading import experiment_names, load_experiment
 from nashgossip.runners.experiments.prepare import prepare
@@ -29,7 +28,7 @@ def staged(name: str, *settings: str) -> tuple[Any, Game, dict[str, Any]]:
     plan = load_experiment(name, list(settings))
     game = build_game(plan)
     assert isinstance(game, Game)
-    return plan, game, prepare(plan, game=game, examined=False).options
+    return game, prepare(plan, game=game, examined=False).engine
 
 
 POISSON = Schedule("poisson")
@@ -55,18 +54,18 @@ CASES = [
 
 @pytest.mark.parametrize(("name", "settings", "schedule"), CASES)
 def test_the_schedule_is_the_one_that_is_played(name: str, settings: tuple[str, ...], schedule: Schedule) -> None:
-    plan, game, options = staged(name, *settings)
-    assert played_schedule(plan.play.runner, game, options) == schedule
+    game, engine = staged(name, *settings)
+    assert engine.played_schedule(game) == schedule
 
 
 def test_a_run_is_held_against_what_was_foretold() -> None:
     settings = ("topology.arguments.n=8", "play.samples=50", "gossip.fresh=true", "play.moves=3")
     for runner in ("rounds", "virtual", "fleet"):
-        plan, game, options = staged("ring", *settings, f"play.runner={runner}")
+        game, engine = staged("ring", *settings, f"play.runner={runner}")
         told = topology("ring", *(f"--set={setting}" for setting in settings), f"--set=play.runner={runner}")
-        outcome = play(game, runner, seed=0, moves=3, **options)
+        outcome = play(game, engine, seed=0, moves=3)
         foretold = told["predicted"]["as_played"]
-        assert foretold["runner"] == runner == plan.play.runner
+        assert foretold["runner"] == runner == outcome.runner
         assert foretold["noise_floor_rms"] == outcome.prediction.noise_floor_rms
         assert foretold["rate_from_start"] == outcome.prediction.rate
         assert foretold["rate"] == outcome.prediction.asymptotic_rate
@@ -92,9 +91,9 @@ def test_the_three_predictions_differ_where_the_schedule_does() -> None:
 )
 def test_a_schedule_without_a_formula_is_tried_without_models(name: str, settings: tuple[str, ...]) -> None:
     settings += ("play.moves=80",)
-    plan, game, options = staged(name, *settings)
+    game, engine = staged(name, *settings)
     told = topology(name, *(f"--set={setting}" for setting in settings))["predicted"]["as_played"]
-    outcome = play(game, plan.play.runner, seed=1, moves=80, **options)
+    outcome = play(game, engine, seed=1, moves=80)
     assert outcome.prediction.replay is not None
     assert told["noise_floor_rms"] == pytest.approx(outcome.prediction.noise_floor_rms, rel=0.05)
     assert name == "rewiring" or told["rate"] < 0, "graphs that change have no common rate"
@@ -146,7 +145,7 @@ def test_every_built_in_experiment_is_built_and_foretold(name: str, require_data
 
 
 def test_policies_reach_the_prediction_of_rounds() -> None:
-    _, game, _ = staged("ring", "gossip.fresh=true")
+    game, _ = staged("ring", "gossip.fresh=true")
     assert next(iter(game.specs.values())).gossip == Gossip(fresh=True)
     outcome = play(game, seed=0, moves=2)
     assert outcome.prediction.noise_floor_rms == predict(game, Schedule(fresh=True)).noise_floor_rms

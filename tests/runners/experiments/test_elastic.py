@@ -143,7 +143,7 @@ def test_the_rule_and_the_graphs_are_those_of_the_experiment() -> None:
     ray = options_of("play.runner=ray", "play.moves=200", "network.compute={}")
     assert ray["graphs"].times == (0.0, 40.0, 80.0, 120.0)
     plan = load_experiment("ring", ["play.runner=ray"])
-    assert "graphs" not in prepare(plan, examined=False).options
+    assert prepare(plan, examined=False).engine.graphs is None
 
 
 @pytest.mark.parametrize(

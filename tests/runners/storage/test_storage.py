@@ -19,7 +19,7 @@ from upath import UPath
 
 from nashgossip.runners import RunPath, generate, read_records, read_run, run_path
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.runs import checkpointing
+from nashgossip.runners.engines import checkpointing
 from nashgossip.runners.storage import CheckpointStore, StorageError, directory
 from nashgossip.runners.storage.atomic import write_whole
 from nashgossip.runners.storage.directory import Mirror

@@ -199,8 +199,7 @@ def test_a_sigint_at_the_last_moment_finds_nothing_to_save_and_the_run_ends(desk
             settings = [f"play.mode={mode}", "play.moves=6", "cluster.players_per_actor=4"]
             plan = load_experiment(str(desk / "stopped.yaml"), settings)
             game, directory = build_game(plan), Run(desk / mode)
-            options = prepare(plan, game=game, examined=False).options
-            checkpointing = checkpointing_of(plan, directory, options)
+            checkpointing = checkpointing_of(plan, directory, prepare(plan, game=game, examined=False).engine)
             assert checkpointing is not None
             with RecordWriter(directory.records, game.players) as writer, interruptible() as stop_requested:
 
@@ -209,8 +208,8 @@ def test_a_sigint_at_the_last_moment_finds_nothing_to_save_and_the_run_ends(desk
                     if record.time >= 6.0:
                         os.kill(os.getpid(), signal.SIGINT)
 
-                options |= checkpointing.options(writer.flush, stop_requested)
-                outcome = play(game, "ray", seed=4, moves=6, on_record=on_record, **options)
+                engine = checkpointing.engine(writer.flush, stop_requested)
+                outcome = play(game, engine, seed=4, moves=6, on_record=on_record)
                 assert stop_requested()
             assert outcome.last.time >= 6.0
             assert rows(desk / mode)[-1]["time"] == outcome.last.time

@@ -1,0 +1,164 @@
+"""The interface through which the rest of the package uses an engine."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import Field, dataclass, field, fields, replace
+from typing import TYPE_CHECKING, Any, ClassVar, Self
+
+from ...games import FleetGame, Game
+from ...games.fleet.prediction import FleetSchedule
+from ...games.phases import Phases
+from ...games.theory.schedule import Schedule
+from ...topology import GraphSequence
+from .functions import ENGINES
+from .observation import Measurements, Observation
+from .published import PublishedBatches
+
+if TYPE_CHECKING:
+    from .checkpointing import Checkpointing, RunStorage
+
+
+@dataclass(frozen=True, kw_only=True)
+class Traits:
+    """The properties of a configured engine on which monitoring and recording depend.
+
+    Arguments:
+        name: the name of the engine in experiment files and in outcomes.
+        graphs: the sequence of graphs of the run, or None if the game's graph is fixed.
+        time_unit: the length of one move per player, in the time of `graphs`.
+        wall_clock: whether records store elapsed seconds. Without them, a repeated run writes identical files.
+        has_states: whether there are player objects whose states can be kept.
+        in_process: whether the players run in the calling process.
+        array_schedule: the schedule on which a `FleetGame` is played, or None if the engine cannot play one.
+        ray_run: the name of the run on a Ray cluster, or None if the engine does not use Ray.
+    """
+
+    name: str
+    graphs: GraphSequence | None = None
+    time_unit: float = 1.0
+    wall_clock: bool = True
+    has_states: bool = True
+    in_process: bool = True
+    array_schedule: FleetSchedule | None = None
+    ray_run: str | None = None
+
+
+@dataclass(frozen=True)
+class StandIn:
+    """An engine in this process that has the timing of another engine, for predictions by simulation.
+
+    Arguments:
+        engine: the engine to play on.
+        gossip: fields of `Gossip` that are overridden for every player.
+        sizes_matter: whether the size of a message affects when it arrives.
+    """
+
+    engine: "BaseEngine"
+    gossip: Mapping[str, Any] = field(default_factory=dict)
+    sizes_matter: bool = False
+
+
+class BaseEngine(ABC):
+    """An engine together with its settings. Instances are immutable, and can play any number of games.
+
+    Code outside `engines` and `experiments` uses only this interface, and never asks which engine it has.
+    """
+
+    @abstractmethod
+    def __call__(
+        self,
+        game: Game | FleetGame,
+        *,
+        seed: int,
+        moves: int,
+        measurements: Measurements | None = None,
+        keep_states: bool = False,
+    ) -> Iterator[Observation]:
+        """Plays a game and yields its observations, as `Engine` specifies."""
+
+    @property
+    @abstractmethod
+    def traits(self) -> Traits:
+        """The properties on which monitoring and recording depend."""
+
+    @property
+    @abstractmethod
+    def options(self) -> dict[str, Any]:
+        """The settings, as the keyword arguments that `play` takes with the engine's name."""
+
+    @abstractmethod
+    def with_options(self, **options: Any) -> Self:
+        """Returns a copy in which some settings are replaced."""
+
+    @abstractmethod
+    def played_schedule(self, game: Game) -> Schedule:
+        """Returns the schedule whose prediction holds for a game on this engine, given its gossip policy."""
+
+    @abstractmethod
+    def stand_in(self, game: Game) -> StandIn | None:
+        """Returns an engine in this process with the same timing, or None if the timing cannot be simulated."""
+
+    @abstractmethod
+    def checkpointing(self, storage: "RunStorage") -> "Checkpointing | None":
+        """Returns the object that saves and restores a run, or None if the engine saves no checkpoints."""
+
+    @abstractmethod
+    def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
+        """Returns a copy that adds delivered batches to `published` and reports slow steps to `say`, where given."""
+
+    def without_graphs(self) -> Self:
+        """Returns the same engine for a game whose graph is fixed."""
+        return self if self.traits.graphs is None else self.with_options(graphs=None)
+
+    def phases(self, game: Game) -> Phases | None:
+        """Returns the phases of a game, each with its prediction, or None if no player joins or leaves."""
+        traits = self.traits
+        if traits.graphs is None or not traits.graphs.elastic:
+            return None
+        return Phases(game, traits.graphs, traits.time_unit, self.without_graphs().played_schedule)
+
+    def array_schedule(self) -> FleetSchedule:
+        """Returns the schedule on which a `FleetGame` is played.
+
+        Raises:
+            ValueError: the engine cannot play a game of arrays.
+        """
+        traits = self.traits
+        if traits.array_schedule is None:
+            raise ValueError(
+                f"runner {traits.name!r} needs one object for each player; a game of arrays is played by runner 'fleet'"
+            )
+        return traits.array_schedule
+
+
+class BuiltInEngine(BaseEngine):
+    """A dataclass whose fields are the options of a function in `ENGINES`. Keyword-only fields are optional hooks."""
+
+    if TYPE_CHECKING:
+        __dataclass_fields__: ClassVar[dict[str, Field[Any]]]
+
+    def __call__(
+        self,
+        game: Game | FleetGame,
+        *,
+        seed: int,
+        moves: int,
+        measurements: Measurements | None = None,
+        keep_states: bool = False,
+    ) -> Iterator[Observation]:
+        """Plays a game and yields its observations, as `Engine` specifies."""
+        if isinstance(game, FleetGame):
+            self.array_schedule()  # This raises if the engine needs player objects.
+        return ENGINES[self.traits.name](
+            game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states, **self.options
+        )
+
+    @property
+    def options(self) -> dict[str, Any]:
+        """The settings, as the keyword arguments that `play` takes with the engine's name."""
+        values = ((one, getattr(self, one.name)) for one in fields(self))
+        return {one.name: value for one, value in values if value is not None or not one.kw_only}
+
+    def with_options(self, **options: Any) -> Self:
+        """Returns a copy in which some settings are replaced."""
+        return replace(self, **options)

@@ -1,0 +1,143 @@
+"""The interface of checkpointing, and its implementation for engines in the calling process."""
+
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Protocol, TypeAlias, final
+
+from ..storage.checkpoints import CheckpointError, CheckpointStore
+from ..storage.paths import RunPath
+from .base import BaseEngine
+from .loop import Simulation
+
+_REST = 10.0
+"""The pause between two uploads of a run is at least this many times as long as an upload takes."""
+
+Flush: TypeAlias = Callable[[], dict[str, int]]
+"""A function that writes all buffered records and returns the number of rows of each table."""
+
+
+class Interrupted(Exception):
+    """A run was asked to stop, and has saved a checkpoint from which it can be resumed.
+
+    Not `KeyboardInterrupt`, which exits at once and saves nothing more.
+    """
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunStorage:
+    """What checkpointing needs to know about a run and its directory.
+
+    Arguments:
+        name: the name of the experiment.
+        moves: the length of the run, in moves per player.
+        interval: the seconds between checkpoints.
+        folder: the local folder of the run.
+        path: the location of the run, which may be a URL.
+        upload: copies new files from `folder` to `path`, if the two differ.
+        last_totals: returns the counts of the last record, as `Persistence.resume` takes them.
+    """
+
+    name: str
+    moves: int
+    interval: float
+    folder: Path
+    path: RunPath
+    upload: Callable[[], object]
+    last_totals: Callable[[], dict[str, Any]]
+
+    def upload_and_schedule(self, interval: float) -> float:
+        """Uploads the run, and returns the `time.monotonic()` at which to do so again."""
+        begun = time.monotonic()
+        self.upload()
+        return time.monotonic() + max(interval, _REST * (time.monotonic() - begun))
+
+
+class Checkpointing(Protocol):
+    """Saves and restores one run of one engine."""
+
+    def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
+        """Finds the newest intact checkpoint. Damaged ones are reported to `say` and skipped.
+
+        Returns:
+            The arguments with which `RecordWriter` continues from it, or None if the run has to start again.
+
+        Raises:
+            CheckpointError: the checkpoint does not fit the run.
+        """
+
+    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
+        """Returns an engine that saves checkpoints, and that resumes from the restored one if there is one.
+
+        Arguments:
+            flush: writes the records to which a checkpoint refers.
+            stop_requested: returns whether a signal has arrived. The engine then saves and raises `Interrupted`.
+        """
+
+
+@final
+class LocalCheckpointing:
+    """Saves the whole state of a `Simulation`.
+
+    It saves at regular intervals, when a stop is requested, and shortly before the end, so that a run can be extended.
+
+    Arguments:
+        storage: the run.
+        engine: an engine that takes `resume`, and `on_round` or `on_observation`.
+        in_rounds: whether to save before the moves of a round rather than after an observation.
+    """
+
+    def __init__(self, storage: RunStorage, engine: BaseEngine, *, in_rounds: bool) -> None:
+        self._storage, self._engine, self._in_rounds = storage, engine, in_rounds
+        self._store = CheckpointStore(storage.folder, "checkpoints")
+        self._saved: Any = None
+
+    def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
+        """See `Checkpointing`. A checkpoint from after the end of the run is an error."""
+        self._saved = newest_intact(self._store, say)
+        if self._saved is None:
+            return None
+        if not self._saved["time"] < self._storage.moves:
+            raise CheckpointError(
+                f"{self._store.folder} holds a checkpoint of time {self._saved['time']}, expected one before the end "
+                f"at {self._storage.moves}; there is nothing to go on with"
+            )
+        return {"rows": self._saved["rows"]}
+
+    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
+        """See `Checkpointing`."""
+        moves, interval = self._storage.moves, self._storage.interval
+        due = time.monotonic() + interval
+
+        def save(play: Simulation, number: int, now: float, next_time: float) -> None:
+            nonlocal due
+            if now >= moves:
+                return  # A finished run has nothing to resume.
+            stop = stop_requested()
+            if stop or next_time >= moves or time.monotonic() >= due:
+                self._store.save({"play": play.state(), "time": now, "rows": flush()}, number)
+                if stop:
+                    raise Interrupted
+                due = self._storage.upload_and_schedule(interval)
+
+        engine = self._engine if self._saved is None else self._engine.with_options(resume=self._saved["play"])
+        if self._in_rounds:
+            return engine.with_options(on_round=lambda sim: save(sim, sim.number, sim.number - 1.0, sim.number))
+        return engine.with_options(
+            on_observation=lambda sim: save(sim, sim.observations, sim.time, sim.next_observation)
+        )
+
+
+def newest_intact(store: CheckpointStore, say: Callable[[str], None], actors: Sequence[CheckpointStore] = ()) -> Any:
+    """Returns the newest checkpoint that is intact in `store` and in the stores of the actors, or None."""
+    for number in reversed(store.numbers()):
+        try:
+            saved = store.load(number)
+            for actor in actors:
+                if number in actor.numbers():  # The other actors started later, or had left.
+                    actor.load(number)
+            return saved
+        except CheckpointError as error:
+            say(f"{error}; it is passed over")
+    return None

@@ -1,0 +1,79 @@
+"""Checkpointing of a run on a Ray cluster."""
+
+import json
+import time
+import uuid
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, final
+
+from ...storage.checkpoints import CheckpointStore, stores_in
+from ...storage.paths import remove_folder
+from ..base import BaseEngine
+from ..checkpointing import Flush, Interrupted, RunStorage, newest_intact
+from .deployment import PACKING, Deployment, Persistence
+
+
+@final
+class ClusterCheckpointing:
+    """Saves the name and the progress of a run, while the actors save their own states under `checkpoints/`.
+
+    In rounds, all actors and the records roll back to one common checkpoint. Asynchronous actors each resume from their
+    own, and every record is kept. Actors may be on other machines, so those of a run at a URL write to it directly.
+
+    Arguments:
+        storage: the run.
+        engine: an engine that takes `deployment`.
+        deployment: the deployment of that engine.
+        in_rounds: whether the actors play synchronously.
+    """
+
+    def __init__(self, storage: RunStorage, engine: BaseEngine, deployment: Deployment, *, in_rounds: bool) -> None:
+        self._storage, self._engine, self._deployment, self._in_rounds = storage, engine, deployment, in_rounds
+        self._store = CheckpointStore(storage.folder / "checkpoints", "laboratory")
+        self._saved: Any = None
+        self._name = ""  # The name of the run on the cluster, which only a resumed run has at first.
+
+    def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
+        """See `Checkpointing`. Reads the name of the run, and in rounds finds a checkpoint of all actors."""
+        file = self._storage.folder / PACKING
+        if not file.is_file():
+            return None  # The engine writes this file before it creates any actor.
+        if self._in_rounds:
+            self._saved = newest_intact(self._store, say, actors=stores_in(self._store.parent))
+            if self._saved is None:
+                return None
+        self._name = json.loads(file.read_text("utf-8"))["run"]
+        return {"rows": self._saved["rows"]} if self._in_rounds else {"resume": True}
+
+    def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
+        """See `Checkpointing`."""
+        storage, interval = self._storage, self._deployment.checkpoint_seconds
+        resume = self._totals() if self._name else None
+        if resume is None:
+            remove_folder(storage.folder / "checkpoints")  # A run may be killed before its first common checkpoint.
+            self._name = f"{storage.name}-{uuid.uuid4().hex[:12]}"
+        due = time.monotonic() + interval
+
+        def on_observation(save: Callable[[], None]) -> None:
+            nonlocal due
+            if stop_requested():
+                save()
+                raise Interrupted
+            if not self._in_rounds and time.monotonic() >= due:
+                flush()
+                due = storage.upload_and_schedule(interval)
+
+        def on_checkpoint(number: int, totals: dict[str, Any]) -> None:
+            self._store.save({"number": number, "rows": flush(), "totals": totals}, number)
+            storage.upload()
+
+        persistence = Persistence(resume=resume, on_observation=on_observation, on_checkpoint=on_checkpoint)
+        deployment = replace(self._deployment, run=self._name, storage=storage.path.absolute(), persistence=persistence)
+        return self._engine.with_options(deployment=deployment)
+
+    def _totals(self) -> dict[str, Any]:
+        """Returns the counts of the run at the checkpoint in rounds, and otherwise at the last record."""
+        if self._in_rounds:
+            return {**self._saved["totals"], "checkpoint": self._saved["number"]}
+        return self._storage.last_totals()

@@ -1,0 +1,81 @@
+"""The engine whose players run in Ray actors. This module does not import Ray."""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Literal, Self, final
+
+from ....games import Game
+from ....games.theory.schedule import Schedule
+from ....topology import GraphSequence, require_name
+from ..base import BuiltInEngine, StandIn, Traits
+from ..checkpointing import Checkpointing, RunStorage
+from ..durations import Duration
+from ..local import Rounds, Virtual
+from ..network import Network, schedule_of
+from ..published import PublishedBatches
+from .checkpointing import ClusterCheckpointing
+from .deployment import Deployment
+
+_POISSON = Network(compute=Duration("exponential"))
+
+
+@final
+@dataclass(frozen=True)
+class Cluster(BuiltInEngine):
+    """Play in real time in Ray actors, on this machine or on a cluster. Its name is `ray`.
+
+    Ray is imported and started only when a game is played.
+
+    Arguments:
+        deployment: where the actors run, their move rate, and what happens when one fails. By default they use the
+            open Ray session or start one on this machine, and a failure ends the run.
+        mode: `asynchronous` gossip, whose results depend on the timing of the machine, or `synchronous` rounds, whose
+            results equal those of `Rounds`.
+        graphs: a sequence of graphs in which players join and leave, with times in moves.
+        every: the seconds between observations in asynchronous mode (by default 0.1, or half a millisecond per player
+            if that is more), or the rounds between them in synchronous mode (by default 1).
+
+    Raises:
+        UnknownNameError: the mode is unknown.
+
+    >>> Cluster(mode="synchronous")
+    Cluster(deployment=None, mode='synchronous', graphs=None, every=None)
+    """
+
+    deployment: Deployment | None = None
+    mode: Literal["asynchronous", "synchronous"] = "asynchronous"
+    graphs: GraphSequence | None = None
+    every: float | None = None
+
+    def __post_init__(self) -> None:
+        require_name("mode", self.mode, ("asynchronous", "synchronous"))
+
+    @property
+    def traits(self) -> Traits:
+        """The properties on which monitoring and recording depend."""
+        return Traits(name="ray", graphs=self.graphs, in_process=False, ray_run=self._deployment.run)
+
+    def played_schedule(self, game: Game) -> Schedule:
+        """Returns rounds or Poisson clocks. There is no formula for players that move without pause."""
+        if self.mode == "synchronous":
+            return Rounds().played_schedule(game)
+        schedule = schedule_of(_POISSON, game, changing=False)
+        return replace(schedule, known=schedule.known and self._deployment.rate is not None)
+
+    def stand_in(self, game: Game) -> StandIn:
+        """Returns rounds, or virtual time with Poisson clocks."""
+        return StandIn(Rounds() if self.mode == "synchronous" else Virtual(_POISSON, self.graphs))
+
+    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+        """Returns checkpointing in which the actors save their own states."""
+        return ClusterCheckpointing(storage, self, self._deployment, in_rounds=self.mode == "synchronous")
+
+    def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
+        """Returns a copy that merges the batches kept by the actors into `published`, and reports slow steps."""
+        before = self._deployment.persistence
+        persistence = replace(before, kept=published or before.kept, say=say or before.say)
+        return replace(self, deployment=replace(self._deployment, persistence=persistence))
+
+    @property
+    def _deployment(self) -> Deployment:
+        return self.deployment or Deployment()

@@ -1,0 +1,21 @@
+"""The options of `cluster` in released versions that are now fields of `Deployment`."""
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any, TypeVar
+
+from .deployment import Deployment
+
+T = TypeVar("T")
+
+_OF_PERSISTENCE = ("resume", "kept", "on_start", "on_observation", "on_checkpoint")
+
+
+def deployed(call: Callable[..., T], *arguments: Any, deployment: Deployment | None = None, **options: Any) -> T:
+    """Give `runners.cluster` a `Deployment`, which holds these settings; `resume` and others are its `persistence`."""
+    given = {name: options.pop(name) for name in ("rate", "patience", "source") if name in options}
+    workers = options.pop("workers", None)
+    deployment = deployment or Deployment(workers=workers)
+    kept = {name: options.pop(name) for name in _OF_PERSISTENCE if name in options}
+    persistence = replace(deployment.persistence, **kept)
+    return call(*arguments, **options, deployment=replace(deployment, **given, persistence=persistence))

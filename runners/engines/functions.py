@@ -1,0 +1,19 @@
+"""The engine functions by name."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from ...games import Game
+from .fleet import fleet
+from .loop import rounds, virtual
+from .observation import Engine, Observation
+
+
+def _ray(game: Game, **options: Any) -> Iterator[Observation]:
+    from .cluster.play import cluster  # Ray is slow to import.
+
+    return cluster(game, **options)
+
+
+ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual}
+"""The engine functions by name. The built-in engine objects call these, and `play` finds added entries too."""

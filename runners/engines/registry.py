@@ -1,0 +1,74 @@
+"""The construction of an engine object from a name and options."""
+
+from collections.abc import Mapping
+from dataclasses import fields
+from difflib import get_close_matches
+from typing import Any
+
+from ...topology import named
+from ...topology.old_names import compatible
+from .base import BaseEngine, BuiltInEngine
+from .cluster.engine import Cluster
+from .fleet_engine import Fleet
+from .functions import ENGINES
+from .local import Rounds, Virtual
+from .user_engine import UserEngine
+
+_CLASSES: dict[str, type[BuiltInEngine]] = {"fleet": Fleet, "ray": Cluster, "rounds": Rounds, "virtual": Virtual}
+
+_OF_PLAY = ("seed", "moves", "measure", "measurements", "examiner", "keep_states", "on_record")
+"""The arguments of `play`. A misspelt one arrives here as an option."""
+
+
+def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None) -> BaseEngine:
+    """Returns the engine object for a name and its options. An engine object is returned as it is.
+
+    Raises:
+        UnknownNameError: no engine has this name.
+        TypeError: an option is unknown, options accompany an engine object, or `runner` is neither of the two.
+
+    >>> engine_of("rounds", {"every": 5})
+    Rounds(every=5, workers=1, exchange='data')
+    """
+    options = options or {}
+    if isinstance(runner, BaseEngine):
+        if options:
+            kind, option = type(runner), next(iter(options))
+            if kind in _CLASSES.values():
+                _require_options(runner.traits.name, options)
+            raise TypeError(
+                f"got the option {option!r} together with an engine object, which holds all of its options; write "
+                f"{kind.__name__}({option}=...)"
+            )
+        return runner
+    if not isinstance(runner, str):
+        raise TypeError(f"the engine is {runner!r}, expected an object such as Virtual(), or a name such as 'virtual'")
+    if runner not in _CLASSES:
+        return UserEngine(runner, named("runner", runner, ENGINES), dict(options))
+    return cluster(**options) if runner == "ray" else _build(runner, options)
+
+
+@compatible
+def cluster(**options: Any) -> BaseEngine:
+    """Builds a `Cluster`, also from the options that the function `cluster` took in released versions."""
+    return _build("ray", options)
+
+
+def _build(name: str, options: Mapping[str, Any]) -> BaseEngine:
+    _require_options(name, options)
+    return _CLASSES[name](**options)
+
+
+def _require_options(name: str, options: Mapping[str, Any]) -> None:
+    """Raises a TypeError with a suggestion if a built-in engine does not take one of the options."""
+    taken = {engine: [one.name for one in fields(kind)] for engine, kind in _CLASSES.items()}
+    for option in options:
+        if option in taken[name]:
+            continue
+        if others := [_CLASSES[engine].__name__ for engine, names in taken.items() if option in names]:
+            hint = f"it is an option of {' and '.join(others)}"
+        elif near := get_close_matches(option, [*taken[name], *_OF_PLAY], n=1):
+            hint = f"did you mean {near[0]!r}?"
+        else:
+            hint = f"its options are: {', '.join(taken[name])}"
+        raise TypeError(f"the engine {name!r} has no option {option!r}; {hint}")

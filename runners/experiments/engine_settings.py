@@ -1,0 +1,40 @@
+"""What follows from the engine that an experiment names, before any game is built."""
+
+from typing import Literal
+
+from .experiment import USED_BY, Experiment
+from .loading import experiment_of
+
+IN_PROCESS = ("fleet", "rounds", "virtual")
+"""The built-in engines whose players run in the calling process."""
+
+
+def plays_in_process(experiment: Experiment) -> bool:
+    """Returns whether the engine of an experiment is one of `IN_PROCESS`."""
+    return experiment.play.runner in IN_PROCESS
+
+
+def engine_uses(experiment: Experiment, key: str) -> bool:
+    """Returns whether the engine of an experiment uses a key of `USED_BY`, such as `play.workers`."""
+    return experiment.play.runner in USED_BY[key]
+
+
+def collapse_clock(experiment: Experiment) -> Literal["rounds", "poisson"]:
+    """Returns the clock with which `topology.fates` predicts the collapse of an experiment's players."""
+    return "rounds" if experiment.play.runner == "rounds" else "poisson"
+
+
+def twin(experiment: Experiment) -> Experiment:
+    """Returns the equivalent in this process of an experiment on `ray`, and any other experiment as it is.
+
+    Synchronous play becomes rounds, and asynchronous play becomes Poisson clocks in virtual time. Rounds in which
+    players join or leave are also played in virtual time, with moves of one unit and no latency. The twin lacks the
+    effects of real time, such as late or replaced messages and slow machines.
+    """
+    if experiment.play.runner != "ray":
+        return experiment
+    synchronous = experiment.play.mode == "synchronous"
+    runner = "rounds" if synchronous and experiment.changes.kind == "none" else "virtual"
+    clock = [] if synchronous else ["network.compute.kind=exponential"]
+    settings = [f"play.runner={runner}", "play.every=null", "play.workers=null", *clock]
+    return experiment_of(experiment.model_dump(mode="json"), settings=settings)

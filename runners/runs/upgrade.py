@@ -1,0 +1,129 @@
+"""The upgrade of run directories and checkpoints from earlier formats."""
+
+import contextlib
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow.parquet as pq
+from numpy.typing import NDArray
+
+from ..experiments.loading import dump_experiment, load_experiment
+from ..storage.atomic import whole_file, write_whole
+from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
+from ..storage.credentials import without_credentials
+from ..storage.directory import FORMAT, format_of, write_format
+from .records import unrecorded_moves
+
+_PARTS = {"run": "run", "players": "players", "measurements": "looks", "shares": "shares"}
+"""The name of each table in format 1."""
+
+
+def upgrade_run(run: Path) -> list[str]:
+    """Upgrades a run directory to `FORMAT`. A directory that has this format is left unchanged.
+
+    Each file is replaced atomically, and the format number in `about.json` is written last. If the process is killed,
+    the run remains readable and the next call completes the upgrade. Records are not changed here, because
+    `GrowingTable` merges those of earlier versions when the run writes more.
+
+    Arguments:
+        run: the directory, which this process has locked for writing.
+
+    Returns:
+        Sentences that describe what the earlier version did not record.
+    """
+    if (stored := format_of(run)) is not None:
+        if stored < FORMAT:
+            write_format(run)
+        return []
+    # Formats 1 and 2 store no number. Format 1 wrote out every default, and called measurements `looks`.
+    first = re.search(r"^  looks: ", (run / "experiment.yaml").read_text("utf-8"), re.MULTILINE)
+    notes = _upgrade_format_1(run) if first else []
+    write_format(run)
+    return notes
+
+
+def _upgrade_format_1(run: Path) -> list[str]:
+    """Upgrades checkpoints, moves and experiment. The experiment is written last, since it identifies the format."""
+    plan, notes = load_experiment(run / "experiment.yaml", to_play=False), list[str]()
+    if plan.changes.kind == "rewiring":
+        notes.append("an earlier version drew the changes of the graph in another way, so that nothing can go on here")
+    else:
+        for store in stores_in(run / "checkpoints"):
+            _upgrade_store(store, run / "records")
+        if (moves := unrecorded_moves(run / "records")) is not None:
+            with whole_file(run / "records" / "moves.parquet") as file:
+                pq.write_table(moves, file)
+            notes.append(
+                "an earlier version began this run, and did not record what each move learned from: what theory "
+                "expects of these very moves is not known"
+            )
+    write_whole(run / "experiment.yaml", without_credentials(dump_experiment(plan)).encode())
+    return notes
+
+
+def _upgrade_store(store: CheckpointStore, records: Path) -> None:
+    """Rewrites the checkpoints of format 1. A damaged one is left, and is skipped when it is read."""
+    for number in store.numbers():
+        with contextlib.suppress(CheckpointError):
+            tree = store.load(number)
+            if (upgraded := upgraded_checkpoint(tree, records)) is not tree:
+                store.replace(upgraded, number)
+
+
+def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> dict[str, Any]:
+    """Returns a checkpoint of a simulation, a supervisor or an actor in the current format.
+
+    A checkpoint that already has this format is returned itself. Its `rows` are counted in the folder `records`, and
+    are left out if that is None.
+    """
+    if "parts" not in tree and "wiring" not in tree.get("ensemble", {}):
+        return tree
+    new: dict[str, Any] = _upgraded_states({key: value for key, value in tree.items() if key != "parts"})
+    if "parts" in tree and records is not None:
+        new["rows"] = _rows_in(records, tree["parts"])
+    if "simulation" in new:
+        new["play"] = new.pop("simulation")
+        new["time"] = new["play"]["time"]
+    if "ensemble" in new:
+        ensemble = new["ensemble"]
+        new["ensemble"] = {"graph_index": ensemble.pop("wiring"), "heard": [], **ensemble}
+    return new
+
+
+def _upgraded_states(value: Any) -> Any:
+    """Converts the states of mailboxes and models in a tree to format 2. They are recognised by their keys."""
+    if isinstance(value, list):
+        return [_upgraded_states(inner) for inner in value]
+    if not isinstance(value, dict):
+        return value
+    state = {key: _upgraded_states(inner) for key, inner in value.items()}
+    if state.keys() == {"counts", "read_up_to", "letters"}:
+        state["received"] = state.pop("letters")
+    elif state.keys() == {"table", "steps"}:
+        state["mean"] = state.pop("table")
+    elif state.keys() == {"shares", "means", "covariances", "learned", "steps"}:
+        return {"mean": _gaussian_mean(state) if state["learned"] else None, "steps": state["steps"]}
+    return state
+
+
+def _gaussian_mean(member: Mapping[str, Any]) -> NDArray[np.float64]:
+    """The mean parameters of a `ConditionalGaussian`: p(c), p(c) m_c, and E x xᵀ, or E 1{c = k} x xᵀ of each class."""
+    shares, means, covariances = (np.asarray(member[key]) for key in ("shares", "means", "covariances"))
+    second = np.einsum("c,ca,cb->cab", shares, means, means)
+    if len(covariances) == len(shares):
+        second += shares[:, None, None] * covariances
+    else:
+        second = second.sum(axis=0) + covariances[0]
+    return np.concatenate([shares, (shares[:, None] * means).ravel(), second.ravel()])
+
+
+def _rows_in(records: Path, parts: Mapping[str, int]) -> dict[str, int]:
+    """Counts the rows in the first parts of each table. Format 1 stored only the number of parts."""
+    rows = {}
+    for table, name in _PARTS.items():
+        files = (records / f"{name}-{number:05d}.parquet" for number in range(parts.get(name, 0)))
+        rows[table] = sum(pq.read_metadata(file).num_rows for file in files)
+    return {**rows, "moves": rows["run"]}

@@ -1,0 +1,151 @@
+"""Engine objects play as their names do, and report wrong options clearly."""
+
+import dataclasses
+import inspect
+import subprocess
+import sys
+
+import networkx as nx
+import numpy as np
+import pytest
+
+from nashgossip import Game, Gaussian, PlayerSpec, attach_alpha, play, run_experiment
+from nashgossip.games import FleetGame
+from nashgossip.games.fleet import FleetSchedule
+from nashgossip.games.theory import Schedule
+from nashgossip.runners import ENGINES, Cluster, Deployment, Fleet, Link, Network, Playthrough, Rounds, Virtual, virtual
+from nashgossip.runners.engines.published import PublishedBatches
+from nashgossip.runners.engines.registry import engine_of
+from nashgossip.runners.evaluation.prediction import simulate_run
+from nashgossip.topology import UnknownNameError, membership, names
+
+RING = attach_alpha(nx.cycle_graph(4), 0.4)
+GAME = Game(RING, {i: PlayerSpec(Gaussian((2,)), data=np.random.default_rng(i).normal(i, 1, (50, 2))) for i in RING})
+LOSSY = Network(link=Link(latency=0.5, loss=0.2))
+
+
+def errors(outcome):
+    return [(record.time, record.error_rms) for record in outcome.trace]
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "options"),
+    [
+        ("rounds", Rounds, {"every": 2, "workers": 2}),
+        ("virtual", Virtual, {"network": LOSSY, "graphs": membership(RING, [(3, 3, "join")])}),
+        ("fleet", Fleet, {"schedule": FleetSchedule("poisson"), "precision": "float64"}),
+    ],
+)
+def test_an_object_plays_as_its_name_with_the_same_options(name, kind, options):
+    outcome = play(GAME, kind(**options), moves=8)
+    assert outcome.runner == name
+    assert errors(outcome) == errors(play(GAME, name, moves=8, **options))
+    assert errors(outcome) != errors(play(GAME, kind(), moves=8))
+
+
+@pytest.mark.parametrize(("name", "kind"), [("rounds", Rounds), ("virtual", Virtual), ("fleet", Fleet)])
+def test_an_engine_has_the_options_and_defaults_of_its_function(name, kind):
+    common = ("game", "seed", "moves", "measurements", "keep_states")
+    expected = {
+        key: one.default for key, one in inspect.signature(ENGINES[name]).parameters.items() if key not in common
+    }
+    assert dataclasses.asdict(kind()) == expected
+
+
+def test_an_engine_is_frozen_and_can_be_used_again():
+    engine = Virtual(LOSSY)
+    assert errors(play(GAME, engine, moves=5)) == errors(play(GAME, engine, moves=5))
+    with pytest.raises(dataclasses.FrozenInstanceError):
+        engine.every = 2.0
+
+
+@pytest.mark.parametrize(("kind", "hook"), [(Rounds, "on_round"), (Virtual, "on_observation")])
+def test_an_engine_resumes_from_a_state_that_its_hook_saved(kind, hook):
+    states = []
+    whole = play(GAME, kind(**{hook: lambda simulation: states.append(simulation.state())}), moves=6)
+    rest = [(step.record.time, step.record.error_rms) for step in Playthrough(GAME, kind(resume=states[3]), moves=6)]
+    assert rest == errors(whole)[4:]
+
+
+@pytest.mark.parametrize(
+    ("engine", "options", "message"),
+    [
+        (Virtual(), {"network": LOSSY}, r"'network' together with an engine object.*write Virtual\(network=\.\.\.\)"),
+        ("virtual", {"netwrok": LOSSY}, "'virtual' has no option 'netwrok'; did you mean 'network'"),
+        ("ray", {"deploymnet": None}, "did you mean 'deployment'"),
+        (Rounds(), {"move": 5}, "did you mean 'moves'"),
+        ("rounds", {"graphs": None}, "it is an option of Cluster and Virtual"),
+        ("fleet", {"xyz": 1}, "its options are: schedule, every, precision, threads"),
+        (Virtual, {}, r"expected an object such as Virtual\(\)"),
+    ],
+)
+def test_wrong_options_are_explained(engine, options, message):
+    with pytest.raises(TypeError, match=message):
+        Playthrough(GAME, engine, **options)
+
+
+def test_an_unknown_mode_is_refused_at_once():
+    with pytest.raises(UnknownNameError, match="did you mean 'synchronous'"):
+        Cluster(mode="synchronus")
+
+
+@pytest.mark.parametrize("engine", [Rounds(), Virtual(), Cluster()])
+def test_only_a_fleet_plays_arrays(engine):
+    with pytest.raises(ValueError, match="needs one object for each player"):
+        engine(FleetGame.of(GAME), seed=0, moves=1)
+
+
+def test_a_fleet_refuses_to_collect_batches():
+    with pytest.raises(ValueError, match="a fleet sends no batches"):
+        Fleet().with_outputs(PublishedBatches.of(GAME, 1))
+
+
+def test_a_cluster_is_created_without_importing_ray():
+    code = "import sys; from nashgossip.runners import Cluster, play; Cluster().traits; print('ray' in sys.modules)"
+    assert subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout == "False\n"
+
+
+def test_the_schedule_of_a_cluster_follows_its_mode_and_rate():
+    assert Cluster().played_schedule(GAME) == Schedule("poisson")
+    assert Cluster(mode="synchronous").played_schedule(GAME) == Schedule("rounds")
+    assert not Cluster(Deployment(rate=None)).played_schedule(GAME).known
+
+
+def test_released_options_of_ray_become_a_deployment():
+    with pytest.warns(DeprecationWarning, match="rate, workers, on_start of cluster"):
+        engine = engine_of("ray", {"rate": 5.0, "workers": 2, "on_start": print, "mode": "synchronous"})
+    deployment = engine.deployment
+    assert (deployment.rate, deployment.workers, deployment.persistence.on_start) == (5.0, 2, print)
+    assert engine.mode == "synchronous"
+
+
+def test_helpers_still_take_a_name_and_options():
+    by_name, by_object = (
+        simulate_run(*how, moves=20) for how in [("virtual", GAME, {"network": LOSSY}), (Virtual(LOSSY), GAME)]
+    )
+    assert by_name.noise_floor_rms == by_object.noise_floor_rms > 0
+    with pytest.warns(DeprecationWarning, match="played_schedule is from an earlier version"):
+        from nashgossip.runners.evaluation.prediction import played_schedule
+    assert played_schedule("virtual", GAME, {"network": LOSSY}) == Schedule("rounds", delay=0.5, delivery=0.8)
+
+
+def test_a_users_engine_gets_its_options_and_is_checkpointed(tmp_path, monkeypatch):
+    (tmp_path / "own_engine.py").write_text(
+        "from nashgossip.runners import virtual\n"
+        "def engine(game, spacing=1.0, **options):\n"
+        "    return virtual(game, every=spacing, **options)\n"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(names, "_TRUSTED", ["own_engine"])
+    outcome = play(GAME, "own_engine:engine", moves=6, spacing=3.0)
+    assert (outcome.runner, [record.time for record in outcome.trace]) == ("own_engine:engine", [0, 3, 6])
+    assert not outcome.prediction.schedule.known
+    run_experiment("ring", ["play.runner=own_engine:engine", "play.moves=3"], out=str(tmp_path / "run"), progress=False)
+    assert any((tmp_path / "run" / "checkpoints").iterdir())
+
+
+def test_a_replaced_entry_of_engines_is_called(monkeypatch):
+    seeds = []
+    monkeypatch.setitem(ENGINES, "virtual", lambda game, **more: seeds.append(more["seed"]) or virtual(game, **more))
+    assert play(GAME, "virtual", seed=7, moves=2).prediction.schedule.known
+    assert seeds == [7]

@@ -63,8 +63,10 @@ class Cluster(BuiltInEngine):
         return replace(schedule, known=schedule.known and self._deployment.rate is not None)
 
     def stand_in(self, game: Game) -> StandIn:
-        """Returns rounds, or virtual time with Poisson clocks."""
-        return StandIn(Rounds() if self.mode == "synchronous" else Virtual(_POISSON, self.graphs))
+        """Returns virtual time with Poisson clocks, or with moves of constant length for synchronous play."""
+        if self.mode == "asynchronous":
+            return StandIn(Virtual(_POISSON, self.graphs))
+        return StandIn(Rounds() if self.graphs is None else Virtual(graphs=self.graphs))
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing:
         """Returns checkpointing in which the actors save their own states."""

@@ -111,6 +111,13 @@ def test_the_schedule_of_a_cluster_follows_its_mode_and_rate():
     assert not Cluster(Deployment(rate=None)).played_schedule(GAME).known
 
 
+def test_the_expected_errors_of_a_synchronous_cluster_follow_its_membership():
+    graphs = membership(RING, [(10, 3, "leave")])
+    expected = simulate_run(Cluster(mode="synchronous", graphs=graphs), GAME, moves=40).replay
+    # Once the remaining players have reached their new equilibrium, no bias is left.
+    assert expected.squares[-1, :3] == pytest.approx(expected.variances[-1, :3])
+
+
 def test_released_options_of_ray_become_a_deployment():
     with pytest.warns(DeprecationWarning, match="rate, workers, on_start of cluster"):
         engine = engine_of("ray", {"rate": 5.0, "workers": 2, "on_start": print, "mode": "synchronous"})

@@ -24,7 +24,7 @@ def topology(*arguments: str) -> Any:
     return json.loads(result.stdout)
 
 
-def staged(name: str, *settings: str) -> tuple[Any, Game, dict[str, Any]]:
+def staged(name: str, *settings: str) -> tuple[Game, Any]:
     plan = load_experiment(name, list(settings))
     game = build_game(plan)
     assert isinstance(game, Game)

@@ -39,4 +39,4 @@ def _last_totals(run: Run) -> dict[str, Any]:
     return {}
 
 
-forward_moved_names(__name__)
+forward_moved_names(__name__, warn=False)

@@ -108,7 +108,9 @@ MODULES: dict[str, str] = {
     "runners.storage.tables": "runners.storage.growing_table",
     "runners.studies.claims": "runners.studies.study",
     "runners.studies.compare": "runners.studies.run",
-    "runners.studies.measures": "runners.studies.curves runners.studies.titles",
+    "runners.studies.measures": (
+        "runners.studies.curves runners.studies.titles runners.studies.run_columns runners.studies.column_checks"
+    ),
     "runners.studies.papers": "runners.studies.page",
     "runners.studies.run": "runners.studies.compare runners.studies.trials",
 }

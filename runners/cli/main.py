@@ -343,7 +343,14 @@ def study(
         list[str] | None,
         typer.Option(metavar="KEY=A,B,…", help="Plays with each of these values of a setting."),
     ] = None,
-    measure: Annotated[list[str] | None, typer.Option(metavar="NAME", help="Adds a measure to the table.")] = None,
+    measure: Annotated[
+        list[str] | None,
+        typer.Option(metavar="NAME", help="Adds a built-in measure, or your own my_module:Name, to the table."),
+    ] = None,
+    objective: Annotated[
+        str | None,
+        typer.Option(metavar="max:COLUMN", help="Ranks the settings by a column: max:COLUMN or min:COLUMN."),
+    ] = None,
     settings: Annotated[
         list[str] | None,
         typer.Option("--set", metavar="KEY=VALUE", help="Changes one setting of the experiment or the study."),
@@ -354,12 +361,14 @@ def study(
     as_json: AsJson = False,
     modules: Trusted = None,
 ) -> None:
-    """Play an experiment with many settings, and find the best.
+    """Play an experiment with many settings, and rank them by an objective.
 
     Give the directory of a study to go on with it: what is finished is not played again.
     """
+    from ..experiments.plain_yaml import read_yaml
     from ..runs.progress import ProgressDisplay
     from ..studies import figures, results
+    from ..studies.metrics import StudyMetricError
     from ..studies.run import study as play_study
     from ..studies.study import StudyError
     from .printing import claim_table, study_table
@@ -384,17 +393,30 @@ def study(
         try:
             with term.request():
                 changes = [*(settings or []), *map(varying, vary or [])]
-                changes += [f"measure.{name}" if "=" in name else f"measure.{name}={{}}" for name in measure or []]
-                with ProgressDisplay(term.console) as progress:
-                    result = play_study(
-                        source, out=out, settings=changes, seed=seed, jobs=jobs, on_start=on_start, on_trial=on_trial
-                    )
+                names = [name for name in measure or [] if not name.startswith("{")]
+                changes += [f"measure.{name}" if "=" in name else f"measure.{name}={{}}" for name in names]
+                mappings = [read_yaml(text) for text in measure or [] if text not in names]
+                try:
+                    with ProgressDisplay(term.console) as progress:
+                        result = play_study(
+                            source,
+                            out=out,
+                            settings=changes,
+                            measure=mappings,
+                            objective=objective,
+                            seed=seed,
+                            jobs=jobs,
+                            on_start=on_start,
+                            on_trial=on_trial,
+                        )
+                except StudyMetricError as error:
+                    term.fail(str(error), 1)
         except KeyboardInterrupt as error:
             term.fail(f"interrupted; {str(error) or 'nothing was played'}", INTERRUPTED)
         parts: list[Any] = []
         if result.file.claim is not None:
             parts += [f"{result.file.claim.says}\n({result.file.claim.source})\n", claim_table(result), result.verdict]
-        elif result.answer is not None:
+        if result.answer is not None and (result.file.claim is None or result.file.objective is not None):
             parts.append(result.answer)
         if len(result.points):
             parts.append(study_table(result, term.width))

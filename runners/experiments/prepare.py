@@ -29,8 +29,9 @@ from ..engines.timetables import read_times
 from ..evaluation.columns import metric_names
 from ..evaluation.examiner import Examiner, References
 from ..playing import Playthrough
-from .building import build_game
+from .building import game_and_parts
 from .data import Purpose, lexicon_of, load_data, load_tests, spawned_rng, unbounded
+from .data_view import data_notes
 from .experiment import Experiment, ExperimentError, given
 from .graph import bare_graph, by_player, players_named
 from .ignored import review_for_game, review_settings, warnings_of
@@ -54,6 +55,7 @@ class Prepared:
         measurements: what is measured of the players, and how often.
         examiner: compares generated rows with real ones. It is None for a game of arrays, or if it was not requested.
         ignored: a warning for each setting without effect, by key.
+        notes: how a user's file was interpreted.
     """
 
     plan: Experiment
@@ -62,6 +64,7 @@ class Prepared:
     measurements: Measurements
     examiner: Examiner | None
     ignored: dict[str, str] = field(default_factory=dict)
+    notes: tuple[str, ...] = ()
 
     @property
     def options(self) -> dict[str, Any]:
@@ -111,7 +114,10 @@ def prepare(
                 "build_lean_game with a `SpecReader`, or set data.where=driver"
             )
         game = build_lean_game(plan, read)
-    game = game or build_game(plan)
+    notes: tuple[str, ...] = ()
+    if game is None:
+        game, parts = game_and_parts(plan)
+        notes = data_notes(plan, game.players, parts)
     metric_names(game)
     engine = build_engine(plan, game)
     ignored = warnings_of(review_for_game(plan, game)) | static
@@ -119,8 +125,10 @@ def prepare(
         if key not in warned:
             warn_ignored(message)
     if isinstance(game, FleetGame) or not examined:
-        return Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored)
-    return Prepared(plan, game, engine, build_measurements(plan, game.players), build_examiner(plan, game), ignored)
+        return Prepared(plan, game, engine, Measurements(plan.play.measure), None, ignored, notes)
+    return Prepared(
+        plan, game, engine, build_measurements(plan, game.players), build_examiner(plan, game), ignored, notes
+    )
 
 
 @contextmanager

@@ -24,10 +24,10 @@ from ..experiments.players import model_factories
 from ..storage.atomic import write_whole
 from ..storage.checkpoints import CheckpointStore, stores_in
 from ..storage.paths import RunPath
-from .checkpointing import upgraded_checkpoint
 from .records import MOST_PLAYERS, evenly_spaced
 from .run import Run
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
+from .upgrade import upgraded_checkpoint
 
 _COLUMNS = "columns.json"
 

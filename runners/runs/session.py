@@ -16,7 +16,7 @@ from ..evaluation.costs import has_hostile, has_private
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..evaluation.prediction import simulate_run
-from ..experiments.data_view import data_lines, data_notes
+from ..experiments.data_view import data_lines
 from ..experiments.experiment import Experiment
 from ..experiments.graph import bare_graph, graph_notes
 from ..experiments.loading import dump_experiment, experiment_of, load_experiment, plain_content
@@ -212,7 +212,7 @@ class Session:
         if isinstance(game, Game):
             for note in graph_notes(bare_graph(plan.topology), plan.alpha, own=plan.topology.file is not None):
                 say(note)
-        for line in data_lines(game, data_notes(plan), f"nashgossip data {self._run.path}"):
+        for line in data_lines(game, self._ready.notes, f"nashgossip data {self._run.path}"):
             say(line)
 
     def _engine(

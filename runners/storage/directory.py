@@ -22,7 +22,7 @@ from .paths import RunPath, StorageError, listing, reaching
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
 FORMAT = 4
-"""What this version writes. `runs.checkpointing.upgrade_run` brings runs of earlier formats up to it.
+"""What this version writes. `runs.upgrade.upgrade_run` brings runs of earlier formats up to it.
 
 1: records in numbered parts (`run-00000.parquet`, …), measurements as `looks`. 2: a file for each table, and `moves`.
 3: the number itself, in `about.json`, `audit.json` and checkpoints. 4: experiments have `data.schema` and

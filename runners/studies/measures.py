@@ -23,6 +23,7 @@ from ...topology.old_names import forward_moved_names
 from ...topology.plugins import check_reference
 from ..evaluation.columns import PLAYER_COLUMNS, Number, player_columns
 from ..evaluation.outcome import Outcome, PlayerOutcome
+from ..experiments.engine_settings import collapse_clock
 from ..experiments.experiment import Experiment
 from .curves import mean_or_none
 from .metric_references import OBJECT, ROLE, reference_of
@@ -339,7 +340,7 @@ def _fates(played: Played) -> Sequence[Any]:
     Messages must be large, so that sampling noise is not mistaken for drift, and the run must be much longer still.
     """
     game = played.require_players()
-    expected = fates(game.graph, "rounds" if played.plan.play.runner == "rounds" else "poisson")
+    expected = fates(game.graph, collapse_clock(played.plan))
     level = predict_collapse(game, played.plan.play.moves).level
     family, end, k = played.family, played.end, level.shape[1]
     real = family.variance(_private_means(game))[:, :k].mean()

@@ -12,7 +12,8 @@ import yaml
 from ...games.families.registry import FAMILIES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import SCHEMES, generator_names, named
-from ..experiments.experiment import USED_BY, Experiment, ExperimentError
+from ..experiments.engine_settings import IN_PROCESS, engine_uses, plays_in_process
+from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.loading import experiment_of
 from ..experiments.needs import require_play
 from .measures import require_measures
@@ -25,7 +26,6 @@ from .study import StudyError, StudyFile
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
 """The keys of the random streams for sampled points and for the seeds of trials."""
 
-_ENGINES = ("fleet", "rounds", "virtual")
 _MOST_TRIALS = 100_000
 
 Draw: TypeAlias = Callable[[np.random.Generator], Any]
@@ -95,7 +95,7 @@ def plan_trials(
         settings = [*fixed, *(_setting(key, values[key], variants) for key in order)]
         plan = _checked_experiment(study, base, settings)
         on_point(plan)
-        if plan.play.runner in USED_BY["play.workers"] and plan.play.workers is None:
+        if engine_uses(plan, "play.workers") and plan.play.workers is None:
             settings.append("play.workers=1")  # trials share the machine among each other
         for r in range(study.replicates):
             if isinstance(study.seeds, int):
@@ -110,9 +110,9 @@ def plan_trials(
 def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
     """Returns the experiment at one point, after checking that it can be played as a trial."""
     plan = experiment_of(dict(base), f"study {study.name}", settings)
-    if plan.play.runner not in _ENGINES:
+    if not plays_in_process(plan):
         raise StudyError(
-            f"play.runner is {plan.play.runner!r}, expected one of {', '.join(_ENGINES)}: each trial of a study is "
+            f"play.runner is {plan.play.runner!r}, expected one of {', '.join(IN_PROCESS)}: each trial of a study is "
             "played inside one process; add `play.runner: rounds` to `set`"
         )
     if plan.data.where != "driver":

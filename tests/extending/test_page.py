@@ -14,7 +14,9 @@ from nashgossip.runners import read_run
 from ..ray_runs import wait_until
 
 PAGE = (Path(__file__).parents[2] / "docs" / "extending.md").read_text("utf-8")
-FILES = {name: code for code, name in re.findall(r"^```(?:python|yaml)\n(# (\S+)\n.*?)^```", PAGE, re.MULTILINE | re.DOTALL)}
+FILES = {
+    name: code for code, name in re.findall(r"^```(?:python|yaml)\n(# (\S+)\n.*?)^```", PAGE, re.MULTILINE | re.DOTALL)
+}
 COMMANDS = [shlex.split(line)[1:] for line in re.findall(r"^nashgossip .*", PAGE, re.MULTILINE)]
 METHODS = ("oldest", "anneal", "traces", "spread")
 

@@ -1,4 +1,4 @@
-"""The scripts and the commands of docs/extending.md, as a user runs them: from Python, from YAML, killed and resumed."""
+"""The scripts and commands of docs/extending.md, run from Python and from YAML, killed and resumed."""
 
 import json
 import re

@@ -75,7 +75,7 @@ def on_clocks(game: Game, exact: Any, seed: int) -> list[tuple[float, float, flo
 
 def on_ray(game: Game, exact: Any, seed: int) -> list[tuple[float, float, float]]:
     """One asynchronous run; what is expected of it comes from independent runs in virtual time."""
-    from nashgossip.runners import cluster  # not at import: the tests take what stands above, and need no Ray
+    from nashgossip.runners import cluster  # only --ray needs Ray
 
     runs = runs_on_clocks(len(game.players), seed)
     *_, last = cluster(game, seed=seed, moves=ROUNDS, every=5.0, deployment=Deployment(workers=2))

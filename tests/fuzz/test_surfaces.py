@@ -26,7 +26,7 @@ FEW = {"games of experiments": 10, "command lines": 5} | {
 
 
 def check(surface: Surface, inputs: int) -> None:
-    """Tries the same inputs each time; a longer search is that of benchmarks/fuzz.py."""
+    """Tries the same inputs each time; a longer search is that of tests/tools/fuzz.py."""
 
     @settings(max_examples=inputs, database=None, deadline=None, suppress_health_check=list(HealthCheck))
     @given(surface.inputs)

@@ -16,7 +16,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.loading import experiment_of
 
-from ...benchmark_scripts import benchmark
+from ...tools import epsilon as empirical
 
 SECRET_SEED = 731_942_865_017_356_482
 SCHEMA = """\
@@ -175,6 +175,5 @@ def test_an_unusable_schema_is_refused_with_its_key(settings, message):
 
 @pytest.mark.slow
 def test_messages_and_files_stay_within_epsilon_only_with_a_schema():
-    check = benchmark("epsilon")
-    assert max(check.measured_epsilon(check.SCHEMA, 1.0, seeds=80).values()) <= 2.0
-    assert min(check.measured_epsilon(None, 1.0, seeds=80).values()) > 2.0
+    assert max(empirical.measured_epsilon(empirical.SCHEMA, 1.0, seeds=80).values()) <= 2.0
+    assert min(empirical.measured_epsilon(None, 1.0, seeds=80).values()) > 2.0

@@ -1,7 +1,7 @@
 """Holds the condition for collapse (`topology.fates`) against all small directed graphs, by exact moments and by play.
 
-    python benchmarks/condition.py              # all graphs of up to four players, some of five, and 1,500 played games
-    python benchmarks/condition.py --players 3  # fewer
+    python tests/tools/condition.py              # all graphs of up to four players, some of five, 1,500 played games
+    python tests/tools/condition.py --players 3  # fewer
 
 Bits of messages of n rows in rounds: with X = E μμᵀ of values ±1 that are 0 on average, a round makes
 X ← W (X + diag((1 − X_jj)/n)) Wᵀ. All rows of player j are alike if X_jj is 1. A player drifts if X_jj does not fall

@@ -1,10 +1,10 @@
 """Coverage-guided search with atheris: inputs that reach new branches of the package are varied further.
 
     pip install atheris
-    python benchmarks/fuzz_coverage.py "graph files" -max_total_time=60
+    python tests/tools/fuzz_coverage.py "graph files" -max_total_time=60
 
-The first argument is a surface of benchmarks/fuzz.py; the others go to libFuzzer. It ends at the first defect, whose
-input it prints, and which benchmarks/fuzz.py and the tests would call one too. atheris is no dependency of the project.
+The first argument is a surface of tests/tools/fuzz.py; the others go to libFuzzer. The search ends at the first defect,
+as tests/tools/fuzz.py defines it, and prints its input. atheris is not a dependency of the project.
 """
 
 import sys
@@ -18,7 +18,7 @@ except ImportError:
 
 from hypothesis import HealthCheck, given, settings
 
-sys.path.insert(0, str(Path(__file__).parents[1]))
+sys.path.insert(0, str(Path(__file__).parents[2]))
 
 with atheris.instrument_imports(include=["nashgossip"]):
     from tests.fuzz.attempts import attempt

@@ -1,7 +1,7 @@
 """Plays small experiments with fixed seeds and prints a hash of what each left: equal lines, equal results.
 
-    python benchmarks/fingerprints.py >before     # then change the code
-    python benchmarks/fingerprints.py | diff before -
+    python tests/tools/fingerprints.py >before     # then change the code
+    python tests/tools/fingerprints.py | diff before -
 
 A line holds the name of a case, a hash of its summary, one of its records, and one of the players' last states where
 the case is played from Python. Wall-clock seconds are left out of all three.

@@ -1,9 +1,10 @@
-"""How sharp the quick tests are: plants one fault at a time in a copy of the code, and runs the tests of its file.
+"""Mutation testing: plants one fault at a time in a copy of the package, and runs the quick tests of the changed file.
 
-    python benchmarks/faults.py          # all
-    python benchmarks/faults.py 3 17     # by number
+    python tests/tools/faults.py          # all faults
+    python tests/tools/faults.py 3 17     # faults by number
 
-The tests must pass without a fault. A fault whose line has changed is an error: bring the table up to date.
+The tests must pass without a fault. Each pattern must occur exactly once in its file, which
+tests/house/test_faults.py checks; update `FAULTS` when you change or move such a line.
 """
 
 import os
@@ -14,7 +15,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 
 FAULTS = {
     ("topology/matrices.py", "topology/test_influence.py topology/test_spectrum.py"): [
@@ -58,12 +59,14 @@ FAULTS = {
         ("alpha_ij * (len(message.batch) / rows)", "alpha_ij"),
         ("0 if drawn.shared else index + 1", "0"),
     ],
-    ("agents/messages.py", "agents/test_mailbox.py agents/test_player.py agents/test_memory.py"): [
-        ("move - received[0].arrived", "move + 1 - received[0].arrived"),
+    ("agents/mailbox.py", "agents/test_mailbox.py agents/test_player.py agents/test_memory.py"): [
+        ("[move - received[0].arrived", "[move + 1 - received[0].arrived"),
         ("np.partition(keys, budget - 1)[budget - 1]", "np.partition(keys, budget)[budget]"),
+    ],
+    ("agents/sender.py", "agents/test_player.py agents/test_memory.py"): [
         ("for listener in listeners:", "for listener in listeners[:-1] or listeners:"),
     ],
-    ("runners/engines/network.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
+    ("runners/engines/world.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
         ("rng.random() < link.loss", "rng.random() > link.loss"),
         ("takes / self._network.speed", "takes * self._network.speed"),
         ("at = self.time + takes / self._unit", "at = self.time + takes"),
@@ -72,7 +75,7 @@ FAULTS = {
         ("last = self.time >= moves", "last = self.time >= moves - 1"),
     ],
 }
-"""A file and its tests → what is right there, and what is planted in its place."""
+"""Maps a source file and its tests to pairs of correct code and the faulty code that replaces it."""
 
 
 def main() -> None:
@@ -88,8 +91,8 @@ def main() -> None:
         for number in numbers:
             file, tests, right, wrong = faults[number]
             text = (ROOT / file).read_text("utf-8")
-            if right not in text:
-                sys.exit(f"fault {number}: {file} no longer has {right!r}")
+            if text.count(right) != 1:
+                sys.exit(f"fault {number}: expected {right!r} once in {file}; update FAULTS")
             (package / file).write_text(text.replace(right, wrong), "utf-8")
             failed = first_failure(tests.split(), folder)
             shutil.copy2(ROOT / file, package / file)

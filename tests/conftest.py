@@ -66,10 +66,18 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Any:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Files with the longest tests come first, `slow(first=True)`, lest a process works on them alone in the end."""
+    """Orders the files.
+
+    Files marked `slow(first=True)` come first, so that no process works on them alone at the end. Files of the cluster
+    that do not share the session of Ray come last, because each would end the session and cause another start.
+    """
     marks = ((item.path, item.get_closest_marker("slow")) for item in items)
     longest = {path for path, mark in marks if mark is not None and mark.kwargs.get("first")}
-    items.sort(key=lambda item: item.path not in longest)
+    items.sort(key=lambda item: (item.path not in longest, item.nodeid.startswith(CLUSTER) and not _shares_ray(item)))
+
+
+def _shares_ray(item: pytest.Item) -> bool:
+    return getattr(getattr(item, "module", None), "ray_session", None) is ray_session
 
 
 def pytest_collection_finish() -> None:
@@ -79,7 +87,7 @@ def pytest_collection_finish() -> None:
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Only files that ask for the shared session of Ray find one open. The networks of a test are always the same."""
-    if getattr(item, "module", None) is None or getattr(item.module, "ray_session", None) is not ray_session:
+    if not _shares_ray(item):
         end_session()
     if "torch" in sys.modules:
         sys.modules["torch"].default_generator.manual_seed(0)

@@ -22,6 +22,9 @@ from nashgossip.runners.runs.records import RecordWriter, read_records
 from nashgossip.runners.storage import CheckpointStore, NewerVersionError
 from nashgossip.runners.storage.directory import FORMAT, format_of
 
+from ..runners.cli.pictures import no_layout as no_layout
+from ..runners.cli.pictures import no_pictures as no_pictures
+
 HERE = Path(__file__).parent
 RELEASES = sorted(file.parent.name for file in HERE.glob("*/runs.tar.xz"))
 TABLES = {"run": ["run"], "players": ["players"], "measurements": ["measurements", "looks"]}

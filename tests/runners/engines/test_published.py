@@ -15,6 +15,8 @@ from nashgossip.runners.experiments.needs import require_play
 from nashgossip.runners.storage import CheckpointError, CheckpointStore
 from nashgossip.topology import attach_alpha, generate_graph
 
+from ..cli.pictures import no_pictures as no_pictures
+
 QUICK = ["runner=rounds", "play.samples=5", "data.rows=20", "audit.batches=3"]
 
 

@@ -17,6 +17,8 @@ from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.loading import experiment_of
 
 from ...tools import epsilon as empirical
+from ..cli.pictures import no_layout as no_layout
+from ..cli.pictures import no_pictures as no_pictures
 
 SECRET_SEED = 731_942_865_017_356_482
 SCHEMA = """\

@@ -29,6 +29,9 @@ from nashgossip.runners.studies.study import StudyError
 from nashgossip.runners.studies.trials import plan_trials
 from nashgossip.topology import IgnoredSettingWarning, attach_alpha
 
+from ..cli.pictures import no_layout as no_layout
+from ..cli.pictures import no_pictures as no_pictures
+
 EVENTS = "changes.events=[[2.0, '0', leave]]"
 NO_KIND = "changes.events has no effect: changes.kind is 'none'; set changes.kind=membership, or leave it out"
 TINY = {"play.moves": 2, "play.samples": 10, "play.measure": 0}

@@ -18,6 +18,7 @@ from nashgossip.runners.reports import figures
 from nashgossip.runners.reports.run_page import render_report
 from nashgossip.runners.runs import run
 
+from ..cli.pictures import no_layout as no_layout
 from ..cli.pictures import no_pictures as no_pictures
 
 RUN = ["run", "ring", "--out", "run", "--set", "play.moves=5"]

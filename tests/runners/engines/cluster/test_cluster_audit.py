@@ -16,6 +16,7 @@ from nashgossip.runners.engines.cluster.deployment import Persistence
 from nashgossip.topology import membership
 
 from ....ray_runs import ray_session, ring_game
+from ...cli.pictures import no_pictures as no_pictures
 
 SETTINGS = ["topology.arguments.n=4", "data.rows=60", "play.samples=20", "moves=6", "play.measure=0"]
 AUDITED = [*SETTINGS, "data.holdout=0.5", "audit.batches=3", "audit.canaries=4"]

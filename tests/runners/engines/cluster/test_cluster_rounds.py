@@ -18,6 +18,7 @@ from nashgossip.topology import GraphSequence, attach_alpha, generate_graph, mem
 
 from ....ray_runs import ray_session
 from ....trees import frozen
+from ...cli.pictures import no_pictures as no_pictures
 
 FAMILY = Gaussian((2,))
 PLAYERS = 5

@@ -398,9 +398,10 @@ class Verifier:
             raise ValueError(f"a verifier scored {len(rows)} rows by shape {scores.shape}, expected a number for each")
         if self.least is not None:
             return scores >= self.least
-        kept = np.zeros(len(rows), bool)
         count = int(np.ceil(round((self.keep or 0.5) * len(rows), 9)))  # in floats 0.07 × 100 is above 7
-        kept[np.argsort(-scores, kind="stable")[:count]] = True
+        lowest = np.partition(scores, -count)[-count] if count else np.inf
+        kept: NDArray[np.bool_] = scores > lowest
+        kept[np.flatnonzero(scores == lowest)[: count - int(kept.sum())]] = True  # earlier rows win ties
         return kept
 
 

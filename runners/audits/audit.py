@@ -12,9 +12,9 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 from scipy.stats import binomtest
-from threadpoolctl import threadpool_limits
 
 from ...agents import ModelError
+from ...agents.models.protocol import limited_threads
 from ...games import Batch, ExponentialFamily, Game, GameError, PlayerSpec, Space
 from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
@@ -121,7 +121,7 @@ def audit_batches(
     after = f", then {shadows} shadow games" if shadows else ""
     for number, unit in enumerate(units):
         on_step(number, len(units), f"attack on {unit}{after}")
-        with threadpool_limits(1):
+        with limited_threads(1):
             _attack(unit, np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(number,))))
     played = 0
     if shadows:
@@ -132,7 +132,7 @@ def audit_batches(
     findings = []
     for number, unit in enumerate(units):
         on_step(number, len(units), f"{what} of {unit}")
-        with threadpool_limits(1):
+        with limited_threads(1):
             rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(number, 1)))
             findings.append(_finding(unit, rng))
     return concluded(experiment, tuple(findings), played, notes, budgets_of(game), untested)
@@ -314,7 +314,7 @@ def _shadow_attack(
             on_step(number, shadows, f"{number} of {shadows} shadow games")
             by_sender = _by_sender(shadow.batches)
             heard = {unit: tuple(b for p in unit.publishers for b in by_sender.get(p, [])) for unit in attacked}
-            with threadpool_limits(1):
+            with limited_threads(1):
                 statistics.append({unit: _statistics(replace(unit, published=heard[unit])) for unit in attacked})
             learned.append(shadow.learned)
     except (ModelError, ValueError) as error:

@@ -1,6 +1,7 @@
 """The schema of an experiment file."""
 
 import warnings
+from functools import cache
 from pathlib import Path
 from typing import Any, Literal
 
@@ -490,11 +491,16 @@ USED_BY = {
 
 def given(section: Any) -> dict[str, Any]:
     """Returns the keys of a section whose values differ from their defaults, with these values."""
-    if isinstance(section, BaseModel):
-        defaults = {k: f.get_default(call_default_factory=True) for k, f in type(section).model_fields.items()}
-    else:
-        defaults = vars(type(section)())
+    defaults = _defaults(section.__class__)
     return {key: getattr(section, key) for key, default in defaults.items() if getattr(section, key) != default}
+
+
+@cache
+def _defaults(kind: type) -> dict[str, Any]:
+    """Returns the defaults of a class of sections. They are cached because pydantic is slow to build them."""
+    if issubclass(kind, BaseModel):
+        return {key: field.get_default(call_default_factory=True) for key, field in kind.model_fields.items()}
+    return vars(kind())
 
 
 forward_moved_names(__name__)

@@ -1,6 +1,8 @@
 """A YAML reader and writer that are restricted to plain values."""
 
 import re
+from copy import deepcopy
+from functools import lru_cache
 from typing import Any
 
 import yaml
@@ -8,6 +10,7 @@ import yaml
 from ...topology.old_names import forward_moved_names
 
 _LONGEST, _MOST_VALUES, _LONGEST_NUMBER, _DEEPEST = 1 << 24, 1_000_000, 100, 100
+_LONGEST_CACHED = 1 << 14
 _TOO_DEEP = f"it is nested more than {_DEEPEST} deep; make it flatter"
 
 _TAG = "tag:yaml.org,2002:"
@@ -62,6 +65,19 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
     if len(text) > _LONGEST:
         raise YamlError(f"it has {len(text)} characters, expected at most {_LONGEST}; put long lists into files")
     try:
+        return deepcopy(_parse_cached(text, key, stored)) if len(text) <= _LONGEST_CACHED else _parse(text, key, stored)
+    except RecursionError:
+        raise YamlError(_TOO_DEEP) from None
+
+
+@lru_cache(maxsize=128)
+def _parse_cached(text: str, key: str, stored: bool) -> Any:
+    """Parses a short text once: PyYAML is slow, and commands and studies read the same experiment many times."""
+    return _parse(text, key, stored)
+
+
+def _parse(text: str, key: str, stored: bool) -> Any:
+    try:
         loader = yaml.SafeLoader(text)
         node = loader.get_single_node()
         if node is None:
@@ -72,10 +88,8 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
         if count > _MOST_VALUES:
             raise YamlError(f"it has {count:.3g} values once aliases are written out, expected at most {_MOST_VALUES}")
         return loader.construct_document(node)
-    except YamlError:
+    except (YamlError, RecursionError):
         raise
-    except RecursionError:
-        raise YamlError(_TOO_DEEP) from None
     except Exception as error:  # PyYAML's constructors can raise any exception
         words = " ".join(str(error).split()) if isinstance(error, yaml.YAMLError) else "a value does not fit its tag"
         raise YamlError(words) from None

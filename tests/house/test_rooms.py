@@ -1,6 +1,7 @@
 """The rooms of the house: imports run one way, and no file stands in a circle of files."""
 
 import ast
+from functools import cache
 from pathlib import Path
 
 import networkx as nx
@@ -69,7 +70,9 @@ def imported(path: Path) -> set[str]:
     package = path.parent
     found = set()
     tree = ast.parse(path.read_text("utf-8"))
-    tree.body = [node for node in tree.body if not ast.unparse(node).startswith("if TYPE_CHECKING")]
+    tree.body = [
+        node for node in tree.body if not (isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING")
+    ]
     for node in ast.walk(tree):
         if not isinstance(node, ast.ImportFrom) or not node.level:
             continue
@@ -89,10 +92,16 @@ def home(place: Path, name: str) -> str:
     if (place / name).with_suffix(".py").is_file():
         return key(place / name)
     stub = place / "__init__.pyi"
-    for node in ast.parse(stub.read_text("utf-8")).body if stub.is_file() else ():
+    for node in parsed_stub(stub).body if stub.is_file() else ():
         if isinstance(node, ast.ImportFrom) and node.module and name in [alias.name for alias in node.names]:
             return key(place.joinpath(*node.module.split(".")))
     return key(place / name / "__init__")
+
+
+@cache
+def parsed_stub(stub: Path) -> ast.Module:
+    """The syntax tree of a stub, which many imports go through."""
+    return ast.parse(stub.read_text("utf-8"))
 
 
 def key(path: Path) -> str:

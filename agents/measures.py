@@ -72,7 +72,8 @@ def figures(player: Player) -> dict[str, float | None]:
     for name, metric in player.metrics.items():
         value = metric.call(player.name, player.moves, _context(player))
         if value is not None and not is_number(value):
-            cause = f"it returned {value!r:.60}, expected a number other than NaN, or None"
+            shown = value if isinstance(value, float) else f"a {type(value).__name__}"  # it may hold private rows
+            cause = f"it returned {shown}, expected a number other than NaN, or None"
             raise metric.error(player.name, player.moves, cause)
         values[name] = None if value is None else float(value)
     return values

@@ -65,3 +65,16 @@ def decode(tree: Any) -> Any:
         bits.state = items
         return np.random.Generator(bits)
     return _SEQUENCES[tag](items) if tag in _SEQUENCES else _MAPPINGS[tag](dict(items))
+
+
+def repeats_object(value: Any, seen: set[int]) -> bool:
+    """Returns whether a mutable object occurs twice in a value, or is in `seen`, to which the ids are added.
+
+    `decode` would return two separate objects for it.
+    """
+    if isinstance(value, dict | list | set | deque | np.ndarray | np.random.Generator):
+        if id(value) in seen:
+            return True
+        seen.add(id(value))
+    items = value.values() if isinstance(value, dict) else value if isinstance(value, list | tuple | deque) else ()
+    return any(repeats_object(item, seen) for item in items)

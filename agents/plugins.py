@@ -16,7 +16,10 @@ import numpy as np
 
 from ..topology.plugins import plugin_name
 from .models.protocol import ModelError
-from .plugin_state import decode, encode
+from .plugin_state import decode, encode, repeats_object
+
+_DELETED, _ITEMS, _OPTION = "deleted attributes", "its items", "option "
+"""Keys in a state that cannot be names of attributes."""
 
 
 class PluginError(ModelError):
@@ -38,7 +41,8 @@ class Plugin:
     """One instance of a plug-in.
 
     The state of an object is what its methods `state()` and `load(state)` exchange. Without these methods it is the
-    attributes of the object. A function has no state.
+    attributes of the object and the keywords of a `partial`, as far as they have changed since construction. Constants
+    are left out, so that a corrected plug-in keeps its corrections when a run resumes.
 
     Arguments:
         role: the extension point, such as "weighting rule".
@@ -58,11 +62,11 @@ class Plugin:
                 f"the {self.name} cannot be copied ({type(error).__name__}: {error}); open files and other such "
                 "resources in __call__, not in __init__"
             ) from error
-        owner = self.owner
+        owner, self._original = self.owner, function if shared else None
         self._explicit = callable(getattr(owner, "state", None))
         if self._explicit and not callable(getattr(owner, "load", None)):
             raise ValueError(f"the {self.name} has a method state() but no load(state); define both, or neither")
-        self._constants = {} if self._explicit else self._attributes()[1]
+        self._initial = {} if self._explicit else {name: _digest(v) for name, v in self._variables().items()}
 
     @property
     def owner(self) -> Any:
@@ -113,14 +117,23 @@ class Plugin:
                 return encode(self.owner.state())
             except Exception as error:
                 raise self.error(player, move, f"its state cannot be saved: {describe_exception(error)}") from error
-        saved, others = self._attributes()
-        for name in sorted(name for name, digest in others.items() if self._constants.get(name) != digest):
-            warnings.warn(
-                f"the attribute {name!r} of the {self.name} has changed, but a checkpoint cannot hold it, so a resumed "
-                "run would differ; define the methods state() and load(state)",
-                stacklevel=1,
-            )
-        return saved
+        variables, saved, seen = self._variables(), dict[str, Any](), set[int]()
+        for name, value in variables.items():
+            if self._initial.get(name) == _digest(value):
+                continue
+            try:
+                saved[name] = encode(dict(value) if isinstance(value, defaultdict) else value)
+                problem = "it shares an object with other state" if repeats_object(value, seen) else None
+            except TypeError:
+                problem = "a checkpoint cannot hold it"
+            if problem is not None:
+                warnings.warn(
+                    f"the attribute {name!r} of the {self.name} has changed, but {problem}, so a resumed run would "
+                    "differ; define the methods state() and load(state)",
+                    stacklevel=1,
+                )
+        deleted = sorted(self._initial.keys() - variables.keys())
+        return {**saved, _DELETED: deleted} if deleted else saved
 
     def load(self, tree: Any, player: Hashable, move: int) -> None:
         """Restores a `state()`.
@@ -135,24 +148,30 @@ class Plugin:
             except Exception as error:
                 raise self.error(player, move, f"its state cannot be loaded: {describe_exception(error)}") from error
             return
-        for name in self._attributes()[0].keys() - tree.keys():
+        if self._original is not None:  # the state omits what had not changed yet, which may have changed by now
+            self.function = copy.deepcopy(self._original)
+        saved, present, owner = decode(tree), self._variables(), self.owner
+        for name in present.keys() & saved.pop(_DELETED, ()):
             object.__delattr__(owner, name)
-        for name, value in decode(tree).items():
-            if isinstance(present := getattr(owner, name, None), defaultdict):
-                value = defaultdict(present.default_factory, value)
-            object.__setattr__(owner, name, value)
+        for name, value in saved.items():
+            if isinstance(before := present.get(name), defaultdict):
+                value = defaultdict(before.default_factory, value)
+            if isinstance(self.function, partial) and name.startswith(_OPTION):
+                self.function.keywords[name.removeprefix(_OPTION)] = value
+            else:
+                object.__setattr__(owner, name, value)
 
-    def _attributes(self) -> tuple[dict[str, Any], dict[str, bytes]]:
-        """Returns the attributes that a checkpoint can hold, encoded, and a hash of each of the others."""
-        owner, saved, others = self.owner, {}, {}
+    def _variables(self) -> dict[str, Any]:
+        """Returns everything by name that may hold state."""
+        owner, found = self.owner, dict[str, Any]()
         stored: Any = None if hasattr(owner, "__qualname__") else object.__getstate__(owner)
         for part in stored if isinstance(stored, tuple) else (stored,):  # a tuple if the class has slots
-            for name, value in (part or {}).items():
-                try:
-                    saved[name] = encode(dict(value) if isinstance(value, defaultdict) else value)
-                except TypeError:
-                    others[name] = _digest(value)
-        return saved, others
+            found |= part or {}
+        if isinstance(self.function, partial):
+            found |= {_OPTION + name: value for name, value in self.function.keywords.items()}
+        if isinstance(owner, dict | list | set):  # a subclass cannot be encoded, so a change gives a warning
+            found[_ITEMS] = owner
+        return found
 
 
 def is_number(value: Any) -> bool:

@@ -1,5 +1,7 @@
 """What released versions called the things in `agents`. `topology.old_names` explains the tables."""
 
+from typing import Any
+
 from ..topology.old_names import Adapter, old_attribute, old_members, takes_old
 
 MOVED: dict[str, dict[str, str]] = {
@@ -53,6 +55,13 @@ MODULES: dict[str, str] = {
     "agents.speaker": "agents.messages",
 }
 
+
+def _guard_of(player: Any) -> Any:
+    """Returns the `Guard` that the weighting of a player wraps, or else the weighting itself."""
+    rule = getattr(player.weighting, "_rule", None)
+    return player.weighting if rule is None else rule.function
+
+
 ADAPTERS: dict[str, list[Adapter]] = {
     "agents.actors.plan.HostPlan": [old_members(wiring="graph_index", wirings="blueprints_by_graph")],
     "agents.actors.plan.Report": [old_members(wiring="graph_index")],
@@ -87,7 +96,7 @@ ADAPTERS: dict[str, list[Adapter]] = {
             *("start", "gossip", "max_rows", "clone", "way", "guard"),
             defence="weighting",
         ),
-        old_attribute("defence", "weighting"),
+        old_attribute("defence", "weighting", read=_guard_of),
         old_members(
             estimate_regret="agents.regret.estimate_regret",
             held_out="agents.measures.held_out",

@@ -5,6 +5,7 @@ import math
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from textwrap import shorten
 from typing import Any, Protocol, final
 
 import numpy as np
@@ -74,7 +75,12 @@ class WeightContext:
             sender: a key of `messages`.
             message: one of its messages.
             counted: whether it adds to the player's number of `screened` messages.
+
+        Raises:
+            ValueError: no message of this sender is held.
         """
+        if sender not in self.messages:
+            raise ValueError(f"the sender is {sender!r}, expected a key of context.messages")
         self._rejected[sender, message.sequence] = counted
 
 
@@ -211,7 +217,7 @@ class RuleWeighting:
             return self._rule.error(self._player, move, cause)
 
         if not (isinstance(result, tuple | list) and len(result) == 2 and isinstance(result[1], Mapping)):
-            raise fail(f"it returned {result!r:.80}, expected a pair (own weight, {{neighbour: weight}})")
+            raise fail(f"it returned {shorten(repr(result), 80)}, expected a pair (own weight, {{neighbour: weight}})")
         own, chosen = result
         for sender in chosen:
             if sender not in self.shares:

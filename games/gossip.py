@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 from ..topology.old_names import compatible, forward_moved_names
 from ..topology.plugins import check_reference
-from .peer_sampling import ORDERS
+from .peer_sampling import SAMPLERS
 from .space import require_count
 
 
@@ -97,7 +97,7 @@ class Gossip:
             raise ValueError(f"gossip echo is {self.echo!r}, expected a share from 0 to 1")
         if self.style not in ("push", "pull", "push-pull"):
             raise ValueError(f"gossip style is {self.style!r}, expected push, pull or push-pull")
-        check_reference("gossip order", self.order, ORDERS)
+        check_reference("gossip order", self.order, SAMPLERS)
         for name, value in {"fan_out": self.fan_out, "every": self.every}.items():
             if value is not None:
                 require_count(f"gossip {name} is", value)

@@ -68,24 +68,35 @@ def round_robin(context: PeerContext) -> Sequence[Hashable]:
     return [peers[(context.turn + k) % len(peers)] for k in range(context.count)]
 
 
-ORDERS: dict[str, Callable[..., Any]] = {"random": at_random, "round-robin": round_robin}
+SAMPLERS: dict[str, Callable[..., Any]] = {"random": at_random, "round-robin": round_robin}
 """The built-in peer samplers by name."""
 
 
 def load_sampler(given: Any) -> PeerSampler:
     """Returns the peer sampler that a value of `Gossip.order` stands for; see `topology.plugins.load_plugin`."""
-    sampler = load_plugin("gossip order", given, ORDERS)
+    sampler = load_plugin("gossip order", given, SAMPLERS)
     if sampler in (at_random, round_robin):
         return sampler
-    try:
-        inspect.signature(sampler).bind(None)
-    except TypeError:
+    return ByPosition(sampler) if _has_released_signature(inspect.signature(sampler)) else sampler
+
+
+def _has_released_signature(signature: inspect.Signature) -> bool:
+    """Returns whether a function takes `(n, count, turn, rng)`. If it also takes one argument, its names decide."""
+
+    def takes(count: int) -> bool:
         try:
-            inspect.signature(sampler).bind(*[None] * 4)
+            signature.bind(*[None] * count)
         except TypeError:
-            return sampler  # its first call reports the wrong signature
-        return ByPosition(sampler)
-    return sampler
+            return False
+        return True
+
+    names = list(signature.parameters)
+    return takes(4) and (not takes(1) or names[0] == "n" or {"count", "turn", "rng"} <= set(names))
+
+
+def is_built_in(order: Any) -> bool:
+    """Returns whether a value of `Gossip.order` stands for a built-in peer sampler."""
+    return order in ("random", "round-robin", at_random, round_robin)
 
 
 @final

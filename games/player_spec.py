@@ -115,6 +115,9 @@ class PlayerSpec:
     rule: Callable[..., Any] | Screen | Trust | Reference | None = None
     metrics: Mapping[str, Callable[..., float | None] | Reference] = field(default_factory=dict)
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update({"metrics": {}, **state})  # pickles of released versions lack this field
+
     def __repr__(self) -> str:
         # Only cached traits are read, so that no model is built.
         traits: ModelTraits | None = vars(self.model).get("traits") if self.model is not None else None

@@ -23,6 +23,13 @@ from .theory.joint_tables import Linearised, TableGame
 # --- players ---------------------------------------------------------------------------------------------------------
 
 
+ORDERS: dict[str, Callable[[int, int, int, np.random.Generator], Sequence[int]]] = {
+    "random": lambda n, count, turn, rng: sorted(rng.choice(n, size=count, replace=False)),
+    "round-robin": lambda n, count, turn, rng: [(turn + k) % n for k in range(count)],
+}
+"""The built-in gossip orders with their released signature; see `peer_sampling.ByPosition`."""
+
+
 def conduct_for(kind: str, options: Mapping[str, Any]) -> Attack:
     """Call what `games.adversaries.ATTACKS` holds under the name.
 

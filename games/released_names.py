@@ -53,7 +53,7 @@ MODULES: dict[str, str] = {
     "games.fleet.game": "games.fleet.blocks games.fleet.closed_form games.fleet.graphs games.fleet.message_noise",
     "games.fleet.graphs": "games.fleet.game",
     "games.listening": "games.game",
-    "games.player_spec": "games.errors games.gossip games.model_traits games.step_size",
+    "games.player_spec": "games.errors games.gossip games.model_traits games.released games.step_size",
     "games.scripts": "games.data.words",
     "games.theory.curation": "games.theory.costs",
     "games.theory.noise_floor": "games.theory.prediction",

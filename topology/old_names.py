@@ -226,11 +226,11 @@ def old_members(*, called: bool = False, **members: str) -> Callable[[T], T]:
     return decorate
 
 
-def old_attribute(name: str, now: str) -> Callable[[T], T]:
-    """Lets programs read and assign an attribute under its old name."""
+def old_attribute(name: str, now: str, read: Callable[[Any], Any] | None = None) -> Callable[[T], T]:
+    """Lets programs read and assign an attribute under its old name. `read` converts it for reading."""
 
     def decorate(cls: T) -> T:
-        setattr(cls, name, property(attrgetter(now), lambda owner, value: setattr(owner, now, value)))
+        setattr(cls, name, property(read or attrgetter(now), lambda owner, value: setattr(owner, now, value)))
         return cls
 
     return decorate

@@ -10,11 +10,13 @@ from scipy import sparse as sp
 
 from ...topology import UnanchoredError, listening_matrix, self_weights
 from ...topology.graph import name_some
+from ...topology.ignored import warn_ignored
 from ...topology.old_names import forward_moved_names
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
 from ..game import Game
+from ..peer_sampling import is_built_in
 from ..player_spec import PlayerSpec
 from ..theory.equilibrium import anchors_and_start
 from .blocks import block_rows
@@ -129,6 +131,8 @@ class FleetGame:
                 family cannot sample means directly. The message names the families or settings to use instead.
         """
         specs = [game.specs[p] for p in game.players]
+        if not all(is_built_in(spec.gossip.order) for spec in specs):
+            warn_ignored("the gossip order has no effect on a fleet; take runner rounds or virtual")
         if any(s.gossip.echo or s.gossip.weights == "rows" or s.stream is not None for s in specs):
             raise NoShortcutError(
                 "players hear themselves, count rows or draw new ones in each move, which arrays do not play; take the "

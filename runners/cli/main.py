@@ -260,6 +260,7 @@ def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool 
         changed: whether it goes on otherwise than the directory says, as for more moves.
     """
     from ...agents import ModelError
+    from ...topology.names import trusted
     from ..engines.cluster.errors import StartError, TooLargeError
     from ..runs.checkpointing import Interrupted
     from ..runs.progress import ProgressDisplay
@@ -272,7 +273,8 @@ def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool 
     def how_to_resume() -> str:
         if not directory.has_records:
             return " before its first record"
-        return f"; what was recorded until then is in {directory.path}; go on with: nashgossip resume {directory.path}"
+        command = " ".join(["nashgossip resume", str(directory.path), *(f"--trust {name}" for name in trusted())])
+        return f"; what was recorded until then is in {directory.path}; go on with: {command}"
 
     def abandon() -> None:
         term.console.show_cursor()  # a bar hides it

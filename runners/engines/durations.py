@@ -66,6 +66,9 @@ class Duration:
     file: Path | None = field(default=None, compare=False)
     options: dict[str, Any] = field(default_factory=dict, hash=False)
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update({"options": {}, **state})  # pickles of released versions lack this field
+
     def __post_init__(self) -> None:
         if self.file is not None and self.trace is None:
             times = tuple(time for (time,) in read_times(self.file))
@@ -74,6 +77,8 @@ class Duration:
             object.__setattr__(self, "trace", times)
         if isinstance(self.kind, str) and self.kind not in _NEEDS and ":" not in self.kind:
             raise ValueError(f"duration kind is {self.kind!r}, expected one of {', '.join(_NEEDS)}, or my_module:Name")
+        if self.options and not self.is_custom:
+            raise ValueError(f"a {self.kind} duration has options, which only my_module:Name takes; leave them out")
         if not (math.isfinite(self.mean) and self.mean >= 0):
             raise ValueError(f"mean of a duration is {self.mean}, expected a finite time of at least 0")
         for name in () if self.is_custom else _NEEDS[str(self.kind)]:
@@ -118,7 +123,9 @@ class Duration:
         return float(np.mean(self.trace)) if self.kind == "trace" and self.trace else self.mean
 
     def draw(self, rng: np.random.Generator, turn: int) -> float:
-        """One time; `turn` counts the draws, for a trace."""
+        """Draws one time from a built-in distribution. `turn` is the position in a trace."""
+        if self.is_custom:
+            raise ValueError("a duration of your own has no distribution to draw from; call its function instead")
         if self.kind == "constant":
             return self.mean
         if self.kind == "exponential":
@@ -135,6 +142,11 @@ class Duration:
 
 DurationLike: TypeAlias = Duration | float | Callable[..., float]
 """A distribution, a constant time, or a `DurationFunction`."""
+
+
+def identity_of(duration: Duration) -> Hashable:
+    """Returns a key that is equal for durations with the same function or name, and the same options."""
+    return duration.kind if isinstance(duration.kind, str) else id(duration.kind), repr(duration.options)
 
 
 @final

@@ -24,9 +24,10 @@ from ...agents.models.protocol import limited_threads
 from ...agents.placement import Placement
 from ...agents.views import view_player
 from ...games import Game
+from ...games.peer_sampling import is_built_in
 from ...games.phases import present_game
 from ...topology import GraphSequence
-from ...topology.ignored import warn_unknown
+from ...topology.ignored import warn_ignored, warn_unknown
 from ...topology.old_names import compatible
 from ..storage.checkpoints import CheckpointError
 from .averaging import Exchange, average_parameters, parameters_of
@@ -389,6 +390,8 @@ def rounds(
             raise ValueError(
                 f"exchange is {exchange!r}, which ignores weighting rules; use exchange 'data', or no rule"
             )
+        if not all(is_built_in(spec.gossip.order) for spec in game.specs.values()):
+            warn_ignored(f"the gossip order has no effect, because exchange is {exchange!r}; use exchange 'data'")
         parameters_of(simulation.players)  # This refuses models that cannot be averaged, before any training.
         for player in simulation.players.values():
             player.speaker.connect({})  # No rows are sent.

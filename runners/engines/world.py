@@ -11,7 +11,7 @@ from ...agents import Message
 from ...agents.streams import stream
 from ...topology import GraphSequence
 from ...topology.old_names import forward_moved_names
-from .durations import CheckedDuration
+from .durations import CheckedDuration, identity_of
 from .network import Link, Network
 
 CHANGE, MOVE, OBSERVE, REQUEST, DELIVER = range(5)
@@ -66,7 +66,9 @@ class World:
         self._edges = sorted(edges, key=lambda edge: (order[edge[0]], order[edge[1]]))
         # Links that have the same custom duration object share one instance of it, and so one state.
         custom = {(role, id(one)): one for role, one in network.durations() if one.is_custom}
-        self._custom = {key: CheckedDuration(key[0], one, moves_of) for key, one in custom.items()}
+        distinct = {(role, identity_of(one)): one for (role, _), one in custom.items()}
+        self._instances = {key: CheckedDuration(key[0], one, moves_of) for key, one in distinct.items()}
+        self._custom = {key: self._instances[key[0], identity_of(one)] for key, one in custom.items()}
         self._compute = self._custom.get(("compute time", id(network.compute)), network.compute)
         self._pace = cache(lambda player: stream(seed, order[player], "pace"))  # Streams are created on first use.
         self._wire = cache(lambda player: stream(seed, order[player], "network"))
@@ -272,7 +274,7 @@ class World:
             "link_turn": [[order[a], order[b], count] for (a, b), count in self._link_turn.items()],
             "last_arrival": [[order[a], order[b], at] for (a, b), at in self._last_arrival.items()],
             **(
-                {"durations": [one.plugin.state("any", int(self.time)) for one in self._custom.values()]}
+                {"durations": [one.plugin.state("any", int(self.time)) for one in self._instances.values()]}
                 if self._custom
                 else {}
             ),
@@ -303,7 +305,7 @@ class World:
         self._turn = Counter(dict(zip(names, state["turn"], strict=True)))
         self._link_turn = Counter({(names[a], names[b]): count for a, b, count in state["link_turn"]})
         self._last_arrival = {(names[a], names[b]): at for a, b, at in state["last_arrival"]}
-        for one, saved in zip(self._custom.values(), state.get("durations", ()), strict=True):
+        for one, saved in zip(self._instances.values(), state.get("durations", ()), strict=True):
             one.plugin.load(saved, "any", int(self.time))
 
 

@@ -245,6 +245,15 @@ def _encode(record: Record, *, means: bool) -> bytes:
     return save({name: np.ascontiguousarray(values) for name, values in arrays.items() if values is not None})
 
 
+def judged_without_equilibrium(game: Game) -> bool:
+    """Returns whether the verdict on a game only tests that its models stop changing, because its weights change.
+
+    A `defence` against attackers is still judged by its distance from the equilibrium of the honest game.
+    """
+    has_rule = any(spec.rule is not None for spec in game.specs.values())
+    return weights_change(game) and (has_rule or bool(honest_players(game.specs, game.players).all()))
+
+
 def average(arrays: Iterable[NDArray[Any]]) -> NDArray[np.float64] | Any:
     """Returns the mean of arrays of one shape, holding one at a time, or None if there are none."""
     total, count = np.zeros(()), 0
@@ -325,12 +334,7 @@ class Monitor:
         self.honest = None
         if isinstance(game, Game) and not (honest := honest_players(game.specs, game.players)).all():
             self.honest = honest
-        # A `defence` against attackers is judged by its distance from the equilibrium of the honest game.
-        self.changing_weights = (
-            isinstance(game, Game)
-            and weights_change(game)
-            and (self.honest is None or any(spec.rule is not None for spec in game.specs.values()))
-        )
+        self.changing_weights = isinstance(game, Game) and judged_without_equilibrium(game)
         self.shares = SharesTrace(self.players)
         self.log = MoveLog(0 if self._game is None else len(self.players))
         self._late_means = RunningMean()

@@ -114,6 +114,9 @@ def plain_content(value: Any) -> Any:
         value = value.kind if callable(value.kind) else {**given(value), "kind": value.kind}
     if isinstance(value, Screen | Trust):
         return {"kind": type(value).__name__.lower(), "options": asdict(value)}
+    if isinstance(value, Mapping) and callable(value.get("kind")):
+        named = reference_to(value["kind"])
+        value = {**value, "kind": named["kind"], "options": {**named["options"], **(value.get("options") or {})}}
     if isinstance(value, Mapping):
         return {key: plain_content(inner) for key, inner in value.items()}
     if isinstance(value, list | tuple):

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from ...agents import GenerativeModel, HasClasses, Source
 from ...games import Batch, Dataset, PlayerSpec
 from ...games.model_traits import ModelFactory
-from ...games.peer_sampling import ORDERS
+from ...games.peer_sampling import SAMPLERS
 from ...games.player_spec import class_histogram
 from ...games.privacy import PrivacyError
 from ...topology import require_name
@@ -73,8 +73,8 @@ def specs_and_parts(
     defences = defences_of(experiment, players)
     commons = players_named(experiment.commons, players, "commons")
     gossip = experiment.gossip
-    if not (isinstance(gossip.order, str) and gossip.order in ORDERS):  # loaded here, so that errors come before play
-        gossip = replace(gossip, order=load_plugin("gossip order", gossip.order, ORDERS))
+    if not (isinstance(gossip.order, str) and gossip.order in SAMPLERS):  # loaded here, so that errors come before play
+        gossip = replace(gossip, order=load_plugin("gossip order", gossip.order, SAMPLERS))
     for player, spec in specs.items():
         budget = None if player in commons else budgets.get(player)
         specs[player] = replace(

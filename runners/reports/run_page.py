@@ -17,6 +17,7 @@ from ...games.game import titles_of
 from ...topology.characters import escaped
 from ...topology.graph import names_of
 from ...topology.old_names import forward_moved_names
+from ...topology.plugins import split_reference
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..experiments.needs import OWN_FILES
@@ -27,6 +28,7 @@ from ..storage.paths import RunPath
 from .figures import Drawing, draw_influence, draw_measurements, draw_mixtures, draw_resemblance, drawing_of
 from .frame import MOST_FAILURES, MOST_ROWS, PageTable, png_url, render_page, write_page
 from .numbers import number_text
+from .weights_figure import draw_weights
 
 MOST_POINTS = 600
 """The maximum number of points in time that a report shows."""
@@ -82,7 +84,7 @@ def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None) -> s
         name=view.experiment.name,
         outcome=view.outcome or "not ended",
         ended=view.ended,
-        about=view.about,
+        about=view.about and {key: value for key, value in view.about.items() if key != "consent"},
         notes=view.notes,
         headline=view.headline,
         played=_played(view),
@@ -104,9 +106,11 @@ def _played(view: Run) -> list[str]:
     """Returns sentences that describe the experiment."""
     plan = view.experiment
     count = len(view.graph) if view.graph is not None else len(view.names) or (view.summary or {}).get("players", 0)
-    edges = "" if view.graph is None else f", {sum(i != j for i, j in view.graph.edges)} edges between them"
+    edges = "" if view.graph is None else f", {sum(i != j for i, j in view.graph.edges)} directed edges between them"
     shape = plan.topology.generator or plan.topology.file or "a file"
     scheme = "" if plan.alpha.scheme is None else f" by the scheme {plan.alpha.scheme}"
+    if plan.alpha.rule is not None:
+        scheme += f", with weights from the rule {split_reference('weighting rule', plan.alpha.rule)[0]}"
     model = plan.model.family if plan.model.kind == "family" else plan.model.kind
     return [
         plan.description or f"The experiment {plan.name}.",
@@ -131,7 +135,9 @@ def _predicted(view: Run) -> list[str]:
         lines.append("There is no noise floor: in the long run the distance should fall to 0.")
     else:
         lines.append(f"A distance of {floor:.3g} should remain, because messages are random samples (the noise floor).")
-    return lines if rho is None else [*lines, f"The spectral radius of the weights is {rho:.3g}."]
+    if rho is None or view.experiment.alpha.rule is not None:
+        return lines
+    return [*lines, f"The spectral radius of the weights is {rho:.3g}."]
 
 
 def happened(view: Run) -> list[str]:
@@ -267,11 +273,13 @@ def _written_texts(view: Run) -> dict[str, Any]:
 def _pictures(view: Run) -> list[tuple[str, str, bool]]:
     """Returns the caption and the data URL of each image, and whether it takes the full width of the page."""
     resemblance = draw_resemblance(view)
-    influence = draw_influence(view) if len(view.graph or ()) <= _DENSE else None
+    weights = draw_weights(view)
+    influence = draw_influence(view) if weights is None and len(view.graph or ()) <= _DENSE else None
     figures = {
         "How generated rows resemble real ones: columns on the diagonal, pairs of columns beside it.": resemblance,
         "What measurements showed, over moves per player.": draw_measurements(view),
         "Predicted against measured class mixtures of what players generate.": draw_mixtures(view),
+        "The weights that the weighting rule chose.": weights,
         "Influence: whose data (column) each player's model (row) is made of at equilibrium.": influence,
     }
     samples = view.folder / "samples.png"
@@ -324,7 +332,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None) -> d
             values = _drawn(view.figures(name, at), columns)
             if np.isfinite(values).any():
                 measures[name] = {"label": label, **_packed(values)}
-    if drawing is not None and drawing.influence is not None:
+    if drawing is not None and drawing.influence is not None and view.frame("weights").empty:
         measures["influence"] = {"label": "influence (mean share in all models)", **_packed(drawing.influence[None])}
     return {
         "times": _json_numbers(view.times[at]),

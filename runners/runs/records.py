@@ -84,6 +84,12 @@ For each player in turn, `heard` holds its number of moves, the length of a row,
 `agents.views.take_moves`. It is null if the engine does not report this.
 """
 
+MEAN_SCHEMA = pa.schema([("time", pa.float64()), ("mean", pa.list_(pa.float64()))])
+"""The schema of `means`, which has one row per record with the mean parameters of all players in turn, or null.
+
+Only runs with changing weights have it. Their verdict rests on these values, so a resumed run needs them.
+"""
+
 EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(_BAND, pa.float64())})
 """The schema of `expected`, which is written at the end.
 
@@ -109,6 +115,7 @@ _SCHEMAS = {
     "measurements": MEASUREMENT_SCHEMA,
     "shares": SHARE_SCHEMA,
     "moves": MOVE_SCHEMA,
+    "means": MEAN_SCHEMA,
 }
 
 
@@ -137,6 +144,7 @@ class RecordWriter:
         hostile: whether some players are not honest, which adds the column `honest_error_rms` to `run`.
         private: whether some players have a privacy budget, which adds the columns `epsilon` and `delta` to `players`.
         metrics: the names of the user's player metrics, which become columns of `measurements`.
+        means: whether to write the table `means`.
 
     Attributes:
         dropped: the number of player rows that `resume` removed because their record was incomplete.
@@ -157,6 +165,7 @@ class RecordWriter:
         hostile: bool = False,
         private: bool = False,
         metrics: Sequence[str] = (),
+        means: bool = False,
     ) -> None:
         if resume and rows is not None:
             raise ValueError("rows and resume were both given, expected one; rows go back, resume keeps all there is")
@@ -168,7 +177,7 @@ class RecordWriter:
         self.dropped = 0
         if resume:
             rows, self.dropped = _rows_to_keep(directory, len(players))
-        schemas = dict(_SCHEMAS)
+        schemas = {name: schema for name, schema in _SCHEMAS.items() if means or name != "means"}
         if hostile:
             schemas["run"] = RUN_SCHEMA.append(pa.field("honest_error_rms", pa.float64()))
         if private:
@@ -192,6 +201,8 @@ class RecordWriter:
         if not isinstance(record.players, PlayerArrays):
             self._tables["moves"].add({"time": [record.time], "heard": [_pack_heard(record.players)]})
         self._write_shares(record)
+        if "means" in self._tables:
+            self._tables["means"].add({"time": [record.time], "mean": [_pack_means(record.players)]})
         totals = record.all_players
         self._tables["run"].add(  # written last, because this row marks the record as complete
             {
@@ -274,6 +285,16 @@ def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
     return np.concatenate(parts) if parts else None
 
 
+def _pack_means(views: Sequence[PlayerView]) -> NDArray[np.float64] | None:
+    """Returns the value of `mean` for a record; see `MEAN_SCHEMA`."""
+    means = [view.mean for view in views if view.mean is not None]
+    return np.concatenate(means) if len(means) == len(views) and len({len(mean) for mean in means}) == 1 else None
+
+
+def _unpack_means(mean: pa.ListScalar | None, players: int) -> NDArray[np.float64] | None:
+    return None if mean is None or not mean.is_valid else np.array(mean.values).reshape(players, -1)
+
+
 def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int]:
     """Returns each table's number of rows up to the last complete record, and the number of player rows after it.
 
@@ -288,7 +309,7 @@ def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int
     whole = min(len(times), player_rows // players)
     last = times[whole - 1] if whole else -np.inf
     rows = {"run": whole, "players": whole * players, "measurements": sum(map(len, parts("measurements")))}
-    for name in ("shares", "moves"):
+    for name in ("shares", "moves", "means"):
         rows[name] = sum(int((part["time"].to_numpy() <= last).sum()) for part in parts(name))
     return rows, player_rows - rows["players"]
 
@@ -415,6 +436,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
     run = read_records(directory, "run").to_pylist()
     records = _by_record(table_parts(directory, "players", PLAYER_SCHEMA), names)
     moves = (row for part in table_parts(directory, "moves", MOVE_SCHEMA) for row in part["heard"])
+    means = (row for part in table_parts(directory, "means", MEAN_SCHEMA) for row in part["mean"])
     for row, views in itertools.zip_longest(run, records):
         if row is None or views is None:
             raise RecordsError(
@@ -428,7 +450,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
             bytes=row["bytes"],
             players=PlayerArrays(
                 views["moves"].to_numpy(),
-                None,
+                _unpack_means(next(means, None), len(views)),
                 {name: views[name].fill_null(0).to_numpy() for name in RECEIVED},
                 views["staleness"].to_numpy(),
                 views["rejected"].fill_null(0).to_numpy(),

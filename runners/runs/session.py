@@ -13,7 +13,7 @@ from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
 from ..evaluation.costs import has_hostile, has_private
-from ..evaluation.monitor import Record
+from ..evaluation.monitor import Record, judged_without_equilibrium
 from ..evaluation.outcome import Outcome
 from ..evaluation.prediction import simulate_run
 from ..experiments.data_view import data_lines
@@ -158,6 +158,7 @@ class Session:
                 hostile=has_hostile(game),
                 private=has_private(game),
                 metrics=metric_names(game),
+                means=isinstance(game, Game) and judged_without_equilibrium(game),
                 **(self._resume or {}),
             )
             stack.enter_context(writer)

@@ -8,10 +8,15 @@
   stored, so the caller has to supply the object again to play more trials.
 """
 
+import contextlib
+import hashlib
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+import numpy as np
+
+from ...agents.plugin_state import encode
 from ...topology.plugins import plugin_name, split_reference
 from ..experiments.loading import plain_content
 
@@ -92,7 +97,20 @@ def _reference(metric: Any) -> dict[str, Any]:
         reference: dict[str, Any] = plain_content(metric)
         json.dumps(reference)
     except (ValueError, TypeError):
-        return {OBJECT: plugin_name(metric)}
+        return {OBJECT: plugin_name(metric), "options": {"digest": _digest(metric)}}
     if reference["kind"].startswith("__main__:"):  # another process has another main module
         return {OBJECT: reference["kind"], "options": reference["options"]}
     return reference
+
+
+def _digest(metric: Any) -> str:
+    """Returns a hash of the values in an object or closure, so that a study does not resume with another metric."""
+    closure = [cell.cell_contents for cell in getattr(metric, "__closure__", None) or ()]
+    code = getattr(metric, "__code__", None)
+    constants = [] if code is None else [code.co_code.hex(), code.co_names, *code.co_consts]
+    values = [*getattr(metric, "__dict__", {}).values(), *getattr(metric, "keywords", {}).values(), *closure]
+    digest = hashlib.sha256()
+    for value in (*values, *constants):
+        with contextlib.suppress(TypeError):  # other objects have no stable representation
+            digest.update(json.dumps(encode(value), default=np.ndarray.tolist).encode())
+    return digest.hexdigest()[:16]

@@ -20,6 +20,7 @@ from ..reports.figures import (
 )
 from ..reports.frame import MOST_FAILURES, MOST_ROWS, PageTable, render_page, svg_markup, write_page
 from ..reports.numbers import MISSING
+from ..reports.weights_figure import draw_weights
 from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
 from ..storage.paths import RunPath, run_path
@@ -215,11 +216,13 @@ def _of_study(study: Study) -> _Material:
 
 
 def _of_run(run: Run) -> _Material:
+    weights = draw_weights(run)
     figures = {
         "convergence": draw_convergence(run),
         "measurements": draw_measurements(run),
         "mixtures": draw_mixtures(run),
-        "influence": draw_influence(run),
+        "influence": draw_influence(run) if weights is None else None,
+        "weights": weights,
         "resemblance": draw_resemblance(run),
     }
     if not run.ended:

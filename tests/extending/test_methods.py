@@ -1,6 +1,8 @@
 """Peer samplers, weighting rules, durations and player metrics of users, in one process."""
 
+import copy
 import json
+import pickle
 import threading
 from dataclasses import replace
 from functools import partial
@@ -13,15 +15,27 @@ from typer.testing import CliRunner
 from nashgossip import games
 from nashgossip.agents import ModelError, blueprints
 from nashgossip.agents.plugin_state import decode, encode
+from nashgossip.agents.plugins import Plugin
 from nashgossip.games import Defence, Game, GameError, Gossip, Privacy
 from nashgossip.games.adversaries import Poisoner, Screen, Trust
 from nashgossip.games.theory import NoClosedFormError
-from nashgossip.runners import Link, Measurements, Network, load_experiment, play, read_run, run_experiment, virtual
+from nashgossip.runners import (
+    Duration,
+    Link,
+    Measurements,
+    Network,
+    load_experiment,
+    play,
+    read_run,
+    run_experiment,
+    virtual,
+)
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import Simulation
 from nashgossip.runners.runs.checkpointing import Interrupted
 from nashgossip.runners.runs.session import Session
 from nashgossip.runners.storage import CheckpointStore
+from nashgossip.runners.studies.metric_references import stored_entries
 from nashgossip.topology import attach_alpha, membership, names
 
 from . import methods
@@ -69,7 +83,8 @@ class TestPeerSampling:
         sampler = methods.Oldest()
         players = [one.build() for one in blueprints(ring(gossip=Gossip(order=sampler)), 0)]
         players[0].open()
-        assert [sum(decode(p.state()["sampler"])["chosen"].values()) for p in players] == [1, 0, 0, 0]
+        assert sum(decode(players[0].state()["sampler"])["chosen"].values()) == 1
+        assert not any("sampler" in player.state() for player in players[1:])
         assert not sampler.chosen
 
     def test_released_signature_equals_round_robin(self):
@@ -406,3 +421,97 @@ def test_dictionary_stores_a_dataclass_by_name_and_refuses_a_lambda(tmp_path):
     assert run.experiment.alpha.rule == {"kind": f"{MODULE}:Fixed", "options": {"own": 0.7}}
     with pytest.raises(ValueError, match="cannot be stored with an experiment"):
         run_experiment({**experiment, "alpha": {"rule": lambda context: None}})
+
+
+def test_report_of_a_rule_shows_its_weights_and_no_equilibrium(tmp_path):
+    rule = {"kind": methods.Momentum, "options": {"rate": 0.2}}
+    experiment = {
+        "topology": {"generator": "ring", "arguments": {"n": 4}},
+        "model": {"family": "gaussian"},
+        "alpha": {"rule": rule},
+        "play": {"moves": 6},
+    }
+    run_experiment(experiment, out=str(tmp_path / "run"), progress=False)
+    assert CliRunner().invoke(app, ["report", str(tmp_path / "run")]).exit_code == 0
+    page = (tmp_path / "run" / "report.html").read_text("utf-8")
+    assert f"weights from the rule {MODULE}:Momentum" in page
+    assert "The weights that the weighting rule chose." in page
+    for claim in ("made of at equilibrium", "mean share in all models", "The spectral radius", "consent"):
+        assert claim not in page
+
+
+def test_settled_run_with_a_rule_is_not_held_to_the_equilibrium_of_the_graph():
+    def alone(context):
+        return 1.0, {}
+
+    game = ring()
+    outcome = play(Game(game.graph, {i: replace(spec, rule=alone) for i, spec in game.specs.items()}), moves=60)
+    assert outcome.diagnosis.stationary
+    assert outcome.diagnosis.objections == ()
+
+
+class Stepping:
+    def __init__(self, step):
+        self.step, self.calls = step, 0
+
+    def __call__(self):
+        self.calls += 1
+
+
+def test_a_corrected_method_keeps_its_corrections_when_it_resumes():
+    before, corrected = Plugin("rule", Stepping(0.5)), Plugin("rule", Stepping(0.1))
+    corrected.function.added = 1
+    before.call(0, 1)
+    corrected.load(before.state(0, 1), 0, 1)
+    assert vars(corrected.function) == {"step": 0.1, "calls": 1, "added": 1}
+
+
+def test_loading_an_earlier_state_undoes_later_changes():
+    plugin = Plugin("rule", Stepping(0.5))
+    first = plugin.state(0, 0)
+    plugin.call(0, 1)
+    plugin.load(first, 0, 0)
+    assert plugin.function.calls == 0
+
+
+def test_options_of_a_function_are_checkpointed():
+    def count(seen):
+        seen["calls"] += 1
+        return seen["calls"]
+
+    before, resumed = (Plugin("rule", partial(count, seen={"calls": 0})) for _ in range(2))
+    before.call(0, 1)
+    resumed.load(before.state(0, 1), 0, 1)
+    assert resumed.call(0, 2) == 2
+
+
+def test_state_that_shares_an_object_gives_a_warning():
+    plugin = Plugin("rule", Stepping(0.5))
+    plugin.function.first = plugin.function.second = []
+    with pytest.warns(UserWarning, match="shares an object"):
+        plugin.state(0, 1)
+
+
+def test_released_order_with_default_arguments_still_gets_positions():
+    def first(n, count=1, turn=0, rng=None):
+        return list(range(count))
+
+    game = ring()
+    specs = {i: replace(spec, gossip=Gossip(fan_out=1, order=first)) for i, spec in game.specs.items()}
+    assert play(Game(game.graph, specs), moves=3).summary()["messages"] > 0
+
+
+def test_objects_pickled_without_the_new_fields_load():
+    spec, duration = copy.copy(ring().specs[0]), Duration("exponential")
+    del vars(spec)["metrics"], vars(duration)["options"]
+    assert (pickle.loads(pickle.dumps(spec)).metrics, pickle.loads(pickle.dumps(duration)).options) == ({}, {})
+
+
+def test_study_metrics_with_other_values_are_stored_differently():
+    def scaled(factor):
+        return lambda outcome: factor
+
+    assert (
+        stored_entries({"m": Stepping(1)}) == stored_entries({"m": Stepping(1)}) != stored_entries({"m": Stepping(2)})
+    )
+    assert stored_entries({"m": scaled(1)}) != stored_entries({"m": scaled(2)})

@@ -459,8 +459,9 @@ class Stepping:
 
 
 def test_a_corrected_method_keeps_its_corrections_when_it_resumes():
-    before, corrected = Plugin("rule", Stepping(0.5)), Plugin("rule", Stepping(0.1))
-    corrected.function.added = 1
+    method = Stepping(0.1)
+    method.added = 1
+    before, corrected = Plugin("rule", Stepping(0.5)), Plugin("rule", method)
     before.call(0, 1)
     corrected.load(before.state(0, 1), 0, 1)
     assert vars(corrected.function) == {"step": 0.1, "calls": 1, "added": 1}

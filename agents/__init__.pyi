@@ -30,3 +30,4 @@ from .models.tables import NaiveBayesModel as NaiveBayesModel
 from .player import Player as Player
 from .sender import Move as Move
 from .weighting import WeightContext as WeightContext
+from .models.trees.model import TreeModel as TreeModel

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from hashlib import blake2b
-from typing import Any, Literal, TypeVar, cast, get_args
+from typing import Any, Literal, NamedTuple, TypeVar, cast, get_args
 
 import numpy as np
 from numpy.typing import NDArray
@@ -51,6 +51,24 @@ class BatchError(ValueError):
 # --- variables and spaces ---------------------------------------------------------------------------------------------
 
 
+class Units(NamedTuple):
+    """How the values of a numeric variable relate to the numbers of a user's table.
+
+    Arguments:
+        step: the resolution of the numbers, such as 0.1; 0 if they have none.
+        mean, deviation: a number is value × deviation + mean.
+        unit: the unit of the numbers, or `date` for days since 1970.
+        low, high: the bounds of the values, as far as they are known without the rows.
+    """
+
+    step: float = 0.0
+    mean: float = 0.0
+    deviation: float = 1.0
+    unit: str = ""
+    low: float | None = None
+    high: float | None = None
+
+
 @dataclass(frozen=True)
 class Variable:
     """One named variable of a player.
@@ -63,6 +81,8 @@ class Variable:
         low: smallest value allowed, for `real` only.
         high: largest value allowed, for `real` only.
         publish: whether generated values of it may leave the player.
+        units: the resolution and scale of a table's column, for models that reproduce its decimals.
+        gap_of: the variable whose gaps this categorical variable describes; see `games.grid`.
 
     Raises:
         SpaceError: an unknown kind, a bad shape, `categories` missing or given for another kind.
@@ -78,9 +98,13 @@ class Variable:
     low: float | None = None
     high: float | None = None
     publish: bool = True
+    units: Units | None = field(default=None, repr=False)
+    gap_of: str | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "shape", tuple(int(s) for s in self.shape))
+        if self.units is not None:
+            object.__setattr__(self, "units", Units(*self.units))
         if self.kind not in get_args(Kind):
             raise SpaceError(
                 f"variable {self.name!r} has kind {self.kind!r}, expected one of {', '.join(get_args(Kind))}"
@@ -201,7 +225,7 @@ class Space:
     @property
     def labels(self) -> tuple[str, ...]:
         """The names of the scalar categorical variables, any of which can be the class of a row."""
-        return tuple(v.name for v in self.variables if v.kind == "categorical" and not v.shape)
+        return tuple(v.name for v in self.variables if v.kind == "categorical" and not v.shape and v.gap_of is None)
 
     @property
     def cells(self) -> float:

@@ -18,12 +18,14 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ...topology import require_name
+from ..grid import EMPTY, UNKNOWN
 from ..space import Batch, SpaceError
 from .errors import DatasetCorrupt
 
 EPOCH = datetime(1970, 1, 1)
 _MOST_DAYS = (datetime.max - EPOCH).days
 _LEAST_DAYS = (datetime.min - EPOCH).days + 1
+_BOUNDS = "<>≤≥~"
 _LARGEST_LOGARITHM = 700.0  # of numbers that float64 holds
 
 
@@ -49,6 +51,8 @@ class Column:
             where it is not taken.
         most: what no number is above; None unless a schema declares it.
         public: whether a reviewed schema declares the column, so that nothing here was taken from the rows.
+        gap_variable: the variable that says which cells are gaps; None if the gaps are not modelled.
+        gap_texts: the texts, such as `<5`, for which that variable has categories.
 
     >>> fever = Column("fever", "fever", "real", mean=38.0, deviation=0.5, decimals=1)
     >>> fever.cells([0.0, 1.23, 2.0], missing=[False, False, True])
@@ -73,6 +77,8 @@ class Column:
     offset: float | None = None
     most: float | None = None
     public: bool = False
+    gap_variable: str | None = None
+    gap_texts: tuple[str, ...] = ()
 
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Values of a variable that is no category as numbers of the table, `[n]`, with the column's digits."""
@@ -126,21 +132,26 @@ class Column:
         plain = {**asdict(self), "words": list(self.words)}
         if self.most is None and not self.public:  # as versions without schemas read it
             del plain["most"], plain["public"]
+        if self.gap_variable is None:
+            del plain["gap_variable"], plain["gap_texts"]
         return plain
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Column":
         """What `as_json` gave."""
-        return cls(**{**stored, "words": tuple(stored["words"])})
+        return cls(**{**stored, "words": tuple(stored["words"]), "gap_texts": tuple(stored.get("gap_texts", ()))})
 
 
-def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None) -> Any:
+def table_of(
+    columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None, *, fill: bool = False
+) -> Any:
     """The rows of a batch as a pandas frame, in the columns and words of a user's table.
 
     Arguments:
         columns: of the table; those that are no variable of the batch are left out.
         batch: the rows. Variables that are no column keep their names and values.
         gaps: `[n, variables]`, which values are missing; None for none.
+        fill: whether the cells that a gap variable marks as gaps get their values instead.
 
     Raises:
         SpaceError: a variable that is no column holds more than one value a row.
@@ -148,7 +159,7 @@ def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | 
     import pandas as pd
 
     names = batch.space.names
-    in_table = {column.variable for column in columns}
+    in_table = {name for column in columns for name in (column.variable, column.gap_variable)}
     for variable in batch.space:
         if variable.name not in in_table and variable.shape:
             raise SpaceError(f"variable {variable.name!r} has shape {variable.shape}, expected one value a row")
@@ -158,8 +169,19 @@ def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | 
         for column in columns
         if column.variable in names
     }
+    for column in columns:
+        if column.variable in names and column.gap_variable in names:
+            _write_gaps(cells[column.name], column, batch[str(column.gap_variable)], fill=fill)
     cells |= {name: batch[name].tolist() for name in names if name not in in_table}
     return pd.DataFrame(cells)
+
+
+def _write_gaps(cells: list[Any], column: Column, states: NDArray[Any], *, fill: bool) -> None:
+    """Puts the gaps into the cells of a column. With `fill` only bounds such as `<5` and unknown cells remain."""
+    texts: list[str | None] = [None] * (EMPTY + 1) + [*column.gap_texts]
+    kept = [k for k in range(UNKNOWN, len(texts)) if not fill or k == UNKNOWN or (texts[k] or " ")[0] in _BOUNDS]
+    for row in np.flatnonzero(np.isin(states, kept)).tolist():
+        cells[row] = texts[states[row]]
 
 
 @dataclass(frozen=True, eq=False)
@@ -624,7 +646,7 @@ def is_gap(text: Any) -> bool:
     return isinstance(text, str) and (
         not text
         or text.lower() in _NO_NUMBERS
-        or (text[0] in "<>≤≥~" and number_in(text.lstrip("<>≤≥=~ ")) is not None)
+        or (text[0] in _BOUNDS and number_in(text.lstrip("<>≤≥=~ ")) is not None)
     )
 
 

@@ -31,6 +31,7 @@ from .columns import (
     words_of,
 )
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+from .gap_variables import gap_variable, lacking_cells, with_units
 from .identifiers import MOST_CATEGORIES, why_numbers_identify, why_texts_identify
 from .schema import DeclaredColumn, Schema
 
@@ -130,7 +131,7 @@ class Dataset:
             views.append(
                 ColumnView(c.name, "date" if c.date else c.kind, c.unit, gaps, c.note.removeprefix(f"{c.name}: "))
             )
-        in_table = {column.variable for column in self.columns}
+        in_table = {name for column in self.columns for name in (column.variable, column.gap_variable)}
         # a note that begins with the name of a variable is about it
         meanings = {name: text for name, colon, text in (note.partition(": ") for note in self.notes) if colon}
         for v in self.batch.space:
@@ -301,6 +302,7 @@ def dataset_of(
     day_first: bool | None = None,
     name: str = "table",
     schema: Mapping[str, Any] | None = None,
+    model_gaps: bool = False,
 ) -> Dataset:
     """A pandas frame, or anything `pandas.DataFrame` takes, as a data set: a column a variable, empty cells as gaps.
 
@@ -328,6 +330,8 @@ def dataset_of(
         name: what reports call the data set.
         schema: declares kinds, categories, bounds and decimals, so that they are not taken from the rows, such as
             `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see docs/data.md.
+        model_gaps: whether each column with gaps gets a second variable that describes them, and each numeric variable
+            its resolution. `agents.TreeModel` reproduces both. Experiments set this option for that model.
 
     Raises:
         UnknownNameError: there is no such column, or kind.
@@ -385,9 +389,41 @@ def dataset_of(
     if not variables:
         why = "; ".join(notes) or "there is none besides that of the players"
         raise DatasetCorrupt(f"{table.name} has no column to learn from: {why}")
+    if model_gaps:
+        _add_gap_variables(variables, described, cells, declared)
     batch, gaps = batch_with_gaps(variables)
     notes += [*changes, *merged, *table.notes]
-    return Dataset(table.name, batch, label, gaps, owners, tuple(notes), tuple(described.values()))
+    dataset = Dataset(table.name, batch, label, gaps, owners, tuple(notes), tuple(described.values()))
+    if owners is None or not model_gaps:
+        return dataset
+    return with_lacking_columns(dataset, [np.flatnonzero(owners == owner) for owner in np.unique(owners)])
+
+
+def _add_gap_variables(
+    variables: list[Values],
+    described: dict[str, Column],
+    cells: Mapping[str, Any],
+    declared: Mapping[str, DeclaredColumn],
+) -> None:
+    """Gives the numeric variables their units, and appends the gap variables. Changes the first two arguments."""
+    for k, (variable, values, missing) in enumerate(list(variables)):
+        name = variable.name
+        variables[k] = Values(with_units(variable, described[name]), values, missing)
+        if declared[name].fill is None if name in declared else missing.any():
+            described[name], gap, states = gap_variable(
+                described[name], cells[name], missing, described, declared=name in declared
+            )
+            variables.append(Values(gap, states, np.zeros(len(missing), bool)))
+
+
+def with_lacking_columns(dataset: Dataset, groups: Sequence[NDArray[Any]]) -> Dataset:
+    """Marks the columns that an owner or a file lacks entirely as unknown, so that they are learned from neighbours."""
+    if dataset.gaps is None:
+        return dataset
+    public = {column.name for column in dataset.columns if column.public}
+    return replace(
+        dataset, gaps=dataset.gaps | lacking_cells(dataset.batch.space, dataset.batch.arrays, groups, public)
+    )
 
 
 def distinct(names: Sequence[str]) -> list[str]:

@@ -30,7 +30,7 @@ from ...topology.delimited import (
 )
 from ...topology.encodings import encoding_of
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
-from .dataset import Dataset, dataset_of, distinct, require_few_columns
+from .dataset import Dataset, dataset_of, distinct, require_few_columns, with_lacking_columns
 from .errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
 from .quotes import split_records
 
@@ -120,6 +120,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     joined = Table(", ".join(file_names), frame, None, notes, units, codes)
     dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options[0])
     parts = np.split(np.arange(len(frame)), np.cumsum([len(table.frame) for table in tables[:-1]]))
+    dataset = with_lacking_columns(dataset, parts)
     return [replace(dataset.select(rows), name=table.name) for table, rows in zip(tables, parts, strict=True)]
 
 

@@ -1,0 +1,304 @@
+"""The joint distribution of a table as a chain of conditional distributions, one for each column."""
+
+import heapq
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from typing import Any, NamedTuple, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.rules import find_rules
+from ..protocol import Array
+from .coding import Codes, Coding, fit_codings
+from .logistic import Logistic
+from .marginal import Marginal
+from .pairs import Coded, analyse_pairs
+from .tree import Tree
+
+_PARENTS = 8
+"""The largest number of columns that the tree of a column may split on."""
+
+_BINS = 0.7
+"""A numeric column has this many bins times the square root of the number of rows, but from 6 to 32."""
+
+_NOVEL = 2.0
+"""The number of rows that densities reserve for outcomes which the model excludes."""
+
+_NEGLIGIBLE = 1e-12
+"""The relative probability of what the model excludes, for rows that must be completed all the same."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Link:
+    """The conditional distribution of one column given the columns before it in the chain.
+
+    Arguments:
+        column: its position in the table.
+        tree: the conditional distribution; for the label it only adds interactions to `logistic`.
+        logistic: the conditional distribution of the label; None for other columns.
+        masks: pairs of an earlier column and the combinations of codes that are allowed, `[its codes, codes]`.
+        factors: `[codes]`, which multiply the probabilities so that the marginal distribution is that of the data.
+        novelty: the probability of a value outside the model, which only densities use.
+    """
+
+    column: int
+    tree: Tree
+    logistic: Logistic | None
+    masks: Sequence[tuple[int, NDArray[np.bool_]]]
+    factors: Array
+    novelty: float = 0.0
+
+    def probabilities(self, codes: Codes) -> tuple[Array, NDArray[np.bool_]]:
+        """Returns the probability of each code, `[n, codes]`, and whether the exclusions leave any code, `[n]`."""
+        leaves = self.tree.leaves(codes)
+        free = self.tree.table[leaves] if self.logistic is None else self.logistic.probabilities(codes, leaves)
+        p = free = free * self.factors
+        for column, mask in self.masks:
+            p = p * mask[codes[:, column]]
+        total = p @ np.ones(p.shape[1])
+        possible = total > 0
+        if not possible.all():
+            p = np.where(possible[:, None], p, free)
+            total = p.sum(axis=1)
+        return p / total[:, None], possible
+
+
+class Drawn(NamedTuple):
+    """Rows that were drawn given some of their cells.
+
+    Arguments:
+        cells: the complete rows.
+        log_weights: `[n]`, the logarithm of each row's importance weight.
+        possible: `[n]`, whether the row keeps all rules, and the model gives its given cells any probability.
+    """
+
+    cells: Cells
+    log_weights: Array
+    possible: NDArray[np.bool_]
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Chain:
+    """A fitted model of a table.
+
+    Arguments:
+        codings: the coding of each column.
+        links: the conditional distributions, in the order in which columns are drawn.
+        orders: pairs of columns of which the first is never above the second.
+    """
+
+    codings: Sequence[Coding]
+    links: Sequence[Link]
+    orders: Sequence[tuple[int, int]]
+
+    @staticmethod
+    def fit(
+        fields: Sequence[Field],
+        cells: Cells,
+        imputed: Cells,
+        weights: Array,
+        *,
+        real: int,
+        label: int,
+        leaf: float,
+        rng: np.random.Generator,
+    ) -> "Chain":
+        """Fits all columns.
+
+        Arguments:
+            fields: the columns.
+            cells: the training rows.
+            imputed: the same rows without `UNKNOWN` cells. Imputed cells serve as inputs, but never as targets.
+            weights: `[n]`, which sum to the effective number of rows.
+            real: the number of private rows, which come first.
+            label: the column that is drawn last from a logistic regression; −1 for none.
+            leaf: the smallest weight of a leaf.
+            rng: breaks ties.
+        """
+        rules = find_rules(fields, cells, real)
+        bins = int(np.clip(_BINS * np.sqrt(weights.sum()), 6, 32))
+        codings, clipped = fit_codings(fields, cells, weights, rules, bins)
+        observed = np.asfortranarray(cells.states != UNKNOWN)
+        whole = Cells(np.where(observed, clipped.values, imputed.values), imputed.states)
+        data = Coded(codings, _encode(codings, whole), observed, weights, real)
+        strength, allowed = analyse_pairs(data, rules, label)
+        order = _drawing_order(codings, strength, label)
+        position = {column: k for k, column in enumerate(order)}
+
+        links = []
+        for j in order:
+            earlier = [i for i in strength[j] if position[i] < position[j]]
+            parents = sorted(earlier, key=lambda i: -strength[j][i])[:_PARENTS]
+            parents = [i for i in parents if strength[j][i] > 0]
+            tree = Tree.fit(data, j, parents, leaf, int(rng.integers(2**31)))
+            pairs = ((i, allowed.get((min(i, j), max(i, j)))) for i in earlier)
+            masks = [(i, mask if i < j else mask.T.copy()) for i, mask in pairs if mask is not None]
+            logistic = Logistic.fit(data, j, tree) if j == label else None
+            links.append(_calibrated(Link(j, tree, logistic, masks, np.ones(len(codings[j]))), data))
+        return Chain(codings, links, [(rule.first, rule.second) for rule in rules if rule.kind == "precedes"])
+
+    def draw(self, given: Cells, rng: np.random.Generator, *, density: bool = False) -> Drawn:
+        """Draws the `UNKNOWN` cells column by column, and weights each row by the likelihood of its other cells.
+
+        Arguments:
+            given: the rows.
+            rng: the random generator.
+            density: whether the weights are smoothed densities, whose mean estimates the density of the given cells.
+        """
+        values, states = given.values.copy(order="F"), given.states.copy(order="F")
+        n, fixed = len(values), given.states != UNKNOWN
+        codes = _encode(self.codings, given) if fixed.any() else np.zeros(values.shape, np.int64, order="F")
+        log_weights, possible, rows = np.zeros(n), np.ones(n, bool), np.arange(n)
+        ahead = {} if density else self._masks_ahead(fixed.any(axis=0))
+        for link in self.links:
+            j, coding = link.column, self.codings[link.column]
+            offset = _offset(self.codings, coding, Cells(values, states))
+            p, allowed = link.probabilities(codes)
+            possible &= allowed
+            here, drawn = fixed[:, j], ~fixed[:, j]
+            if here.any():
+                codes[:, j] = coding.encode(values[:, j], states[:, j], offset)
+                chance = p[rows, codes[:, j]]
+                if coding.marginal is not None:
+                    amount = coding.is_amount(values[:, j], states[:, j])
+                    if density or coding.base >= 0:  # otherwise this factor is the same for all draws of a row
+                        chance = chance * np.where(amount, coding.marginal.density_in_bin(values[:, j] - offset), 1.0)
+                if density:
+                    broad = coding.broad_density(values[:, j], states[:, j])
+                    chance = (1 - link.novelty) * chance + link.novelty * broad
+                else:
+                    possible &= (chance > 0) | drawn
+                    chance = chance + _NEGLIGIBLE
+                log_weights += np.where(here, np.log(chance), 0.0)
+                if here.all() and (density or not (states[:, j] >= EMPTY).any()):
+                    continue
+            for later, mask in ahead.get(j, ()):  # proposes only codes that the given cells allow
+                q = p * np.where((fixed[:, later] & drawn)[:, None], mask[codes[:, later]], 1.0) + _NEGLIGIBLE * p
+                total = q.sum(axis=1)
+                p, log_weights = q / total[:, None], log_weights + np.log(total)
+            codes[:, j] = np.where(drawn, _pick(p, rng), codes[:, j])
+            kinds = np.where(codes[:, j] < coding.filled, PRESENT, EMPTY + codes[:, j] - coding.filled)
+            filling = codes[:, j].copy()
+            if (gaps := np.flatnonzero(kinds != PRESENT)).size:  # a gap also gets the value that would fill it
+                others = p[gaps, : coding.filled] + _NEGLIGIBLE * (
+                    link.tree.table.mean(axis=0)[: coding.filled] + 1e-30
+                )
+                filling[gaps] = _pick(others, rng)
+            new = drawn | (states[:, j] >= EMPTY)
+            values[:, j] = np.where(new, coding.decode(filling, rng.random(n), offset), values[:, j])
+            states[:, j] = kinds
+            if coding.base >= 0:
+                amount = new & (filling < coding.values)
+                inside = np.where(amount, np.clip(values[:, j], coding.summary[0], coding.summary[2]), values[:, j])
+                possible &= (inside == values[:, j]) | (kinds != PRESENT)
+                values[:, j] = inside
+        for first, second in self.orders:
+            both = (states[:, first] == PRESENT) & (states[:, second] == PRESENT)
+            possible &= ~both | (values[:, first] <= values[:, second])
+        return Drawn(Cells(values, states), log_weights, possible)
+
+    def class_probabilities(self, cells: Cells) -> Array:
+        """Returns the probability of each value of the label, which is the last link. Unknown cells have no effect."""
+        link, codes = self.links[-1], _encode(self.codings, cells)
+        assert link.logistic is not None  # the model has checked that there is a label
+        used = (cells.states != UNKNOWN) & [coding.known for coding in self.codings]
+        for j, coding in enumerate(self.codings):
+            if coding.base >= 0:
+                used[:, j] &= cells.states[:, coding.base] != UNKNOWN
+        whole_path = used[:, np.unique(link.tree.columns)].all(axis=1)
+        p = link.logistic.probabilities(codes, link.tree.leaves(codes), np.c_[used, whole_path]) * link.factors
+        for column, mask in link.masks:
+            p *= np.where(mask[codes[:, column]] | ~used[:, column, None], 1.0, link.novelty)
+        p = p[:, : self.codings[link.column].values] + 1e-300
+        return np.asarray((1 - link.novelty) * p / p.sum(axis=1, keepdims=True) + link.novelty / p.shape[1])
+
+    def state(self) -> dict[str, Any]:
+        """Returns a copy as dictionaries, lists and arrays."""
+        return asdict(self)
+
+    @staticmethod
+    def load(state: Mapping[str, Any]) -> "Chain":
+        """Restores a `state()`."""
+        codings = [
+            Coding(**{**one, "marginal": one["marginal"] and Marginal(**one["marginal"])}) for one in state["codings"]
+        ]
+        links = [
+            Link(**{**one, "tree": Tree(**one["tree"]), "logistic": one["logistic"] and Logistic(**one["logistic"])})
+            for one in state["links"]
+        ]
+        return Chain(codings, links, [(first, second) for first, second in state["orders"]])
+
+    def _masks_ahead(self, given: NDArray[np.bool_]) -> dict[int, list[tuple[int, NDArray[np.bool_]]]]:
+        """Returns for each column the masks that later, given columns impose on it, `[their codes, its codes]`."""
+        ahead: dict[int, list[tuple[int, NDArray[np.bool_]]]] = {}
+        for link in self.links:
+            for column, mask in link.masks if given[link.column] and self.codings[link.column].base < 0 else ():
+                ahead.setdefault(column, []).append((link.column, mask.T))
+        return ahead
+
+
+def _offset(codings: Sequence[Coding], coding: Coding, cells: Cells) -> Any:
+    base = coding.base
+    return 0.0 if base < 0 else codings[base].reference(cells.values[:, base], cells.states[:, base])
+
+
+def _encode(codings: Sequence[Coding], cells: Cells) -> Codes:
+    codes = np.empty(cells.values.shape, np.int64, order="F")
+    for j, coding in enumerate(codings):
+        codes[:, j] = coding.encode(cells.values[:, j], cells.states[:, j], _offset(codings, coding, cells))
+    return codes
+
+
+def _pick(p: Array, rng: np.random.Generator) -> Codes:
+    """Draws one code from each row of weights."""
+    ends = np.cumsum(p, axis=1)
+    return np.asarray((ends > rng.random((len(p), 1)) * ends[:, -1:] * (1 - 1e-15)).argmax(axis=1))
+
+
+def _drawing_order(codings: Sequence[Coding], strength: Sequence[Mapping[int, float]], label: int) -> list[int]:
+    """Orders the columns so that each follows one on which it depends strongly, as in Prim's algorithm.
+
+    A column comes after its base, and the label comes last.
+    """
+    order: dict[int, None] = {}
+
+    def place(column: int) -> None:
+        if codings[column].base >= 0:
+            place(codings[column].base)
+        if column not in order:
+            order[column] = None
+            for other, value in strength[column].items():
+                heapq.heappush(queue, (-value, other))
+
+    queue: list[tuple[float, int]] = []
+    for start in sorted(range(len(codings)), key=lambda j: -sum(strength[j].values())):
+        heapq.heappush(queue, (0.0, start))
+        while queue:
+            if (column := heapq.heappop(queue)[1]) != label:
+                place(column)
+    return [*order, *([label] if label >= 0 else [])]
+
+
+def _calibrated(link: Link, data: Coded) -> Link:
+    """Scales the probabilities of each code until they add up to its weight in the data, by proportional fitting."""
+    j, coding = link.column, data.codings[link.column]
+    rows = np.flatnonzero(data.observed[:, j])
+    if not len(rows):
+        return replace(link, novelty=1.0)
+    weights, factors = data.weights[rows], link.factors
+    total = np.bincount(data.codes[rows, j], weights, len(coding))
+    if link.masks or link.logistic is not None or len(link.tree.table) > 1:
+        p = link.probabilities(data.codes if len(rows) == len(data.codes) else data.codes[rows])[0]
+        for _ in range(4):
+            expected = (weights / (p @ factors)) @ p * factors
+            factors = factors * np.clip(total / np.maximum(expected, 1e-300), 0.2, 5.0)
+    unseen = (
+        (np.bincount(data.codes[rows, j]) == 1).sum() / len(rows)
+        if coding.marginal is None
+        else coding.marginal.novelty
+    )
+    return replace(link, factors=factors, novelty=float(min(0.5, unseen + _NOVEL / (total.sum() + 2))))

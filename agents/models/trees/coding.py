@@ -1,0 +1,194 @@
+"""The codes of a column: one for each category or bin of values, for each sentinel, and for each kind of gap."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.rules import WINDOW, Rule, comparable
+from ..protocol import Array
+from .marginal import Marginal, holds_codes, inner_range, isolate
+
+Codes = NDArray[np.int64]
+
+_FREQUENT = 0.1
+"""The share from which a single value, such as 0, is kept apart from the other values of its column."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Coding:
+    """Translates between the cells of one column and its codes.
+
+    Arguments:
+        values: the number of codes for values, which come first.
+        sentinels: the isolated values, which have the next codes.
+        gaps: the number of codes for gaps, which come last.
+        marginal: the distribution within the bins; None for categories.
+        base: the column whose value is subtracted before binning, as an admission from a discharge; −1 for none.
+        summary: the lowest value, the median, the highest value, and a scale.
+        known: whether any training row had information about the column.
+    """
+
+    values: int
+    sentinels: Array
+    gaps: int
+    marginal: Marginal | None = None
+    base: int = -1
+    summary: tuple[float, float, float, float] = (0.0, 0.0, 0.0, 1.0)
+    known: bool = True
+
+    def __len__(self) -> int:
+        return self.values + len(self.sentinels) + self.gaps
+
+    @property
+    def filled(self) -> int:
+        """The number of codes that are not gaps."""
+        return self.values + len(self.sentinels)
+
+    @cached_property
+    def apart(self) -> NDArray[np.bool_]:
+        """Which codes are outcomes of their own, as categories, frequent values, sentinels and gaps are, `[codes]`."""
+        apart = np.ones(len(self), bool)
+        if self.marginal is not None:
+            apart[: self.values] = self.marginal.single & (np.diff(self.marginal.cdf[self.marginal.bins]) >= _FREQUENT)
+        return apart
+
+    @cached_property
+    def groups(self) -> Array:
+        """Sets of codes that exclusions refer to, `[sets, codes]`, such as all amounts other than 0, or all gaps."""
+        codes, alone = np.arange(len(self)), self.apart
+        unions = [~alone, *([codes < self.filled, codes >= self.filled] if self.gaps else [])]
+        return np.vstack([np.eye(len(self))[alone], *(one for one in unions if one.sum() > 1)], dtype=np.float64)
+
+    def reference(self, x: Array, states: Codes) -> Array:
+        """Returns what is subtracted from a column that is based on this one: the value, or else the median."""
+        return np.where(self.is_amount(x, states), x, self.summary[1])
+
+    def is_amount(self, x: Array, states: Codes) -> NDArray[np.bool_]:
+        """Returns which cells hold a value that is not a sentinel."""
+        present = states == PRESENT
+        return np.asarray(present & ~np.isin(x, self.sentinels) if len(self.sentinels) else present)
+
+    def encode(self, x: Array, states: Codes, offset: Any = 0.0) -> Codes:
+        """Returns the code of each cell. That of an `UNKNOWN` cell is arbitrary."""
+        codes = x.astype(np.int64) if self.marginal is None else self.marginal.bin_of(x - offset)
+        for k, sentinel in enumerate(self.sentinels):
+            codes = np.where(x == sentinel, self.values + k, codes)
+        return np.where(states >= EMPTY, self.filled + states - EMPTY, codes)
+
+    def decode(self, codes: Codes, uniform: Array, offset: Any = 0.0) -> Array:
+        """Draws a value for each code, none of which is that of a gap."""
+        if self.marginal is None:
+            return codes.astype(np.float64)
+        x = self.marginal.draw(np.minimum(codes, self.values - 1), uniform) + offset
+        for k, sentinel in enumerate(self.sentinels):
+            x = np.where(codes == self.values + k, sentinel, x)
+        return np.asarray(x)
+
+    def broad_density(self, x: Array, states: Codes) -> Array:
+        """Returns a density that is positive everywhere: uniform over categories and gaps, and Cauchy over numbers."""
+        if self.marginal is None:
+            return np.full(len(x), 1 / len(self))
+        _, centre, _, scale = self.summary
+        z = np.clip((x - centre) / scale, -1e100, 1e100)
+        density = 1 / (np.pi * scale * (1 + z**2))
+        return np.asarray(np.where(states >= EMPTY, 1.0, density) / (1 + self.gaps))
+
+
+def fit_codings(
+    fields: Sequence[Field], cells: Cells, weights: Array, rules: Sequence[Rule], bins: int
+) -> tuple[list[Coding], Cells]:
+    """Chooses the codes of all columns.
+
+    Arguments:
+        fields: the columns.
+        cells, weights: the training rows.
+        rules: their rules. The bins are chosen so that each dependency can be expressed in codes.
+        bins: the number of bins of an ordinary numeric column.
+
+    Returns:
+        The codings, and the rows with single outliers clipped.
+    """
+    values, present = cells.values.copy(order="F"), cells.states == PRESENT
+    sentinels, amounts = [np.zeros(0)] * len(fields), present.copy()
+    exact = {k for rule in rules if rule.kind == "determines" for k in rule[1:3]}
+    exact |= {rule.second for rule in rules if rule.kind == "bands"}
+    banded = {rule.first for rule in rules if rule.kind == "bands"}
+    for j, field in enumerate(fields):
+        if not field.categories and j not in exact and present[:, j].any():
+            values[present[:, j], j], sentinels[j] = isolate(values[present[:, j], j])
+            amounts[:, j] &= ~np.isin(values[:, j], sentinels[j])
+    summaries = [_summary(field, values[amounts[:, j], j]) for j, field in enumerate(fields)]
+
+    codings = []
+    for j, field in enumerate(fields):
+        known, rows = bool((cells.states[:, j] != UNKNOWN).any()), amounts[:, j]
+        if field.categories:
+            codings.append(Coding(field.categories, sentinels[j], field.gap_states, known=known))
+            continue
+        x, w = (values[rows, j], weights[rows]) if rows.any() else (np.array(summaries[j][1:2]), np.ones(1))
+        base = -1 if j in exact or j in banded else _base(j, fields, values, amounts, summaries, rules)
+        if base >= 0:
+            x = x - np.where(amounts[rows, base], values[rows, base], summaries[base][1])
+        cuts = [_band_starts(values, present, *rule[1:3]) for rule in rules if rule[:2] == ("bands", j)]
+        marginal = Marginal.fit(
+            x, w, stepped=field.stepped, bins=bins, cuts=np.concatenate([[], *cuts]), exact=j in exact
+        )
+        codings.append(Coding(len(marginal), sentinels[j], field.gap_states, marginal, base, summaries[j], known))
+    return codings, Cells(values, cells.states)
+
+
+def _summary(field: Field, x: Array) -> tuple[float, float, float, float]:
+    """Returns `Coding.summary`. Without values it describes the mean of a standardised column."""
+    if field.categories or not len(x):
+        centre, one = field.to_steps(np.clip([0.0, 1.0], *field.variable.bounds)).tolist()
+        return centre, centre, centre, max(one - centre, 1.0)
+    low, high = inner_range(x, stepped=field.stepped)
+    ordered = np.sort(x)
+    middle = float(ordered[max(len(x) // 2 - 1, 0) : len(x) // 2 + 1].mean())
+    scale = float(np.abs(x - middle).mean()) or 1.0
+    return low, round(middle) if field.stepped else middle, high, max(scale, 1.0) if field.stepped else scale
+
+
+def _band_starts(values: Array, present: NDArray[np.bool_], number: int, band: int) -> Array:
+    """Returns the smallest number of each band but the first."""
+    both = values[present[:, number] & present[:, band]][:, [number, band]]
+    both = both[np.argsort(both[:, 0])]
+    return np.asarray(both[1:, 0][np.diff(both[:, 1]) != 0])
+
+
+def _base(
+    j: int,
+    fields: Sequence[Field],
+    values: Array,
+    amounts: NDArray[np.bool_],
+    summaries: Sequence[tuple[float, ...]],
+    rules: Sequence[Rule],
+) -> int:
+    """Returns the column from which column j differs least, if the difference is easier to model; otherwise −1.
+
+    The candidates are the columns that precede it, and earlier dates. A base has a lower median, so there is no cycle.
+    """
+    is_date = fields[j].units.unit == "date"
+    candidates = {rule.first for rule in rules if rule.kind == "precedes" and rule.second == j}
+    if is_date:
+        near = range(max(0, j - WINDOW), min(len(fields), j + WINDOW + 1))
+        candidates |= {i for i in near if comparable(fields[i], fields[j])}
+    x = values[amounts[:, j], j]
+    if not candidates or len(x) < 4:
+        return -1
+    counts = np.unique(x, return_counts=True)[1]
+    if counts.max() > max(_FREQUENT * len(x), 3) or (holds_codes(counts) and not is_date):
+        return -1  # adding a difference would not reproduce these values exactly
+    best, least = -1, 0.8 * summaries[j][3]
+    for i in sorted(candidates):
+        if (summaries[i][1], i) < (summaries[j][1], j):
+            differences = x - np.where(amounts[amounts[:, j], i], values[amounts[:, j], i], summaries[i][1])
+            if (spread := np.abs(differences - np.median(differences)).mean()) < least:
+                best, least = i, spread
+    return best

@@ -1,0 +1,129 @@
+"""Sampling from a `Chain`, with or without given cells, and its density."""
+
+import numpy as np
+from scipy.special import logsumexp
+
+from ....games.grid import PRESENT, UNKNOWN, Cells
+from ..protocol import Array
+from .chain import Chain, Drawn
+
+_ATTEMPTS = 50
+"""How often a row that breaks a rule is drawn again before it is repaired."""
+
+_CHUNK_CELLS = 400_000
+"""The number of cells that are drawn at once."""
+
+_PARTICLES, _MOST_PARTICLES, _EFFECTIVE = 16, 2048, 8.0
+"""The draws for a row that is completed: at first, at most, and the effective sample size at which drawing stops."""
+
+_RAREST = 2e-5
+"""The smallest share of draws that a condition must accept."""
+
+
+class ConditionError(ValueError):
+    """The model gives a condition no probability, or too little to draw rows that satisfy it.
+
+    Not `SpaceError`: the columns exist, and the values are of the right kind.
+    """
+
+
+def sample(chain: Chain, n: int, rng: np.random.Generator) -> Cells:
+    """Draws rows, and draws those again that break a rule."""
+    cells = _unknown(n, len(chain.codings))
+    pending = np.arange(n)
+    for _ in range(_ATTEMPTS):
+        drawn = chain.draw(_unknown(len(pending), len(chain.codings)), rng)
+        cells.values[pending], cells.states[pending] = drawn.cells
+        if not len(pending := pending[~drawn.possible]):
+            break
+    for first, second in [*chain.orders] * len(chain.orders) if len(pending) else ():
+        both = pending[(cells.states[pending][:, [first, second]] == PRESENT).all(axis=1)]
+        cells.values[both, second] = np.maximum(cells.values[both, second], cells.values[both, first])
+    return cells
+
+
+def sample_given(chain: Chain, condition: Cells, n: int, rng: np.random.Generator) -> Cells:
+    """Draws n rows given the cells of one row, by rejection sampling.
+
+    Raises:
+        ConditionError: the condition is impossible or too rare.
+    """
+    for j, coding in enumerate(chain.codings):
+        x, state = condition.values[:, j], condition.states[:, j]
+        outside = not coding.summary[0] <= x[0] <= coding.summary[2]
+        if state[0] != UNKNOWN and not coding.known:
+            raise ConditionError("the model has seen no value of that column")
+        if coding.marginal is not None and coding.is_amount(x, state)[0] and outside:
+            raise ConditionError("the number lies outside the range that the model has seen")
+    size = max(2000, _CHUNK_CELLS // len(chain.codings))
+    parts, found, tried, highest = [condition.select(slice(0))], 0, 0, -np.inf
+    while found < n:
+        drawn = chain.draw(condition.select(np.zeros(size, int)), rng)
+        weights = np.where(drawn.possible, drawn.log_weights, -np.inf)
+        highest, tried = max(highest, weights.max()), tried + size
+        if np.isfinite(highest):
+            parts.append(drawn.cells.select(np.log1p(-rng.random(size)) <= weights - highest))
+            found += len(parts[-1].values)
+        if found + 2 < _RAREST * tried:
+            raise ConditionError(f"the model has {'too rarely' if found else 'never'} seen such rows")
+    return Cells(*(np.concatenate(arrays)[:n] for arrays in zip(*parts, strict=True)))
+
+
+def complete(chain: Chain, cells: Cells, rng: np.random.Generator, *, quick: bool = False) -> Cells:
+    """Draws the `UNKNOWN` cells of each row given the others, by sampling importance resampling.
+
+    Arguments:
+        chain: the model.
+        cells: the rows.
+        rng: the random generator.
+        quick: whether a few draws for each row are enough, however uneven their weights are.
+    """
+    result = Cells(cells.values.copy(), cells.states.copy())
+    pending = np.flatnonzero(
+        (cells.states != PRESENT).any(axis=1) if not quick else (cells.states == UNKNOWN).any(axis=1)
+    )
+    sums, squares = np.full(len(result.values), -np.inf), np.full(len(result.values), -np.inf)
+    found = np.zeros(len(result.values), bool)
+    count = _PARTICLES // 2 if quick else _PARTICLES
+    while len(pending) and count <= _MOST_PARTICLES:
+        for rows in _chunks(pending, count * len(chain.codings)):
+            drawn = _particles(chain, cells, rows, count, rng)
+            possible = drawn.possible.reshape(-1, count)
+            weights = drawn.log_weights.reshape(-1, count) - np.where(possible, 0.0, 30.0)
+            total = logsumexp(weights, axis=1)
+            chosen = (weights + rng.gumbel(size=weights.shape)).argmax(axis=1) + count * np.arange(len(rows))
+            sums[rows] = np.logaddexp(sums[rows], total)
+            squares[rows] = np.logaddexp(squares[rows], logsumexp(2 * weights, axis=1))
+            replaced = rng.random(len(rows)) < np.exp(total - sums[rows])
+            result.values[rows[replaced]], result.states[rows[replaced]] = drawn.cells.select(chosen[replaced])
+            found[rows] |= possible.any(axis=1)
+        even = 2 * sums[pending] - squares[pending] >= np.log(_EFFECTIVE)
+        settled = even & (found[pending] | (count >= _MOST_PARTICLES // 8))
+        pending, count = pending[:0] if quick else pending[~settled], count * 4
+    return result
+
+
+def log_density(chain: Chain, cells: Cells) -> Array:
+    """Returns the log-density of each row. Unknown cells are summed out by a Monte Carlo estimate with a fixed seed."""
+    rng, result = np.random.default_rng(0), np.zeros(len(cells.values))
+    partial = (cells.states == UNKNOWN).any(axis=1)
+    for selected, count in ((~partial, 1), (partial, 4 * _PARTICLES)):
+        for rows in _chunks(np.flatnonzero(selected), count * len(chain.codings)):
+            weights = _particles(chain, cells, rows, count, rng, density=True).log_weights.reshape(-1, count)
+            result[rows] = logsumexp(weights, axis=1) - np.log(count)
+    return result
+
+
+def _unknown(n: int, columns: int) -> Cells:
+    return Cells(np.zeros((n, columns), order="F"), np.full((n, columns), UNKNOWN, order="F"))
+
+
+def _chunks(rows: np.ndarray, cells_per_row: int) -> list[np.ndarray]:
+    size = max(1, _CHUNK_CELLS // cells_per_row)
+    return [rows[start : start + size] for start in range(0, len(rows), size)]
+
+
+def _particles(
+    chain: Chain, cells: Cells, rows: np.ndarray, count: int, rng: np.random.Generator, *, density: bool = False
+) -> Drawn:
+    return chain.draw(cells.select(np.repeat(rows, count)), rng, density=density)

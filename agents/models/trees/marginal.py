@@ -1,0 +1,190 @@
+"""The marginal distribution of a numeric column, and its division into the bins that the trees work with."""
+
+from dataclasses import dataclass
+from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..protocol import Array
+
+_ATOM_ROWS, _ATOM_SHARE = 3, 0.005
+"""A value with at least so many rows, and this share of the weight, is reproduced exactly."""
+
+_SINGLES = 1 / 3
+"""A column holds codes if at most this share of its distinct values occur only once."""
+
+_MOST_CODES, _MOST_KNOTS = 1000, 128
+
+_FAR = 3.0
+"""An extreme value is isolated if its distance to the next one is this many times the spread of the others."""
+
+_HOLE = 0.25
+"""No values are drawn from an interval without data that spans this share of the range."""
+
+
+def isolate(x: Array) -> tuple[Array, Array]:
+    """Finds the extreme values that lie far from all others.
+
+    Returns:
+        The values, in which an isolated value that occurs once is replaced by its neighbour; and the isolated values
+        that are repeated, such as −999 or 9999-12-31. The latter are called sentinels, and are not treated as amounts.
+    """
+    values, counts = np.unique(x, return_counts=True)
+    if len(values) < 8:
+        return x, values[:0]
+    trim = min(3, len(values) // 4)
+    trim = max(trim, len(values) // 50)
+    holes = np.flatnonzero(np.diff(values) > _FAR * (values[-1 - trim] - values[trim]))
+    low = max((k + 1 for k in holes if k < min(trim, 3)), default=0)
+    high = min((k for k in holes if k >= len(values) - 1 - min(trim, 3)), default=len(values) - 1)
+    sentinels = values[((values < values[low]) | (values > values[high])) & (counts > 1)]
+    return np.where(np.isin(x, sentinels), x, np.clip(x, values[low], values[high])), sentinels
+
+
+def holds_codes(counts: NDArray[Any]) -> bool:
+    """Returns whether values with these numbers of rows look like a closed list, in which new ones are unlikely."""
+    return len(counts) <= _MOST_CODES and int((counts == 1).sum()) <= _SINGLES * len(counts)
+
+
+def inner_range(x: Array, *, stepped: bool) -> tuple[float, float]:
+    """Returns the means of the two smallest and of the two largest values, so that no single extreme is stored."""
+    ordered = np.sort(x)
+    low, high = float(ordered[:2].mean()), float(ordered[-2:].mean())
+    return (min(np.ceil(low), np.floor(high)), float(np.floor(high))) if stepped else (low, high)
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Marginal:
+    """A distribution that is uniform within each of some segments. A segment may hold a single value.
+
+    Arguments:
+        edges: `[segments + 1]`. Segment k covers the values from `edges[k]` up to, but not including, `edges[k + 1]`.
+        cdf: `[segments + 1]`, the probability below each edge.
+        bins: `[bins + 1]`, the positions in `edges` at which the bins begin and end. Each bin has some probability.
+        stepped: whether the values are whole numbers.
+        novelty: the estimated probability that a new row has a value to which the segments give none.
+    """
+
+    edges: Array
+    cdf: Array
+    bins: NDArray[np.int64]
+    stepped: bool
+    novelty: float
+
+    @staticmethod
+    def fit(
+        x: Array, weights: Array, *, stepped: bool, bins: int, cuts: Array | None = None, exact: bool = False
+    ) -> "Marginal":
+        """Estimates the distribution of weighted values.
+
+        Frequent values keep their own probability. The others are smoothed by interpolating between quantiles, unless
+        the column holds codes; then a value that occurs once is replaced by the nearest repeated one.
+
+        Arguments:
+            x, weights: `[n]`, with at least one row.
+            stepped: whether the values are whole numbers.
+            bins: the number of bins of about equal probability. A very frequent value gets a bin of its own.
+            cuts: values at which a bin must begin. Nothing is interpolated across them.
+            exact: whether every distinct value keeps its own probability and gets its own bin.
+        """
+        values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
+        mass = np.bincount(inverse, weights) / weights.sum()
+        cuts = np.zeros(0) if cuts is None else cuts
+        codes = holds_codes(counts)
+        atom = (counts > 1) if codes else (counts >= _ATOM_ROWS) & (mass >= _ATOM_SHARE)
+        atom |= exact
+        holes = values[1:][np.diff(values) > _HOLE * (values[-1] - values[0])]
+        group = np.searchsorted(np.union1d(cuts, holes if len(values) > 8 else []), values, "right")
+        knots, below = [np.zeros(0)], [np.zeros(0)]
+        smoothed = np.zeros(len(values), bool)
+        for g in () if codes else np.unique(group[~atom]):
+            members = np.flatnonzero(~atom & (group == g))
+            if len(members) == 1 and counts[members[0]] > 1:
+                atom[members] = True
+            elif len(members) > 1:
+                edges, cdf = _quantile_knots(values[members], mass[members], counts[members], stepped=stepped)
+                knots.append(edges)
+                below.append(mass[smoothed].sum() + cdf)
+                smoothed[members] = True
+        if not (atom.any() or smoothed.any()):
+            atom[:] = True
+        atoms, held = values[atom], mass[atom]
+        left = ~atom & ~smoothed
+        if len(atoms) and left.any():
+            held = held + np.bincount(
+                np.searchsorted((atoms[1:] + atoms[:-1]) / 2, values[left]), mass[left], len(atoms)
+            )
+
+        ends = _after(atoms, stepped=stepped)
+        edges = np.unique(np.concatenate([*knots, atoms, ends]))
+        cdf = np.r_[0.0, np.cumsum(held)][np.searchsorted(ends, edges, "right")]
+        if smoothed.any():
+            cdf = cdf + np.interp(edges, np.concatenate(knots), np.concatenate(below))
+        cdf /= cdf[-1]
+
+        # The other bins share what very frequent values leave, which may be little, as in a column that is mostly 0.
+        heavy = held >= 1 / bins
+        rest = np.maximum.accumulate(cdf - np.r_[0.0, np.cumsum(held * heavy)][np.searchsorted(ends, edges, "right")])
+        count = max(1, round(bins * np.sqrt(max(rest[-1], 0.0))))
+        alone = heavy | exact | (codes and len(atoms) <= 2 * bins)
+        starts = [np.searchsorted(rest, rest[-1] * np.arange(1, count) / count), np.searchsorted(edges, cuts)]
+        starts += [np.searchsorted(edges, atoms[alone]), np.searchsorted(edges, ends[alone])]
+        inner = np.unique(np.minimum(np.concatenate(starts), len(edges) - 1))
+        inner = inner[(cdf[inner] > 0) & (cdf[inner] < 1)]
+        inner = inner[np.diff(cdf[inner], append=1.0) > 0]
+        novelty = ((counts == 1).sum() + 0.5 if codes else 3.0) / (len(x) + 4)
+        return Marginal(edges, cdf, np.r_[0, inner, len(edges) - 1].astype(np.int64), stepped, float(novelty))
+
+    def __len__(self) -> int:
+        return len(self.bins) - 1
+
+    @property
+    def single(self) -> NDArray[np.bool_]:
+        """Which bins put nearly all of their probability on one value."""
+        narrow = self.edges[1:] == _after(self.edges[:-1], stepped=self.stepped)
+        largest = np.maximum.reduceat(np.diff(self.cdf) * narrow, self.bins[:-1])
+        return np.asarray(largest >= 0.999 * np.diff(self.cdf[self.bins]))
+
+    def bin_of(self, x: Array) -> NDArray[np.intp]:
+        """Returns the bin of each value. Values outside the range belong to the first or the last bin."""
+        return np.searchsorted(self.edges[self.bins[1:-1]], x, "right")
+
+    def draw(self, bins: NDArray[Any], uniform: Array) -> Array:
+        """Draws a value from each of the given bins, using one uniform random number for each."""
+        low, high = self.cdf[self.bins[bins]], self.cdf[self.bins[bins + 1]]
+        target = np.minimum(low + uniform * (high - low), np.nextafter(high, 0))
+        k = np.searchsorted(self.cdf, target, "right") - 1
+        within = (target - self.cdf[k]) / (self.cdf[k + 1] - self.cdf[k])
+        x = np.minimum(
+            self.edges[k] + within * (self.edges[k + 1] - self.edges[k]), np.nextafter(self.edges[k + 1], -np.inf)
+        )
+        return np.floor(x) if self.stepped else x
+
+    def density_in_bin(self, x: Array) -> Array:
+        """Returns the probability of each whole number given its bin, or else the mean density in a narrow window."""
+        half = 0.0 if self.stepped else 5e-7 * np.maximum(1.0, np.abs(x))
+        width = 1.0 if self.stepped else 2 * half
+        mass = np.interp(x - half + width, self.edges, self.cdf) - np.interp(x - half, self.edges, self.cdf)
+        return np.asarray(mass / width / np.diff(self.cdf[self.bins])[self.bin_of(x)])
+
+
+def _after(x: Array, *, stepped: bool) -> Array:
+    """Returns the next larger value."""
+    following = np.nextafter(x, np.inf)
+    return np.maximum(x + 1, following) if stepped else following
+
+
+def _quantile_knots(values: Array, mass: Array, counts: NDArray[Any], *, stepped: bool) -> tuple[Array, Array]:
+    """Returns increasing knots that lie between the sorted values, and the mass below each knot."""
+    below = np.cumsum(mass)
+    pieces = int(np.clip(counts.sum() // 5, 1, _MOST_KNOTS))
+    levels = (1 - np.cos(np.linspace(0, np.pi, pieces + 1)[1:-1])) / 2  # finer in the tails, which would shrink
+    last = np.unique(np.searchsorted(below, levels * below[-1]))  # the last value of each piece
+    last = last[(last >= 1) & (last < len(values) - 2)]
+    middle = (values[last] + values[last + 1]) / 2
+    ends = np.repeat(values[[0, 1, -2, -1]], np.minimum(counts[[0, 1, -2, -1]], 2)) if len(values) > 2 else values
+    low, high = inner_range(ends, stepped=stepped)
+    knots = np.r_[low, np.floor(middle) + 1 if stepped else middle, _after(np.array([high]), stepped=stepped)]
+    return np.maximum.accumulate(knots), np.r_[0.0, below[last], below[-1]]

@@ -1,0 +1,180 @@
+"""`TreeModel`, the default model for tables."""
+
+import copy
+from collections.abc import Sequence
+from typing import final
+
+import numpy as np
+
+from ....games import Batch, Privacy, Space, SpaceError
+from ....games.grid import PRESENT, UNKNOWN, Cells, Grid
+from ..accounting import PrivacyPlan, ReleaseAccountant
+from ..protocol import Array, Source, State, not_learned, require_at_least
+from . import inference
+from .chain import Chain
+from .release import private_rows
+
+
+@final
+class TreeModel:
+    """A model of tables that draws each column from a decision tree on the columns drawn before it.
+
+    It takes categories, bits, counts and real values, weighted rows, and gaps. Numbers stay within the range of the
+    training rows, frequent values stay exact, and rules that hold in the training rows hold in generated ones. The label
+    is drawn last, from a logistic regression. Trees are pruned by likelihood, so the model grows with the number of
+    rows. Each call of `learn` fits it anew. docs/table-model.md describes the method and its limits.
+
+    Arguments:
+        space: the variables. Load a table with `model_gaps=True` so that its gaps and decimals are modelled too.
+        label: the class, a scalar categorical variable; None for none.
+        leaf: the smallest weight of a leaf, counted in private rows. Larger values reveal less about single rows.
+        privacy: a budget of differential privacy. The private rows are then read once, through noisy marginals.
+        plan: gives the public number of private rows; the rows are counted if it is None.
+
+    Raises:
+        SpaceError: `label` is not a scalar categorical variable of the space.
+        ValueError: `leaf` is below 2.
+
+    Source: Reiter, *Using CART to generate partially synthetic public use microdata*, 2005, for sequential trees;
+    Agarwal et al., *Hierarchical shrinkage*, 2022, for the histograms.
+
+    >>> from nashgossip.agents import Source
+    >>> from nashgossip.games import Dataset
+    >>> data = Dataset.of({"city": ["Oslo", "Rome"] * 30, "country": ["NO", "IT"] * 30}, model_gaps=True)
+    >>> model, rng = TreeModel(data.batch.space), np.random.default_rng(0)
+    >>> model.learn([Source(data.batch, 1.0, own=True)], rng)
+    >>> sorted(set(map(tuple, data.table(model.generate(100, rng)).values)))
+    [('Oslo', 'NO'), ('Rome', 'IT')]
+    """
+
+    def __init__(
+        self,
+        space: Space,
+        *,
+        label: str | None = None,
+        leaf: int = 10,
+        privacy: Privacy | None = None,
+        plan: PrivacyPlan | None = None,
+    ) -> None:
+        if label is not None and label not in space.labels:
+            raise SpaceError(f"the class {label!r} is no scalar categorical variable among {', '.join(space.names)}")
+        require_at_least(2, leaf=leaf)
+        self.space, self._grid, self._leaf, self._plan = space, Grid(space), leaf, plan
+        self._label = -1 if label is None else self._grid.places[label].start
+        self.accountant = ReleaseAccountant(privacy) if privacy is not None and privacy.finite else None
+        self._chain: Chain | None = None
+        self._released: Cells | None = None  # rows drawn from noisy marginals, which replace the private ones
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Fits the model to the weighted rows. A source may lack variables, which are then imputed."""
+        sources = [source for source in sources if len(source.batch) and source.weight > 0]
+        own, received = [s for s in sources if s.own], [s for s in sources if not s.own]
+        if not sources:
+            return
+        mine, shares = self._grid.cells([s.batch for s in own]), _row_weights(own)
+        unit = float(shares.mean()) if own else 0.0
+        if own and self.accountant is not None:
+            if self._released is None:
+                rows = len(shares) if self._plan is None else self._plan.rows
+                self._released = private_rows(self._grid.fields, mine, rows, self._label, self.accountant.budget)
+            self.accountant.looked, mine = True, self._released
+            unit = sum(s.weight for s in own) / len(mine.values)
+            shares = np.full(len(mine.values), unit)
+        others = self._grid.cells([s.batch for s in received])
+        cells = Cells(*(np.asfortranarray(np.concatenate(pair)) for pair in zip(mine, others, strict=True)))
+        weights = np.r_[shares, _row_weights(received)]
+        # The effective number of rows is Kish's, but a private row never counts as more than one.
+        weights /= max(unit, (weights**2).sum() / weights.sum())
+        self._chain = Chain.fit(
+            self._grid.fields,
+            cells,
+            self._imputed(cells, rng),
+            weights,
+            real=len(shares),
+            label=self._label,
+            leaf=self._leaf,
+            rng=rng,
+        )
+
+    def generate(self, n: int, rng: np.random.Generator) -> Batch:
+        """Draws n rows."""
+        return self._batch(inference.sample(self._fitted, n, rng))
+
+    def generate_given(self, condition: Batch, n: int, rng: np.random.Generator) -> Batch:
+        """Draws n rows that agree with a condition, which is one row over some of the variables.
+
+        Raises:
+            ValueError: the model has never seen such rows, or too rarely.
+        """
+        return self._batch(inference.sample_given(self._fitted, self._grid.cells([condition]), n, rng))
+
+    def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
+        """Returns complete rows. The variables that the batch lacks are drawn given those that it has."""
+        whole = self._grid.batch(inference.complete(self._fitted, self._grid.cells([batch]), rng))
+        return self.space.batch({**whole.arrays, **batch.arrays})
+
+    def log_density(self, batch: Batch) -> Array:
+        """Returns log p of each row in nats, `[n]`. A gap is an outcome like any other.
+
+        A share of the probability is reserved for values that were not seen, so the result is always finite. It is
+        estimated by sampling for rows that lack a variable which is not a gap.
+        """
+        cells = self._grid.cells([batch])
+        fields = self._grid.fields
+        # Columns count in steps, but a density is with respect to the unit of the variable.
+        steps = [f.units.step / f.units.deviation if f.variable.kind == "real" and f.stepped else 1.0 for f in fields]
+        return np.asarray(inference.log_density(self._fitted, cells) - (cells.states == PRESENT) @ np.log(steps))
+
+    def class_probabilities(self, batch: Batch) -> Array:
+        """Returns the probability of each class given the other variables of each row, `[n, classes]`.
+
+        Raises:
+            SpaceError: the model has no label.
+        """
+        if self._label < 0:
+            raise SpaceError("this model has no class variable; name one as its `label`")
+        return self._fitted.class_probabilities(self._grid.cells([batch]))
+
+    def state(self) -> State:
+        """Returns the trees and histograms. With a budget it also holds the rows drawn from the noisy marginals."""
+        state = {"chain": None if self._chain is None else self._chain.state()}
+        if self.accountant is None:
+            return state
+        released = None if self._released is None else [array.copy() for array in self._released]
+        return {**state, "privacy": {**self.accountant.state(), "released": released}}
+
+    def load(self, state: State) -> None:
+        """Restores a `state()`."""
+        state = copy.deepcopy(state)
+        self._chain = None if state["chain"] is None else Chain.load(state["chain"])
+        if self.accountant is not None:
+            self.accountant.load(state["privacy"])
+            released = state["privacy"]["released"]
+            self._released = None if released is None else Cells(*released)
+
+    @property
+    def _fitted(self) -> Chain:
+        if self._chain is None:
+            raise not_learned("TreeModel")
+        return self._chain
+
+    def _batch(self, cells: Cells) -> Batch:
+        """Converts drawn rows, and marks the columns about which the model knows nothing, so receivers ignore them."""
+        cells.states[:, [not coding.known for coding in self._fitted.codings]] = UNKNOWN
+        return self._grid.batch(cells)
+
+    def _imputed(self, cells: Cells, rng: np.random.Generator) -> Cells:
+        """Fills the unknown cells from the previous fit, or with random cells of their column where it has none."""
+        unknown = cells.states == UNKNOWN
+        columns = [j for j in np.flatnonzero(unknown.any(axis=0) & ~unknown.all(axis=0)) if j != self._label]
+        if columns and self._chain is not None and all(self._chain.codings[j].known for j in columns):
+            return inference.complete(self._chain, cells, rng, quick=True)
+        values, states = cells.values.copy(), np.where(unknown, PRESENT, cells.states)
+        for j in columns:
+            donors = rng.choice(np.flatnonzero(~unknown[:, j]), unknown[:, j].sum())
+            values[unknown[:, j], j], states[unknown[:, j], j] = cells.values[donors, j], cells.states[donors, j]
+        return Cells(values, states)
+
+
+def _row_weights(sources: Sequence[Source]) -> Array:
+    return np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources]).astype(np.float64)

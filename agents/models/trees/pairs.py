@@ -1,0 +1,106 @@
+"""Statistics of pairs of columns: how strongly they depend on each other, and which codes never occur together."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import final
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.special import gammaln, xlogy
+
+from ....games.rules import EVIDENCE, WINDOW, Rule
+from ..protocol import Array
+from .coding import Codes, Coding
+
+_TOLERATED = 0.03
+"""Received rows may have an excluded combination this often, relative to what independence would give."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Coded:
+    """Training rows as codes.
+
+    Arguments:
+        codings: the coding of each column.
+        codes: `[n, columns]`. Cells that were not observed are imputed.
+        observed: `[n, columns]`, which cells were observed.
+        weights: `[n]`, which sum to the effective number of rows.
+        real: the number of private rows, which come first.
+    """
+
+    codings: Sequence[Coding]
+    codes: Codes
+    observed: NDArray[np.bool_]
+    weights: Array
+    real: int
+
+    def table(self, i: int, j: int, rows: slice = slice(None)) -> Array:
+        """Returns the weighted contingency table of two columns over the rows in which both were observed."""
+        shape = len(self.codings[i]), len(self.codings[j])
+        weights = self.weights[rows] * (self.observed[rows, i] & self.observed[rows, j])
+        cells = self.codes[rows, i] * shape[1] + self.codes[rows, j]
+        return np.bincount(cells, weights, shape[0] * shape[1]).reshape(shape)
+
+
+def analyse_pairs(
+    data: Coded, rules: Sequence[Rule], label: int
+) -> tuple[list[dict[int, float]], dict[tuple[int, int], NDArray[np.bool_]]]:
+    """Compares each column with those within `WINDOW` of it, and with the label.
+
+    Returns:
+        For each column, the other columns with the log-likelihood that their dependence adds beyond chance. And for
+        each pair (i, j) with i < j that has exclusions, the combinations of codes that are allowed.
+    """
+    count = len(data.codings)
+    strength: list[dict[int, float]] = [{} for _ in range(count)]
+    allowed = {}
+    dependencies = {frozenset(rule[1:3]): rule for rule in rules if rule.kind != "precedes"}
+    for j in range(count):
+        for i in range(count):
+            if i >= j or (j - i > WINDOW and label not in (i, j)):
+                continue
+            table = data.table(i, j)
+            rows, columns, total = table.sum(axis=1), table.sum(axis=0), table.sum()
+            if not total > 0:
+                continue
+            gain = xlogy(table, table).sum() - xlogy(rows, rows).sum() - xlogy(columns, columns / total).sum()
+            chance = (np.minimum(np.outer(rows, columns) / total, 1.0).sum() - np.minimum(rows, 1.0).sum()) / 2
+            strength[i][j] = strength[j][i] = float(gain - max(chance, 0.0))
+            rule = dependencies.get(frozenset((i, j)))
+            if rule is None and gain < EVIDENCE / 2:
+                continue
+            mask = _possible(data, i, j, table)
+            if rule is not None:
+                mask &= _function(data, i, j, table) if rule.first == i else _function(data, j, i, table.T).T
+            if not mask.all():
+                allowed[i, j] = mask
+    return strength, allowed
+
+
+def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
+    """Excludes the combinations that no private row has, although Fisher's exact test says that chance would."""
+    first, second = data.codings[i].groups, data.codings[j].groups
+    grouped, total = first @ table @ second.T, table.sum()
+    a, b = first @ table.sum(axis=1), second @ table.sum(axis=0)
+    k, m = np.nonzero(grouped <= _TOLERATED * np.outer(a, b) / total)
+    a, b = a[k], b[m]
+    rest = np.maximum(total - a - b, 0.0)
+    log_chance = gammaln(rest + b + 1) + gammaln(rest + a + 1) - gammaln(rest + 1) - gammaln(total + 1)
+    k, m = k[log_chance < -EVIDENCE], m[log_chance < -EVIDENCE]
+    if len(k) and data.real:
+        absent = (first @ data.table(i, j, slice(data.real)) @ second.T)[k, m] == 0
+        k, m = k[absent], m[absent]
+    excluded = np.zeros(grouped.shape)
+    excluded[k, m] = 1.0
+    return np.asarray(first.T @ excluded @ second == 0)
+
+
+def _function(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
+    """Allows each value of column i only with the value of column j that it determines, or with a gap."""
+    first, second = data.codings[i].filled, data.codings[j].filled
+    own = data.table(i, j, slice(data.real))[:first, :second]
+    counts = np.where(own.any(axis=1, keepdims=True), own, table[:first, :second])
+    mask = np.ones(table.shape, bool)
+    mask[:first, :second] = (np.arange(second) == counts.argmax(axis=1)[:, None]) | ~counts.any(axis=1, keepdims=True)
+    return mask

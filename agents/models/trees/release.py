@@ -1,0 +1,204 @@
+"""Differential privacy for tables: noisy marginals of the private rows, and rows drawn from these marginals.
+
+The private rows are read once, in three steps that each use the Gaussian mechanism: a histogram of each column, a
+score for each pair of columns, and a contingency table for each pair of a maximum spanning tree. Everything else is
+post-processing.
+
+Sources: McKenna, Miklau & Sheldon, *Winning the NIST contest*, 2021, for the spanning tree; Zhang et al., *PrivSyn*,
+2021, for noisy scores of pairs.
+"""
+
+from collections.abc import Sequence
+from hashlib import blake2b
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....games import Privacy
+from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.privacy import PrivacyError, noise_multiplier
+from ..protocol import Array
+
+SHARES = {"columns": 0.3, "scores": 0.1, "pairs": 0.6}
+"""The share of each step in the budget. Gaussian mechanisms compose exactly by adding their values of 1/σ²."""
+
+_NEAR = 20
+"""Only columns that are at most this far apart are scored, since every score adds noise to the others."""
+
+_MOST_BINS, _MOST_GROUPS, _MOST_ROWS = 100, 16, 50_000
+
+_UNDECLARED = 4.0
+"""The bounds of a standardised column that has no declared ones."""
+
+
+def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, budget: Privacy) -> Cells:
+    """Returns synthetic rows that are (ε, δ)-differentially private with respect to adding or removing a row.
+
+    Arguments:
+        fields: the columns. Their categories, bounds and resolution must be public.
+        cells: the private rows.
+        count: their number, which is public.
+        label: the column that all tables include where there are enough rows; −1 for none.
+        budget: ε, δ and the secret seed.
+
+    Raises:
+        PrivacyError: the budget has settings of gradient methods, or `dp-accounting` is not installed.
+    """
+    if budget.noise is not None or budget.clip is not None:
+        raise PrivacyError(
+            "privacy.clip and privacy.noise do not apply to the noisy marginals of a tree model; leave them out"
+        )
+    sigma, rng, width = noise_multiplier(budget.epsilon, budget.delta), _noise_stream(cells, budget), len(fields)
+    edges = [_public_bins(field) for field in fields]
+    sizes = [len(e) - 1 + field.gap_states for e, field in zip(edges, fields, strict=True)]
+    codes = np.stack([_encode(e, cells.values[:, j], cells.states[:, j]) for j, e in enumerate(edges)], axis=1)
+
+    # A row adds 1 to one cell of each histogram, so k histograms have the sensitivity √k.
+    noise = sigma * np.sqrt(width / SHARES["columns"])
+    noisy = [_histogram(codes, [j], sizes) + noise * rng.standard_normal(sizes[j]) for j in range(width)]
+    known = [
+        one.sum() > min(count / 2, 3 * noise * np.sqrt(len(one))) or f.gap is None
+        for one, f in zip(noisy, fields, strict=True)
+    ]
+    marginals = [_denoised(one, count, noise) for one in noisy]
+
+    pair_noise = sigma * np.sqrt(max(width - 1, 1) / SHARES["pairs"])
+    most = int(np.clip(np.sqrt(count / pair_noise / 2), 2, _MOST_GROUPS))
+    groups = [
+        _grouping(m, 0 if f.categories else len(e) - 1, most, pair_noise / count)
+        for m, e, f in zip(marginals, edges, fields, strict=True)
+    ]
+    coarse = np.stack([np.where(codes[:, j] < 0, -1, g[codes[:, j]]) for j, g in enumerate(groups)], axis=1)
+    shares = [np.bincount(g, m) for g, m in zip(groups, marginals, strict=True)]
+    counts = list(map(len, shares))
+
+    # A row changes the L1 distance of a table from a fixed one by at most 1.
+    pairs = [(i, j) for j in range(width) for i in range(j) if j - i <= _NEAR or label in (i, j)]
+    noise, scores = sigma * np.sqrt(len(pairs) / SHARES["scores"]), {}
+    for i, j in pairs:
+        distance = np.abs(_histogram(coarse, [i, j], counts) - count * np.outer(shares[i], shares[j])).sum()
+        scores[i, j] = distance + noise * rng.standard_normal() - 0.5 * pair_noise * counts[i] * counts[j]
+
+    n = min(count, _MOST_ROWS)
+    drawn = np.zeros((n, width), np.int64)
+    for parent, column in _spanning_tree(scores, width, max(label, 0)):
+        given = [] if parent < 0 else [parent]
+        if (
+            given
+            and label not in (-1, parent)
+            and 3 * pair_noise * counts[parent] * counts[column] * counts[label] < count
+        ):
+            given.append(label)
+        table = shares[column][None]
+        if given:
+            table = _histogram(coarse, [*given, column], counts)
+            table = _denoised((table + pair_noise * rng.standard_normal(table.shape)).ravel(), count, pair_noise)
+            table = table.reshape(-1, counts[column])
+        context = (
+            np.ravel_multi_index(tuple(drawn[:, given].T), [counts[i] for i in given]) if given else np.zeros(n, int)
+        )
+        drawn[:, column] = _draw(
+            _fitted(table, np.bincount(context, minlength=len(table)) / n, shares[column]), context, rng
+        )
+
+    values, states = np.zeros((n, width)), np.zeros((n, width), np.int64)
+    for j, (field, e) in enumerate(zip(fields, edges, strict=True)):
+        fine = _draw((groups[j] == np.arange(counts[j])[:, None]) * (marginals[j] + 1e-12), drawn[:, j], rng)
+        k = np.minimum(fine, len(e) - 2)
+        values[:, j] = e[k] + rng.random(n) * (e[k + 1] - e[k])
+        values[:, j] = np.floor(values[:, j]) if field.stepped else values[:, j]
+        states[:, j] = np.where(fine == k, PRESENT, EMPTY + fine - k - 1) if known[j] else UNKNOWN
+    return Cells(values, states)
+
+
+def _noise_stream(cells: Cells, budget: Privacy) -> np.random.Generator:
+    """Returns noise that differs for other rows or another budget, since equal noise in two releases would cancel."""
+    digest = blake2b(np.array([budget.epsilon, budget.delta]).tobytes(), digest_size=32)
+    for array in cells:
+        digest.update(np.ascontiguousarray(array).tobytes())
+    return np.random.default_rng(np.random.SeedSequence([budget.seed, *np.frombuffer(digest.digest(), "<u8").tolist()]))
+
+
+def _public_bins(field: Field) -> Array:
+    """Returns the edges of bins that depend only on the declaration. Both bounds, and 0, have bins of their own."""
+    if field.categories:
+        return np.arange(field.categories + 1.0)
+    units, variable = field.units, field.variable
+    fallback = (0.0, 99.0) if variable.kind == "count" else np.clip([-_UNDECLARED, _UNDECLARED], *variable.bounds)
+    low, high = field.to_steps(
+        [fallback[0] if units.low is None else units.low, fallback[1] if units.high is None else units.high]
+    )
+    if not field.stepped:
+        return np.linspace(low, high, 33)
+    if high - low < _MOST_BINS:
+        return np.arange(low, high + 2)
+    exact = np.array([low, high, *([0.0] if low < 0 < high else [])])
+    return np.unique(np.r_[np.linspace(low, high, 33).round(), exact, exact + 1])
+
+
+def _encode(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Returns the bin or the kind of gap of each cell, or −1 if it is unknown."""
+    bins = np.searchsorted(edges[1:-1], x, "right")
+    return np.where(states == UNKNOWN, -1, np.where(states >= EMPTY, len(edges) - 1 + states - EMPTY, bins))
+
+
+def _histogram(codes: NDArray[np.int64], columns: Sequence[int], sizes: Sequence[int]) -> Array:
+    """Counts the rows in which all the columns are known."""
+    shape, chosen = [sizes[j] for j in columns], codes[:, columns]
+    cells = np.ravel_multi_index(tuple(chosen[(chosen >= 0).all(axis=1)].T), shape)
+    return np.bincount(cells, minlength=int(np.prod(shape))).reshape(shape).astype(np.float64)
+
+
+def _denoised(noisy: Array, count: int, noise: float) -> Array:
+    """Returns probabilities: the projection of noisy counts onto the non-negative counts with a plausible total."""
+    total = float(np.clip(noisy.sum(), 1.0, count)) if noise * np.sqrt(len(noisy)) < count / 10 else float(count)
+    ordered = np.sort(noisy)[::-1]
+    levels = (np.cumsum(ordered) - total) / np.arange(1, len(noisy) + 1)
+    kept = np.maximum(noisy - max(levels[np.flatnonzero(ordered > levels)[-1]], 0.0), 0.0)
+    kept = (
+        np.where(kept > noise, kept, 0.0)
+        if (kept > noise).sum() > 1 and kept[kept > noise].sum() > 0.9 * kept.sum()
+        else kept
+    )
+    return np.asarray(kept / kept.sum()) if kept.any() else np.full(len(noisy), 1 / len(noisy))
+
+
+def _grouping(marginal: Array, ordered: int, most: int, rare: float) -> NDArray[np.int64]:
+    """Merges codes into groups for the tables of pairs: neighbouring bins by quantiles, and rare categories into one.
+
+    The first `ordered` codes are bins. If there are few enough of them, they are treated like categories.
+    """
+    keys = np.where(marginal >= 3 * rare, np.arange(len(marginal)), -1)
+    if ordered > _MOST_GROUPS or (ordered and most < 4):
+        bins = marginal[:ordered] / (marginal[:ordered].sum() or 1.0)
+        keys[:ordered] = -2 - np.floor((np.cumsum(bins) - bins / 2) * most * (1 - 1e-9))
+    return np.unique(keys, return_inverse=True)[1]
+
+
+def _spanning_tree(scores: dict[tuple[int, int], float], width: int, root: int) -> list[tuple[int, int]]:
+    """Returns the pairs (parent, column) of the tree with the largest scores, in an order for drawing."""
+    import networkx as nx
+
+    graph: nx.Graph[Any] = nx.empty_graph(width)
+    graph.add_weighted_edges_from((i, j, score) for (i, j), score in scores.items())
+    return [(-1, root), *nx.bfs_edges(nx.maximum_spanning_tree(graph), root)]
+
+
+def _fitted(table: Array, rows: Array, columns: Array) -> Array:
+    """Scales a table towards two marginal distributions by iterative proportional fitting."""
+    table = table + 1e-3 * np.outer(rows + 1e-9, columns + 1e-9)
+    for _ in range(10):
+        table = table * ((rows + 1e-12) / table.sum(axis=1))[:, None]
+        table = table * ((columns + 1e-12) / table.sum(axis=0))
+    return table
+
+
+def _draw(table: Array, context: NDArray[Any], rng: np.random.Generator) -> NDArray[np.int64]:
+    """Draws a column for each row from the row of the table that its context selects, by systematic sampling."""
+    drawn = np.zeros(len(context), np.int64)
+    for value in np.unique(context):
+        rows, ends = rng.permutation(np.flatnonzero(context == value)), np.cumsum(table[value])
+        targets = (np.arange(len(rows)) + rng.random()) / len(rows) * ends[-1]
+        drawn[rows] = np.minimum(np.searchsorted(ends, targets, "right"), len(ends) - 1)
+    return drawn

@@ -1,0 +1,232 @@
+"""The conditional distribution of one column: a pruned decision tree with a smoothed histogram in each leaf."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, final
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.special import ndtri, xlogy
+
+from ..protocol import Array
+from .coding import Codes
+from .pairs import Coded
+
+_MOST_CLASSES = 24
+"""The tree is grown on the most frequent codes, with all others as one class."""
+
+_MOST_LEAVES = 400
+
+_SPLIT_COST, _FREEDOM = 3.0, 0.75
+"""A split must add the first log-likelihood, since it is the best of many, and the second for each degree of freedom."""
+
+_SHRINKAGE = 2.0
+"""Multiplies the estimated pull of a histogram towards its parent's, because choosing the split inflates differences."""
+
+_MOMENTS = 3.0
+"""The number of rows by which the mean and the spread of a node are pulled towards those of its parent."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Tree:
+    """A decision tree over the codes of other columns.
+
+    Arguments:
+        columns: `[nodes]`, the column that each node splits on.
+        rights: `[nodes, codes]`, whether a code leads to the right child.
+        children: `[nodes, 2]`. A negative entry −1 − k stands for leaf k.
+        table: `[leaves, codes of the target]`, the probabilities in each leaf.
+    """
+
+    columns: NDArray[np.int64]
+    rights: NDArray[np.bool_]
+    children: NDArray[np.int64]
+    table: Array
+
+    @staticmethod
+    def fit(data: Coded, target: int, parents: Sequence[int], leaf: float, seed: int) -> "Tree":
+        """Grows a tree on the rows in which the target was observed, prunes it, and smooths its histograms.
+
+        Arguments:
+            data: the training rows.
+            target: the column to predict.
+            parents: the columns that the tree may split on.
+            leaf: the smallest weight of a leaf, in effective rows.
+            seed: breaks ties between splits.
+        """
+        rows = slice(None) if data.observed[:, target].all() else np.flatnonzero(data.observed[:, target])
+        y, weights, size = data.codes[rows, target], data.weights[rows], len(data.codings[target])
+        total = np.bincount(y, weights, size)
+        if not total.any():
+            return _stump(np.r_[np.ones(data.codings[target].values), np.zeros(size - data.codings[target].values)])
+        leaf = max(leaf, total.sum() / _MOST_LEAVES)
+        if not parents or total.sum() < 2 * leaf or np.count_nonzero(total) < 2:
+            return _stump(total)
+
+        features = [(i, lookup) for i in parents for lookup in _features(data, i, target)]
+        inputs = np.stack([lookup[data.codes[rows, i]] for i, lookup in features]).T
+        ordered = data.codings[target].values if data.codings[target].marginal is not None else 0
+        scores = _normal_scores(total[:ordered])
+        grown = _grow(inputs, y, weights, total, scores, data.codings[target].apart, leaf / total.sum(), seed)
+
+        left, right = grown.children_left, grown.children_right
+        nodes = grown.apply(np.ascontiguousarray(inputs))
+        counts = np.bincount(nodes * size + y, weights, grown.node_count * size).reshape(-1, size)
+        depths = grown.compute_node_depths()
+        levels = [np.flatnonzero((depths == depth) & (left >= 0)) for depth in range(1, depths.max())]
+        for inner in reversed(levels):
+            counts[inner] = counts[left[inner]] + counts[right[inner]]
+        kept = _worth_splitting(counts, left, right, levels, scores, data.codings[target].apart)
+        if not kept[0]:
+            return _stump(total)
+
+        table, apart = counts / total.sum(), data.codings[target].apart
+        reached = np.arange(len(kept)) == 0
+        for inner in levels:
+            inner = inner[reached[inner] & kept[inner]]
+            children, above = np.r_[left[inner], right[inner]], np.r_[inner, inner]
+            reached[children] = True
+            table[children] = _smoothed(counts[children], table[above], counts[above].sum(axis=1), scores, apart)
+        splits, leaves = np.flatnonzero(reached & kept), np.flatnonzero(reached & ~kept)
+        number = np.zeros(len(kept), np.int64)
+        number[splits], number[leaves] = np.arange(len(splits)), -1 - np.arange(len(leaves))
+        lookups = np.zeros((len(features), max(len(lookup) for _, lookup in features)), np.float32)
+        for k, (_, lookup) in enumerate(features):
+            lookups[k, : len(lookup)] = lookup
+        return Tree(
+            np.array([i for i, _ in features])[grown.feature[splits]],
+            lookups[grown.feature[splits]] > grown.threshold[splits, None],
+            np.stack([number[left[splits]], number[right[splits]]], axis=1),
+            table[leaves],
+        )
+
+    def leaves(self, codes: Codes) -> Codes:
+        """Returns the leaf of each row."""
+        nodes = np.full(len(codes), 0 if len(self.columns) else -1)
+        active = np.flatnonzero(nodes >= 0)
+        while len(active):
+            at = nodes[active]
+            nodes[active] = at = self.children[at, self.rights[at, codes[active, self.columns[at]]].view(np.uint8)]
+            active = active[at >= 0]
+        return -1 - nodes
+
+
+def _stump(total: Array) -> Tree:
+    return Tree(np.zeros(0, np.int64), np.zeros((0, 0), bool), np.zeros((0, 2), np.int64), total[None] / total.sum())
+
+
+def _normal_scores(counts: Array) -> Array:
+    """Returns the standard normal quantile at the middle of each bin."""
+    return np.asarray(ndtri(np.clip((np.cumsum(counts) - counts / 2) / (counts.sum() or 1.0), 1e-3, 1 - 1e-3)))
+
+
+def _features(data: Coded, column: int, target: int) -> list[NDArray[np.float32]]:
+    """Returns numbers for the codes of a column, so that a threshold splits them into two meaningful sets.
+
+    Bins keep their order. Categories are placed on the first two principal axes of the target's conditional
+    distribution (Coppersmith, Hong & Hosking, *Partitioning nominal attributes in decision trees*, 1999).
+    """
+    coding = data.codings[column]
+    if coding.marginal is not None or len(coding) <= 2:
+        return [np.arange(len(coding), dtype=np.float32)]
+    table = data.table(column, target)
+    goal = data.codings[target]
+    if goal.marginal is not None:  # cumulative shares, so that neighbouring bins count as similar
+        table[:, : goal.values] = np.cumsum(table[:, : goal.values], axis=1)
+        sizes = table[:, goal.values - 1 :].sum(axis=1, keepdims=True)
+    else:
+        sizes = table.sum(axis=1, keepdims=True)
+        table = table[:, np.argsort(-table.sum(axis=0), kind="stable")[:_MOST_CLASSES]]
+    overall = table.sum(axis=0) / (sizes.sum() or 1.0)
+    deviations = (table - sizes * overall) / (sizes + 5.0)  # rare categories are placed near the centre
+    _, axes = np.linalg.eigh(deviations.T @ (sizes * deviations))
+    return [(deviations @ axis).astype(np.float32) for axis in axes.T[::-1][: 2 if len(goal) > 2 else 1]]
+
+
+def _grow(
+    inputs: NDArray[np.float32],
+    y: Codes,
+    weights: Array,
+    total: Array,
+    scores: Array,
+    apart: NDArray[np.bool_],
+    leaf: float,
+    seed: int,
+) -> Any:
+    """Grows an unpruned scikit-learn tree. Numbers are fitted by least squares, and categories by entropy."""
+    from sklearn import config_context  # players of other models start without scikit-learn
+    from sklearn.tree import DecisionTreeClassifier, DecisionTreeRegressor
+
+    options = {"min_weight_fraction_leaf": min(leaf, 0.5), "random_state": seed}
+    with config_context(skip_parameter_validation=True, assume_finite=True):
+        if len(scores):
+            shares = total / total.sum()
+            indicators = (np.eye(len(total)) / np.sqrt(np.maximum(shares * (1 - shares), 0.05)))[apart & (shares > 0)]
+            targets = np.vstack([np.r_[scores, np.zeros(len(total) - len(scores))], indicators[:4]]).T
+            return DecisionTreeRegressor(**options).fit(inputs, targets[y], weights, check_input=False).tree_
+        classes = np.minimum(np.argsort(np.argsort(-total, kind="stable")), _MOST_CLASSES)
+        grower = DecisionTreeClassifier(criterion="entropy", **options)
+        return grower.fit(inputs, classes[y], weights, check_input=False).tree_
+
+
+def _smoothed(counts: Array, prior: Array, above: Array, scores: Array, apart: NDArray[np.bool_]) -> Array:
+    """Returns the histograms of some nodes, each pulled towards that of its parent, `[nodes, codes]`.
+
+    The pull is an empirical Bayes estimate: it is strong where a node differs from its parent about as much as chance
+    would, and weak where it differs more. For numbers, the parent's histogram first takes on the node's mean and
+    spread, and its shares of frequent values and gaps.
+
+    Arguments:
+        counts: the weights of the codes in the nodes.
+        prior, above: the smoothed histogram, and the total weight, of each node's parent.
+        scores: the normal scores of the bins; empty for categories.
+        apart: which codes are not ordinary bins.
+    """
+    sizes = counts.sum(axis=1, keepdims=True)
+    if len(scores) and (~apart).sum() > 1:
+        z, parent, seen = np.r_[scores, np.zeros(len(apart) - len(scores))][~apart], prior[:, ~apart], counts[:, ~apart]
+        parent = parent / np.maximum(parent.sum(axis=1, keepdims=True), 1e-300)
+        exponents = []
+        for weights in (seen + _MOMENTS * parent, parent):
+            weights = weights / np.maximum(weights.sum(axis=1, keepdims=True), 1e-300)
+            squares = (z - weights @ z[:, None]) ** 2
+            exponents.append(squares / (2 * (weights * squares).sum(axis=1, keepdims=True) + 2 / len(z) ** 2))
+        tilted = parent * np.exp(np.clip(exponents[1] - exponents[0], -30, 3))
+        prior = np.where(apart, (counts + _MOMENTS * prior) / (sizes + _MOMENTS), 0.0)
+        rest = np.maximum(1 - prior.sum(axis=1, keepdims=True), 0.0)
+        prior[:, ~apart] = rest * tilted / np.maximum(tilted.sum(axis=1, keepdims=True), 1e-300)
+    expected = np.maximum(sizes * prior, 1e-300)
+    deviance = 2 * xlogy(counts, counts / expected).sum(axis=1, keepdims=True)
+    freedom = np.maximum(np.minimum(2 * expected, 1.0).sum(axis=1, keepdims=True) - 1, 0.5)
+    chance = freedom * np.maximum(1 - sizes / above[:, None], 0.2)
+    pull = np.maximum(_SHRINKAGE * sizes * chance / np.maximum(deviance - chance, 0.01 * chance), 0.5)
+    smoothed = counts + pull * prior
+    return np.asarray(smoothed / smoothed.sum(axis=1, keepdims=True))
+
+
+def _worth_splitting(
+    counts: Array, left: Codes, right: Codes, levels: Sequence[Codes], scores: Array, apart: NDArray[np.bool_]
+) -> NDArray[np.bool_]:
+    """Returns the nodes whose subtrees add more log-likelihood than their parameters cost, as in Akaike's criterion."""
+
+    def gain(table: Array, inner: Codes) -> Array:
+        sizes = table.sum(axis=1)
+        fit = xlogy(table, table).sum(axis=1) - xlogy(sizes, sizes)
+        freedom = np.maximum(np.minimum(table[inner] / 2, 1.0).sum(axis=1) - 1, 0.5)
+        return np.asarray(fit[left[inner]] + fit[right[inner]] - fit[inner] - _FREEDOM * freedom)
+
+    inner = np.flatnonzero(left >= 0)
+    net = np.zeros(len(counts))
+    net[inner] = gain(counts, inner)
+    if len(scores):  # a shift of the mean needs one parameter, not one for each bin
+        amounts = counts[:, : len(scores)]
+        sizes = amounts.sum(axis=1) + 1e-12
+        squares = amounts @ scores**2 - (amounts @ scores) ** 2 / sizes + sizes / len(scores) ** 2
+        shift = sizes[inner] / 2 * np.log(squares[inner] / (squares[left[inner]] + squares[right[inner]])) - 1
+        kinds = gain(np.c_[counts[:, apart], counts[:, ~apart].sum(axis=1)], inner)
+        net[inner] = np.maximum.reduce([net[inner], shift, kinds])
+    value = np.zeros(len(counts))
+    for level in reversed(levels):
+        value[level] = np.maximum(net[level] - _SPLIT_COST + value[left[level]] + value[right[level]], 0.0)
+    return value > 0

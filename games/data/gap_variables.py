@@ -1,0 +1,98 @@
+"""Adds to a table's data set what a model needs to reproduce its gaps and its decimals.
+
+Each column with gaps gets a categorical gap variable, which says whether a cell has a value, is empty, or holds a text
+such as `<5` or `?`. Each numeric variable gets its `Units`.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ..grid import EMPTY, PRESENT
+from ..space import Space, Units, Variable
+from .columns import Column, clean
+
+_REPEATED, _MOST_TEXTS = 3, 20
+"""A text in a column of numbers is kept if it occurs this often. Rarer ones count as empty cells."""
+
+_LACKING = 0.01
+"""A group of rows lacks a column if the share of filled cells among other rows makes its empty column this unlikely."""
+
+
+def with_units(variable: Variable, column: Column) -> Variable:
+    """Returns a numeric variable with the resolution and the declared bounds of its column."""
+    if variable.kind not in ("real", "count"):
+        return variable
+    if column.date is not None:
+        step = (
+            1 / 86_400
+            if any(part in column.date for part in ("%S", "%T"))
+            else 1 / 1440
+            if "%M" in column.date
+            else 1.0
+        )
+    else:
+        step = 10.0 ** -(column.decimals or 0) if (column.decimals or 0) <= 9 and column.offset is None else 0.0
+
+    def scaled(bound: float | None) -> float | None:
+        if bound is None or (column.offset is not None and column.most is None):
+            return None
+        return (
+            float((bound if column.offset is None else np.log(bound + column.offset)) - column.mean) / column.deviation
+        )
+
+    unit = "date" if column.date else column.unit
+    return replace(
+        variable, units=Units(step, column.mean, column.deviation, unit, scaled(column.least), scaled(column.most))
+    )
+
+
+def gap_variable(
+    column: Column, cells: Any, missing: NDArray[np.bool_], taken: Collection[str], *, declared: bool
+) -> tuple[Column, Variable, NDArray[np.int32]]:
+    """Returns the column with a reference to its gap variable, that variable, and its values.
+
+    Arguments:
+        column: a column that has gaps, or is declared to.
+        cells: its cells as a pandas series.
+        missing: `[n]`, which cells have no value.
+        taken: the names that are in use.
+        declared: whether a schema declares the column. Texts are then not kept, since they would come from the rows.
+    """
+    written = [clean(cell) if isinstance(cell, str) and not declared else "" for cell in cells[missing]]
+    counts = Counter(filter(None, written)).most_common(_MOST_TEXTS)
+    texts = tuple(sorted(text for text, count in counts if count >= _REPEATED))
+    numbers = {text: EMPTY + 1 + k for k, text in enumerate(texts)}
+    states = np.full(len(missing), PRESENT, np.int32)
+    states[missing] = [numbers.get(text, EMPTY) for text in written]
+    name = f"{column.name} (gap)"
+    while name in taken:
+        name += "'"
+    variable = Variable(name, "categorical", categories=EMPTY + 1 + len(texts), gap_of=column.variable)
+    return replace(column, gap_variable=name, gap_texts=texts), variable, states
+
+
+def lacking_cells(
+    space: Space, arrays: Any, groups: Sequence[NDArray[Any]], public: Collection[str]
+) -> NDArray[np.bool_]:
+    """Returns which gap variables say nothing, `[n, variables]`, because a whole group of rows lacks their column.
+
+    Arguments:
+        space, arrays: the variables of a table, and their values by name.
+        groups: the rows of each owner or file.
+        public: the declared variables. Their gaps always count as data, so that no row decides about others.
+    """
+    lacking = np.zeros((len(arrays[space.names[0]]), len(space.names)), bool)
+    for k, variable in enumerate(space):
+        if variable.gap_of is None or variable.gap_of in public:
+            continue
+        filled = arrays[variable.name] == PRESENT
+        empty = [rows for rows in groups if not filled[rows].any() and len(np.unique(arrays[variable.name][rows])) == 1]
+        others = len(filled) - sum(map(len, empty))
+        for rows in empty:
+            lacking[rows, k] = others > 0 and (1 - filled.sum() / others) ** len(rows) < _LACKING
+    return lacking

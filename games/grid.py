@@ -1,0 +1,131 @@
+"""A table as two matrices, which hold the value and the state of each cell. Rules and tree models work on this form."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any, NamedTuple, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .space import Batch, Space, SpaceError, Units, Variable
+
+PRESENT, UNKNOWN, EMPTY = 0, 1, 2
+"""The states of a cell, which are also the categories of a gap variable.
+
+`EMPTY` and the higher states, which stand for texts such as `<5`, are data. `UNKNOWN` is not: the player lacks the
+column, so nothing is known about the cell.
+"""
+
+
+class Cells(NamedTuple):
+    """The cells of some rows.
+
+    Arguments:
+        values: `[n, columns]`. Numbers with a resolution are counted in steps of it, so they are whole numbers.
+        states: `[n, columns]`. A value is data only where its state is `PRESENT`.
+    """
+
+    values: NDArray[np.float64]
+    states: NDArray[np.int64]
+
+    def select(self, rows: Any) -> "Cells":
+        """Returns a copy of some rows."""
+        return Cells(self.values[rows], self.states[rows])
+
+
+@dataclass(frozen=True)
+class Field:
+    """One column of the matrices. A variable with a shape has a column for each of its values.
+
+    Arguments:
+        variable: the variable.
+        gap: its gap variable, if it has one.
+    """
+
+    variable: Variable
+    gap: Variable | None
+
+    @property
+    def categories(self) -> int:
+        """The number of categories, or 0 for numbers."""
+        return 2 if self.variable.kind == "binary" else self.variable.categories or 0
+
+    @property
+    def gap_states(self) -> int:
+        """The number of states from `EMPTY` on."""
+        return 0 if self.gap is None else (self.gap.categories or EMPTY) - EMPTY
+
+    @property
+    def units(self) -> Units:
+        """How values relate to the numbers of the user's table."""
+        return self.variable.units or Units(step=1.0 if self.variable.kind == "count" else 0.0)
+
+    @property
+    def stepped(self) -> bool:
+        """Whether the column holds whole numbers."""
+        return bool(self.categories or self.units.step)
+
+    def to_steps(self, values: Any) -> NDArray[np.float64]:
+        """Converts values of the variable to those of the column."""
+        units, numbers = self.units, np.asarray(values, np.float64)
+        if self.categories or not units.step:
+            return numbers
+        return np.round((numbers * units.deviation + units.mean) / units.step)
+
+    def from_steps(self, values: NDArray[np.float64]) -> NDArray[Any]:
+        """Converts values of the column to those of the variable."""
+        units, variable = self.units, self.variable
+        if units.step and not self.categories:
+            values = (values * units.step - units.mean) / units.deviation
+        values = np.clip(values, *variable.bounds)
+        return values if variable.kind == "real" else np.minimum(values.round(), 2.0**62).astype(variable.dtype)
+
+
+@final
+class Grid:
+    """Converts between batches over a space, or over a part of it, and `Cells`."""
+
+    def __init__(self, space: Space) -> None:
+        self.space = space
+        gaps = {v.gap_of: v for v in space if v.gap_of in space}
+        self.fields: list[Field] = []
+        self.places: dict[str, slice] = {}
+        for variable in space:
+            if variable.gap_of not in space:
+                self.places[variable.name] = slice(len(self.fields), len(self.fields) + variable.size)
+                self.fields += [Field(variable, gaps.get(variable.name))] * variable.size
+
+    def cells(self, batches: Sequence[Batch]) -> Cells:
+        """Returns the rows of the batches below each other. Columns that a batch lacks are `UNKNOWN`.
+
+        Raises:
+            SpaceError: a batch has a variable that the space lacks.
+        """
+        shape = sum(map(len, batches)), len(self.fields)
+        values, states, start = np.zeros(shape, order="F"), np.full(shape, UNKNOWN, order="F"), 0
+        for batch in batches:
+            rows, arrays = slice(start, start := start + len(batch)), batch.arrays
+            if foreign := [name for name in arrays if name not in self.space]:
+                raise SpaceError(f"rows hold {', '.join(foreign)}, but the model is over {', '.join(self.space.names)}")
+            for name, place in self.places.items():
+                if name in arrays:
+                    values[rows, place], states[rows, place] = (
+                        arrays[name].reshape(-1, place.stop - place.start),
+                        PRESENT,
+                    )
+                if (gap := self.fields[place.start].gap) is not None and gap.name in arrays:
+                    given = arrays[gap.name]
+                    states[rows, place.start] = given if name in arrays else np.maximum(given, UNKNOWN)
+        for place in self.places.values():
+            values[:, place] = self.fields[place.start].to_steps(values[:, place])
+        return Cells(values, states)
+
+    def batch(self, cells: Cells) -> Batch:
+        """Returns complete rows. A cell with a gap holds the value that would fill it."""
+        arrays = {}
+        for name, place in self.places.items():
+            field = self.fields[place.start]
+            arrays[name] = field.from_steps(cells.values[:, place]).reshape(-1, *field.variable.shape)
+            if field.gap is not None:
+                arrays[field.gap.name] = cells.states[:, place.start]
+        return self.space.batch(arrays)

@@ -1,0 +1,146 @@
+"""Rules that hold in all rows of a table: one column determines another, or never exceeds another."""
+
+from collections.abc import Sequence
+from typing import Literal, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .grid import PRESENT, Cells, Field
+
+EVIDENCE = float(np.log(1000))
+"""A rule is significant if independent columns would satisfy it in fewer than 1 of 1,000 tables."""
+
+WINDOW = 200
+"""Columns that are further apart than this are not compared, which keeps the cost linear in their number."""
+
+_MOST_VALUES = 1000
+"""The largest number of distinct values of a column that is determined by another."""
+
+_MOST_BANDS = 20
+
+_TOLERATED = 0.05
+"""The share of received rows that may break a rule. Their sender may have had too few rows to detect it."""
+
+
+class Rule(NamedTuple):
+    """A rule between two columns. It applies to the rows in which both have a value.
+
+    Arguments:
+        kind: `determines` if equal values of `first` imply equal values of `second`; `bands` if `second` names
+            intervals of the number `first`, as an age group does; `precedes` if `first` is never above `second`.
+        first, second: the positions of the columns.
+        significant: whether chance is an implausible explanation. Only rules of order are returned without that.
+    """
+
+    kind: Literal["determines", "bands", "precedes"]
+    first: int
+    second: int
+    significant: bool = True
+
+
+def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -> list[Rule]:
+    """Returns the rules of a table.
+
+    Arguments:
+        fields: the columns.
+        cells: the rows.
+        real: the number of real rows, which come first; None if all are real. No real row may break a rule.
+    """
+    real = len(cells.values) if real is None else real
+    present = cells.states == PRESENT
+    ranks = np.zeros(cells.values.shape, np.int64, order="F")
+    distinct, agreement = np.zeros(len(fields), np.int64), np.ones(len(fields))
+    for j in range(len(fields)):
+        _, ranks[present[:, j], j], counts = np.unique(
+            cells.values[present[:, j], j], return_inverse=True, return_counts=True
+        )
+        distinct[j], agreement[j] = len(counts), ((counts / max(counts.sum(), 1)) ** 2).sum()
+    rules: list[Rule] = []
+    for i, field in enumerate(fields):
+        if distinct[i] < 2:
+            continue
+        near = np.arange(max(0, i - WINDOW), min(len(fields), i + WINDOW + 1))
+        near = near[(near != i) & (distinct[near] > 1)]
+        rows = np.flatnonzero(present[:, i])
+        rows = rows[np.argsort(ranks[rows, i], kind="stable")]
+        for j in _candidates(ranks, present, rows, i, near[distinct[near] <= min(distinct[i], _MOST_VALUES)]):
+            both = rows[present[rows, j]]
+            if kind := _dependency(ranks[both, i], ranks[both, j], both < real, ordered=not field.categories):
+                rules.append(Rule(kind, i, j))
+        for j in near.tolist() if not field.categories else ():
+            if comparable(field, fields[j]):
+                both = rows[present[rows, j]]
+                significant = _order(cells.values[both, i], cells.values[both, j], both < real)
+                rules += [] if significant is None else [Rule("precedes", i, j, significant)]
+    return rules
+
+
+def comparable(first: Field, second: Field) -> bool:
+    """Returns whether two columns of a user's table hold dates, or numbers, in the same unit and resolution."""
+    a, b = first.variable.units, second.variable.units
+    return a is not None and b is not None and bool(a.step) and (a.step, a.unit) == (b.step, b.unit)
+
+
+def breaks(rule: Rule, reference: Cells, cells: Cells) -> NDArray[np.bool_]:
+    """Returns which rows of `cells` break a rule that holds in `reference`, `[n]`.
+
+    A value that the reference does not contain cannot break a rule of the kind `determines`.
+    """
+    columns = [rule.first, rule.second]
+    applies = (cells.states[:, columns] == PRESENT).all(axis=1)
+    a, b = cells.values[:, columns].T
+    if rule.kind == "precedes":
+        return np.asarray(applies & (a > b))
+    known = reference.values[(reference.states[:, columns] == PRESENT).all(axis=1)][:, columns]
+    known = known[np.argsort(known[:, 0])]
+    above = np.minimum(np.searchsorted(known[:, 0], a), len(known) - 1)
+    seen = known[above, 0] == a
+    if rule.kind == "determines":
+        return np.asarray(applies & seen & (known[above, 1] != b))
+    below = np.where(seen, above, np.maximum(above - (known[above, 0] > a), 0))
+    return np.asarray(applies & (known[above, 1] != b) & (known[below, 1] != b))
+
+
+def _candidates(
+    ranks: NDArray[np.int64], present: NDArray[np.bool_], rows: NDArray[np.intp], i: int, others: NDArray[np.intp]
+) -> list[int]:
+    """Returns the columns that rarely differ between rows with the same value in column i, judged by a sample."""
+    tied = np.flatnonzero(ranks[rows[1:], i] == ranks[rows[:-1], i])
+    tied = tied[:: max(1, len(tied) // 300)]
+    before, after = np.ix_(rows[tied], others), np.ix_(rows[tied + 1], others)
+    compared = present[before] & present[after]
+    differing = (compared & (ranks[before] != ranks[after])).sum(axis=0)
+    return [int(j) for j in others[differing <= 2 * _TOLERATED * compared.sum(axis=0)]]
+
+
+def _dependency(
+    a: NDArray[np.int64], b: NDArray[np.int64], real: NDArray[np.bool_], *, ordered: bool
+) -> Literal["determines", "bands"] | None:
+    """Tests whether b is a function of a. The rows are sorted by a, and within equal values the real ones come first."""
+    if len(a) < 2:
+        return None
+    counts = np.bincount(b)
+    values, surprise = np.count_nonzero(counts), -np.log(((counts / len(b)) ** 2).sum())
+    new = np.r_[True, a[1:] != a[:-1]]
+    group = np.cumsum(new) - 1
+    wrong = b != b[new][group]
+    if values < 2 or wrong[real].any() or wrong.sum() > _TOLERATED * min((~real).sum(), len(b) - counts.max()):
+        return None
+    # Rows that are alone in their group say nothing, so the evidence comes from the repeated ones.
+    repeated = np.bincount(b[np.bincount(group)[group] > 1], minlength=1)
+    runs = 1 + np.count_nonzero(np.diff(b[new]))
+    if ordered and runs == values <= _MOST_BANDS and not wrong.any() and new.sum() > values:
+        if (len(b) - 3 * runs) * surprise > EVIDENCE and np.sort(counts)[-2] >= 4:
+            return "bands"
+    enough = repeated.sum() - repeated.max() >= 4 and 2 * new.sum() <= len(b) and new.sum() <= _MOST_VALUES
+    return "determines" if enough and (len(b) - new.sum()) * surprise > EVIDENCE else None
+
+
+def _order(a: NDArray[np.float64], b: NDArray[np.float64], real: NDArray[np.bool_]) -> bool | None:
+    """Returns whether a ≤ b is significant; None if it does not hold, or follows from the ranges. `a` is sorted."""
+    wrong = a > b
+    if len(a) < 2 or a[-1] <= b.min() or wrong[real].any():
+        return None
+    by_chance = (len(a) - np.searchsorted(a, b, "right")).sum() / len(a)
+    return None if wrong.sum() > _TOLERATED * min((~real).sum(), by_chance) else bool(by_chance > EVIDENCE)

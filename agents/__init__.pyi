@@ -27,7 +27,7 @@ from .models.protocol import State as State
 from .models.tables import ConditionalGaussianModel as ConditionalGaussianModel
 from .models.tables import JointTable as JointTable
 from .models.tables import NaiveBayesModel as NaiveBayesModel
+from .models.trees.model import TreeModel as TreeModel
 from .player import Player as Player
 from .sender import Move as Move
 from .weighting import WeightContext as WeightContext
-from .models.trees.model import TreeModel as TreeModel

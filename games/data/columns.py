@@ -142,16 +142,13 @@ class Column:
         return cls(**{**stored, "words": tuple(stored["words"]), "gap_texts": tuple(stored.get("gap_texts", ()))})
 
 
-def table_of(
-    columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None, *, fill: bool = False
-) -> Any:
+def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None) -> Any:
     """The rows of a batch as a pandas frame, in the columns and words of a user's table.
 
     Arguments:
         columns: of the table; those that are no variable of the batch are left out.
         batch: the rows. Variables that are no column keep their names and values.
         gaps: `[n, variables]`, which values are missing; None for none.
-        fill: whether the cells that a gap variable marks as gaps get their values instead.
 
     Raises:
         SpaceError: a variable that is no column holds more than one value a row.
@@ -171,16 +168,15 @@ def table_of(
     }
     for column in columns:
         if column.variable in names and column.gap_variable in names:
-            _write_gaps(cells[column.name], column, batch[str(column.gap_variable)], fill=fill)
+            _write_gaps(cells[column.name], column, batch[str(column.gap_variable)])
     cells |= {name: batch[name].tolist() for name in names if name not in in_table}
     return pd.DataFrame(cells)
 
 
-def _write_gaps(cells: list[Any], column: Column, states: NDArray[Any], *, fill: bool) -> None:
-    """Puts the gaps into the cells of a column. With `fill` only bounds such as `<5` and unknown cells remain."""
+def _write_gaps(cells: list[Any], column: Column, states: NDArray[Any]) -> None:
+    """Puts the gaps into the cells of a column."""
     texts: list[str | None] = [None] * (EMPTY + 1) + [*column.gap_texts]
-    kept = [k for k in range(UNKNOWN, len(texts)) if not fill or k == UNKNOWN or (texts[k] or " ")[0] in _BOUNDS]
-    for row in np.flatnonzero(np.isin(states, kept)).tolist():
+    for row in np.flatnonzero(states >= UNKNOWN).tolist():
         cells[row] = texts[states[row]]
 
 

@@ -13,11 +13,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..grid import EMPTY, PRESENT
-from ..space import Space, Units, Variable
+from ..space import Batch, Space, Units, Variable
 from .columns import Column, clean
 
 _REPEATED, _MOST_TEXTS = 3, 20
 """A text in a column of numbers is kept if it occurs this often. Rarer ones count as empty cells."""
+
+_BOUNDS = tuple("<>≤≥~")
 
 _LACKING = 0.01
 """A group of rows lacks a column if the share of filled cells among other rows makes its empty column this unlikely."""
@@ -74,6 +76,16 @@ def gap_variable(
         name += "'"
     variable = Variable(name, "categorical", categories=EMPTY + 1 + len(texts), gap_of=column.variable)
     return replace(column, gap_variable=name, gap_texts=texts), variable, states
+
+
+def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
+    """Returns generated rows in which the gaps of some columns count as values. Bounds such as `<5` remain."""
+    arrays = dict(batch.arrays)
+    for column in columns:
+        if (name := column.gap_variable) is not None and name in arrays:
+            gaps = [EMPTY + k for k, text in enumerate(("", *column.gap_texts)) if not text.startswith(_BOUNDS)]
+            arrays[name] = np.where(np.isin(arrays[name], gaps), PRESENT, arrays[name])
+    return batch.space.batch(arrays) if columns else batch
 
 
 def lacking_cells(

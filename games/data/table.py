@@ -95,7 +95,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     tables: list[Table] = []
     for one in files:
         how = {key: one[key] for key in _OF_FILES if key in one}
-        table = read_cells(**how, wide=bool(options[0]), declared=one.get("schema") is not None)
+        table = read_cells(**how, wide=bool(options[0].keys() - {"model_gaps"}), declared=one.get("schema") is not None)
         as_in_first = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
         names = {column: as_in_first.get(key_of(column), column) for column in table.frame.columns}
         for role in ("label", "player"):

@@ -605,6 +605,11 @@ def generate(
     rows: Annotated[int, typer.Option(min=1, help="Rows of each player.")] = 1000,
     seed: Annotated[int, typer.Option(min=0, help="The same seed gives the same rows.")] = 0,
     modules: Trusted = None,
+    given: Annotated[
+        list[str] | None,
+        typer.Option(metavar="COLUMN=VALUE", help="A cell that every row must have. Repeat it for several columns."),
+    ] = None,
+    fill_gaps: Annotated[bool, typer.Option("--fill-gaps", help="Give a value to cells that would be empty.")] = False,
 ) -> None:
     """Write synthetic data of a run's models, in the columns, words and units of your own table.
 
@@ -614,7 +619,10 @@ def generate(
 
     with terminal() as term:
         with term.request():
-            synthetic = rows_of(directory, player, rows=rows, seed=seed)
+            cells = dict(one.split("=", 1) for one in given or () if "=" in one)
+            if len(cells) < len(given or ()):
+                raise ValueError(f"--given is {' '.join(given or ())!r}, expected COLUMN=VALUE, once for each column")
+            synthetic = rows_of(directory, player, rows=rows, seed=seed, given=cells, fill_gaps=fill_gaps)
             synthetic.write(out)
         for note in synthetic.notes:
             term.say(note)

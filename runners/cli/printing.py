@@ -312,6 +312,9 @@ def data_parts(data: DataView) -> Iterator[Table | str]:
             yield f"and {len(dataset.views) - _MOST_COLUMNS:,} columns more: --json has them all"
         yield ""
     yield from data.notes
+    yield from (f"rule: {one_line(rule, _LONGEST)}" for rule in data.rules[:_MOST_COLUMNS])
+    if len(data.rules) > _MOST_COLUMNS:
+        yield f"and {len(data.rules) - _MOST_COLUMNS:,} rules more: --json has them all"
     if data.rows:
         yield rows_line(data.rows)
     if data.spare:

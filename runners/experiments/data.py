@@ -204,6 +204,9 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
         require_name(f"option of data.source {source},", option, LOADERS[source][1].split())
     if "file" not in arguments and "hub" not in arguments:
         raise ExperimentError(f"data.source is {source}: give data.file, the path of the file")
+    kinds = [experiment.model.kind, *(own.get("kind") for own in experiment.model.players.values())]
+    if source == "table" and "trees" in kinds:
+        arguments["model_gaps"] = True
     return source, arguments
 
 

@@ -3,8 +3,11 @@
 from collections import Counter
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Any
+
+import numpy as np
 
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.images import media_type
@@ -12,6 +15,8 @@ from ...games.data.splits import owner_notes
 from ...games.data.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
+from ...games.grid import UNKNOWN, Grid
+from ...games.rules import find_rules
 from .data import LOADERS, Part, groups_of, load_data, parts_of
 from .experiment import Experiment, ExperimentError
 from .graph import bare_graph
@@ -46,6 +51,11 @@ class DataView:
     spare: int
     source: str = ""
 
+    @cached_property
+    def rules(self) -> tuple[str, ...]:
+        """Sentences that state the significant rules between the columns of each table; see `games.rules`."""
+        return tuple(dict.fromkeys(rule for dataset in self.datasets if dataset.columns for rule in _rules(dataset)))
+
     def as_json(self) -> dict[str, Any]:
         """Returns the description as plain values for JSON."""
         data = []
@@ -54,7 +64,8 @@ class DataView:
             columns = [{**vars(view), "categories": words.get(view.column)} for view in dataset.views]
             data.append({"name": dataset.name, "rows": len(dataset), "label": dataset.label, "columns": columns})
         rows, unplayed = dict(self.rows), dict(self.unplayed)
-        return {"data": data, "notes": list(self.notes), "rows": rows, "unplayed": unplayed, "spare": self.spare}
+        described = {"data": data, "notes": list(self.notes), "rows": rows, "unplayed": unplayed, "spare": self.spare}
+        return {**described, "rules": list(self.rules)}
 
 
 def view_data(plan: Experiment) -> DataView:
@@ -94,7 +105,7 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
     content = {
         "name": "data",
         "topology": {"generator": "cycle_graph"},  # nothing is played, but a graph and a model are required
-        "model": {"kind": "naive-bayes"},
+        "model": {"kind": "trees"},
         "data": {"source": _source_of(Path(file)), "file": file},
     }
     plan = experiment_of(content, file, settings)
@@ -164,6 +175,29 @@ def rows_line(rows: Mapping[str, int]) -> str:
     low, high = min(rows.values()), max(rows.values())
     each = f"{low:,}" if low == high else f"{low:,} to {high:,}"
     return f"rows: {sum(rows.values()):,} in all, {each} for each of {len(rows):,} players"
+
+
+def _rules(dataset: Dataset) -> list[str]:
+    """Describes the rules of a table. A pair of columns that determine each other gets one sentence."""
+    grid, space = Grid(dataset.batch.space), dataset.batch.space
+    cells = grid.cells([dataset.batch])
+    for name, place in grid.places.items() if dataset.gaps is not None else ():
+        cells.states[np.asarray(dataset.gaps)[:, space.names.index(name)], place] = UNKNOWN
+    titles = {column.variable: column.name for column in dataset.columns}
+    rules = {rule[:3] for rule in find_rules(grid.fields, cells) if rule.significant}
+    sentences = []
+    for kind, i, j in sorted(rules, key=lambda rule: rule[1:]):
+        first, second = (titles.get(name, name) for name in (grid.fields[k].variable.name for k in (i, j)))
+        mutual = (kind, j, i) in rules
+        if kind == "precedes":
+            later = "after" if grid.fields[i].units.unit == "date" else "above"
+            sentence = f"{first} equals {second}" if mutual else f"{first} is never {later} {second}"
+        elif kind == "bands":
+            sentence = f"{second} names intervals of {first}"
+        else:
+            sentence = f"{first} and {second} determine each other" if mutual else f"{first} determines {second}"
+        sentences += [] if mutual and i > j else [sentence]
+    return sentences
 
 
 def _source_of(path: Path) -> str:

@@ -469,10 +469,10 @@ class Experiment(Section):
     @model_validator(mode="before")
     @classmethod
     def _model_of_tables(cls, value: Any) -> Any:
-        """Makes `naive-bayes` the default model for tables, because it accepts mixed columns with missing values."""
+        """Makes `trees` the default model for tables. A stored experiment names its model, and so keeps it."""
         data = value.get("data") if isinstance(value, dict) and "model" not in value else None
         own = isinstance(data, dict) and data.get("source") == "table"
-        return {**value, "model": {"kind": "naive-bayes"}} if own else value
+        return {**value, "model": {"kind": "trees"}} if own else value
 
 
 USED_BY = {

@@ -16,6 +16,7 @@ from ...agents import (
     NaiveBayesModel,
     NgramModel,
     SynthesizerModel,
+    TreeModel,
 )
 from ...agents.models.text_judge import TextJudge
 from ...games import Dataset, Space, StepSize
@@ -84,7 +85,8 @@ def black_box(
         raise ExperimentError(f"the model has a label, but data set {dataset.name!r} has none; give data.label")
     else:
         names = [name for name in dataset.batch.space.names if name != dataset.label or wants_label or chosen.labelled]
-    space = Space(tuple(v for v in unbounded(dataset.batch.space) if v.name in names))
+    modelled = [v for v in unbounded(dataset.batch.space) if (v.gap_of or v.name) in names]
+    space = Space(tuple(v for v in modelled if v.gap_of is None or chosen.gaps))
     if chosen.switched:
         arguments["label"] = dataset.label in space
     elif chosen.labelled and "label" in accepted:
@@ -169,6 +171,7 @@ class _Kind:
         labelled: whether it is over the label too without being told so.
         switched: whether its option `label` says if it is over the label.
         private: whether it can learn with a budget of privacy.
+        gaps: whether it models the gap variables of its columns.
         name: class name of a large model that completes no rows; its traits are then stated without building it.
     """
 
@@ -179,6 +182,7 @@ class _Kind:
     labelled: bool = False
     switched: bool = False
     private: bool = False
+    gaps: bool = False
     name: str = ""
 
     def options(self) -> tuple[list[str], bool]:
@@ -289,6 +293,7 @@ _KINDS: dict[str, Any] = {
     "ngram": _Kind(lambda: NgramModel),
     "synthesizer": _Kind(lambda: SynthesizerModel, _synthesizer, labelled=True),
     "table": _Kind(lambda: JointTable, labelled=True),
+    "trees": _Kind(lambda: TreeModel, labelled=True, private=True, gaps=True),
 }
 
 

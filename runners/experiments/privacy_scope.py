@@ -42,7 +42,7 @@ def exclusions(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
 def _may_be_empty(schema: Schema, spec: PlayerSpec) -> bool:
     """Whether a schema lets a row lack all variables of a player."""
     with_gaps = {key_of(name) for name, declared in schema.columns.items() if declared.fill is None}
-    return with_gaps.issuperset(map(key_of, spec.variables.names))
+    return with_gaps.issuperset(map(key_of, spec.variables.names))  # never with a gap variable, which all rows have
 
 
 def _inferred_variables(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:

@@ -44,7 +44,7 @@ def family_shards(experiment: Experiment, parts: Mapping[int, Part]) -> dict[int
         if shard.gaps is not None:
             raise ExperimentError(
                 f"rows of {dataset.name!r} lack values, and the family {name} needs whole ones; take a model.kind that "
-                "completes rows: naive-bayes, conditional-gaussian, table or dependency-network"
+                "completes rows: trees, naive-bayes, conditional-gaussian, table or dependency-network"
             )
         train, holdout = (family.space.batch(rows.arrays) for rows in (shard.train, shard.holdout))
         shards[k] = family, replace(shard, train=train, holdout=holdout)
@@ -104,7 +104,7 @@ def private_rows(
         key, observed = all_observed[k]
         _require_modelled(key, observed or (), players[k], space)
         visible = available if observed is None else observed
-        held = tuple(v for v in space if v.name in available and v.name in visible)
+        held = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
         if not held:
             raise ExperimentError(
                 f"player {players[k]} observes nothing of its model: the model is over {', '.join(space.names)}, the "

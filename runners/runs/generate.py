@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any
 
@@ -12,6 +12,7 @@ from ...agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ...agents.blueprint import model_of
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
 from ...games.data.columns import Column
+from ...games.data.gap_variables import without_gaps
 from ...topology import require_name
 from ..engines.observation import Observation
 from ..evaluation.examiner import table_columns
@@ -24,6 +25,7 @@ from ..experiments.players import model_factories
 from ..storage.atomic import write_whole
 from ..storage.checkpoints import CheckpointStore, stores_in
 from ..storage.paths import RunPath
+from .conditions import condition_of, rows_given
 from .records import MOST_PLAYERS, evenly_spaced
 from .run import Run
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
@@ -90,7 +92,13 @@ def keep_models(run: RunPath, game: Game | FleetGame, last: Observation) -> None
 
 
 def generate(
-    run: "RunPath | str | Outcome", player: Hashable | None = None, *, rows: int = 1000, seed: int = 0
+    run: "RunPath | str | Outcome",
+    player: Hashable | None = None,
+    *,
+    rows: int = 1000,
+    seed: int = 0,
+    given: Mapping[str, Any] | None = None,
+    fill_gaps: bool = False,
 ) -> Synthetic:
     """Rows that the models of a run generate, over the variables that players publish.
 
@@ -105,9 +113,12 @@ def generate(
         player: whose model, as the graph or the table calls it; None for all.
         rows: of each player.
         seed: of the random numbers: the same seed gives the same rows, for a player alone as among others.
+        given: cells that every row must have, by column, such as `{"diagnosis": "flu"}`. None asks for a gap. Players
+            whose models have never seen such rows are left out with a note.
+        fill_gaps: whether a cell that would be empty gets a value instead. Bounds such as `<5` are kept.
 
     Raises:
-        GenerationError: no models are kept, or the player has learned nothing; or all players together are asked for
+        GenerationError: no models are kept, or the player has learned nothing; no model has seen the condition; or all players together are asked for
             more than 100,000,000 rows or 10,000,000,000 values.
         UnknownNameError: no player has this name; the nearest is suggested.
         ValueError: `rows` is below 1.
@@ -144,6 +155,10 @@ def generate(
         if not chosen:
             require_name("player", str(player), [one.title for one in players])
             chosen = [one for one in players if one.title == str(player)]
+    if given:
+        chosen = _conditioned(chosen, given, columns, notes)
+    if fill_gaps:
+        chosen = [replace(one, filled=tuple(columns)) for one in chosen]
     by_title = {one.title: one for one in chosen}
     spaces = {title: one.published() for title, one in by_title.items()}
     all_rows, values = int(rows) * len(spaces), int(rows) * sum(v.size for space in spaces.values() for v in space)
@@ -164,6 +179,27 @@ def generate(
     return Synthetic(deferred, columns, alphabets, tuple(notes))
 
 
+def _conditioned(
+    players: Sequence["_Player"], given: Mapping[str, Any], columns: Sequence[Column], notes: list[str]
+) -> list["_Player"]:
+    """Returns the players that can generate rows with the given cells, and adds a note on the others."""
+    condition = condition_of(given, columns, [one.published() for one in players])
+    able, reasons = [], {}
+    for one in players:
+        try:
+            rows_given(one.model(), condition, 1, np.random.default_rng(0))
+        except ValueError as error:
+            reasons[one.title] = str(error)
+        else:
+            able.append(replace(one, condition=condition))
+    asked = ", ".join(f"{name}={'' if cell is None else cell}" for name, cell in given.items())
+    if not able:
+        raise GenerationError(f"no rows with {asked} can be generated: {next(iter(reasons.values()))}; ask for others")
+    if reasons:
+        notes.append(f"left out, as they cannot generate rows with {asked}: {', '.join(list(reasons)[:10])}")
+    return able
+
+
 def _clipping_notes(columns: Sequence[Column], drawn: Mapping[str, Batch]) -> Iterator[str]:
     """A note with a remedy for each column whose values were often clipped at 0."""
     for column in columns:
@@ -182,6 +218,7 @@ class _Player:
     """A player of a run: its position and name in the graph, the owner of its rows, and its model.
 
     `state` is None if the model has learned nothing. `latents` are variables of the model that no data hold.
+    `condition` holds the values that generated rows must have, and `filled` the columns whose gaps are filled.
     """
 
     position: int
@@ -191,6 +228,8 @@ class _Player:
     new_model: Callable[[], GenerativeModel]
     state: Mapping[str, Any] | None
     latents: frozenset[str] = frozenset()
+    condition: Mapping[str, Any] | None = None
+    filled: tuple[Column, ...] = ()
 
     @property
     def title(self) -> str:
@@ -209,15 +248,21 @@ class _Player:
     def generate(self, rows: int, seed: int) -> Batch:
         return Batch.concatenate(list(self.chunks(rows, seed)))
 
-    def chunks(self, rows: int, seed: int) -> Iterator[Batch]:
+    def model(self) -> GenerativeModel:
         model, state = self.new_model(), dict(self.state or {})
         if getattr(model, "accountant", None) is None:
             state.pop("privacy", None)  # it learns no more, and so needs no privacy account
         model.load(state)
+        return model
+
+    def chunks(self, rows: int, seed: int) -> Iterator[Batch]:
+        model = self.model()
         published = Space(tuple(v for v in model.space if v.publish and v.name not in self.latents))
         rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_GENERATE, self.position)))
         for begun in range(0, rows, _AT_ONCE):
-            yield model.generate(min(_AT_ONCE, rows - begun), rng).restrict(published)
+            count = min(_AT_ONCE, rows - begun)
+            batch = rows_given(model, self.condition, count, rng) if self.condition else model.generate(count, rng)
+            yield without_gaps(batch, self.filled).restrict(published)
 
 
 def _players_of(game: Game, states: Iterable[Any]) -> list[_Player]:

@@ -14,6 +14,8 @@ ORDER = {
     "games": [
         "errors",
         "space",
+        "grid",
+        "rules",
         "families",
         "adversaries",
         "privacy",
@@ -61,7 +63,7 @@ ORDER = {
         "cli",
     ],
 }
-DATA = ["space", "families", "data"]
+DATA = ["space", "grid", "families", "data"]
 """What `games/data`, which stands beside the others, may import of `games`."""
 
 

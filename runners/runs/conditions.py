@@ -1,0 +1,122 @@
+"""Generates rows that satisfy a condition, which is given in the columns and words of a user's table."""
+
+import math
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from typing import Any
+
+import numpy as np
+
+from ...agents import GenerativeModel
+from ...games import Batch, Space, Variable
+from ...games.data.columns import EPOCH, Column, key_of, number_in
+from ...games.data.errors import abridged
+from ...games.grid import EMPTY
+from ...topology import require_name
+from .synthetic import GenerationError
+
+_AT_ONCE, _RAREST = 10_000, 1e-4
+"""For rejection sampling: the rows of one draw, and the smallest share of them that must satisfy the condition."""
+
+
+def condition_of(given: Mapping[str, Any], columns: Sequence[Column], spaces: Sequence[Space]) -> dict[str, Any]:
+    """Translates cells by column name into values by variable name.
+
+    Arguments:
+        given: the cells. None or an empty text asks for a gap.
+        columns: the columns of the table. Without any, `given` names scalar variables.
+        spaces: the variables of the players.
+
+    Raises:
+        UnknownNameError: there is no such column.
+        GenerationError: the column cannot hold such a cell.
+    """
+    variables = {variable.name: variable for space in spaces for variable in space if not variable.shape}
+    by_name = {column.name: column for column in columns if column.variable in variables or column.kind == "player"}
+    if not columns:
+        by_name = {name: _plain_column(variable) for name, variable in variables.items()}
+    values = {}
+    for name, cell in given.items():
+        require_name("column", name, by_name)
+        column, text = by_name[name], "" if cell is None else str(cell).strip()
+        if column.variable is None:
+            raise GenerationError(f"{name} names the players; choose one with --player instead")
+        if text in ("", *column.gap_texts):
+            if column.gap_variable not in variables:
+                raise GenerationError(f"the models have seen no gap in {name}; give a value")
+            values[str(column.gap_variable)] = EMPTY + ("", *column.gap_texts).index(text)
+        else:
+            values[column.variable] = _value(column, variables[column.variable], text)
+    return values
+
+
+def rows_given(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: np.random.Generator) -> Batch:
+    """Draws n rows in which some variables have the given values.
+
+    A model with `generate_given` draws them itself. For others, discrete values are met by rejection sampling, and
+    real ones by `complete`.
+
+    Raises:
+        ValueError: the model cannot generate such rows; the message is a clause that gives the reason.
+    """
+    if lacking := [name for name in values if name not in model.space]:
+        raise ValueError(f"the model does not include {abridged(lacking, 5)}")
+    over = Space(tuple(variable for variable in model.space if variable.name in values))
+    condition = over.batch({name: [value] for name, value in values.items()})
+    if (generate_given := getattr(model, "generate_given", None)) is not None:
+        rows: Batch = generate_given(condition, n, rng)
+        return rows
+    if all(variable.kind != "real" for variable in over):
+        return _by_rejection(model, values, n, rng)
+    if (complete := getattr(model, "complete", None)) is None:
+        raise ValueError("this kind of model cannot be conditioned on a real number")
+    rows = complete(condition.select(np.zeros(n, int)), rng)
+    return rows
+
+
+def _by_rejection(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: np.random.Generator) -> Batch:
+    parts, found, tried = [], 0, 0
+    while found < n:
+        drawn = model.generate(_AT_ONCE, rng)
+        parts.append(drawn.select(np.flatnonzero(np.all([drawn[name] == v for name, v in values.items()], axis=0))))
+        found, tried = found + len(parts[-1]), tried + _AT_ONCE
+        if found + 2 < _RAREST * tried:
+            raise ValueError(f"the model {'too rarely' if found else 'never'} generates such rows")
+    return Batch.concatenate(parts).select(slice(n))
+
+
+def _plain_column(variable: Variable) -> Column:
+    words = tuple(map(str, range(variable.categories or 0)))
+    return Column(variable.name, variable.name, variable.kind, words=words)
+
+
+def _value(column: Column, variable: Variable, text: str) -> float:
+    if variable.kind in ("categorical", "binary"):
+        cells = [str(cell) for cell in column.cells(range(len(column.words) or 2))]
+        for same in (str, key_of, _number):
+            if same(text) is not None and same(text) in (keys := list(map(same, cells))):
+                return keys.index(same(text))
+        raise GenerationError(f"{column.name} is {text!r}, which no model has seen; it may be {abridged(cells, 12)}")
+    number = _number(text) if column.date is None else _days(text, column.date)
+    if number is None or (variable.kind == "count" and (number < 0 or number % 1)):
+        expected = "a date such as 2024-01-31" if column.date else "a count" if variable.kind == "count" else "a number"
+        raise GenerationError(f"{column.name} is {text!r}, expected {expected}")
+    if number < max(-math.inf if column.least is None else column.least, -(column.offset or math.inf)):
+        raise GenerationError(f"{column.name} is {text}, which is below all values that the models have seen")
+    if variable.kind == "count":
+        return int(number)
+    return ((number if column.offset is None else math.log(number + column.offset)) - column.mean) / column.deviation
+
+
+def _number(text: str) -> float | None:
+    spelled = number_in(text)
+    return None if spelled is None or not math.isfinite(spelled[0]) else float(spelled[0])
+
+
+def _days(text: str, pattern: str) -> float | None:
+    for parse in (lambda: datetime.strptime(text, pattern), lambda: datetime.fromisoformat(text)):
+        try:
+            return (parse().replace(tzinfo=None) - EPOCH) / timedelta(days=1)
+        except ValueError:
+            continue
+    return None

@@ -33,7 +33,7 @@ _BORDER = 2
 
 
 def run_summary(outcome: Outcome) -> Group:
-    """What happened in a sentence, the main figures, and the first warning."""
+    """Returns the headline, the main metrics, the first warning, and for a table its quality report."""
     summary = outcome.summary()
     predicted, error, gap = summary["predicted"], summary["equilibrium_error"], summary["nash_gap"]
     lines = Table.grid(padding=(0, 2, 0, 0))
@@ -59,7 +59,23 @@ def run_summary(outcome: Outcome) -> Group:
     if warnings := list(_warnings(outcome)):
         more = f" ({len(warnings) - 1} more: see `nashgossip report`)" if len(warnings) > 1 else ""
         lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
-    return Group(Text(harmless(outcome.headline), style="bold"), "", lines)
+    return Group(Text(harmless(outcome.headline), style="bold"), "", lines, *_table_quality(outcome))
+
+
+def _table_quality(outcome: Outcome) -> list[Table | Text]:
+    """Returns the quality report of a run on a table, and nothing for other data."""
+    try:
+        quality = outcome.table_quality
+    except Exception as error:  # the other results are written, and must still be shown
+        return [Text(harmless(f"no quality report: {type(error).__name__}: {error}"), style="yellow")]
+    if quality is None:
+        return []
+    lines = Table.grid(padding=(0, 2, 0, 0))
+    lines.add_column(no_wrap=True)
+    for title, text in quality.lines():
+        lines.add_row(title, Text(one_line(text, len(text))))
+    notes = [Text(harmless(note), style="dim") for note in quality.notes]
+    return [Text(), Text("Quality of the generated table", style="bold"), lines, *notes]
 
 
 def _speed(outcome: Outcome, predicted: float | None) -> str:

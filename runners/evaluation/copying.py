@@ -14,8 +14,8 @@ from ...games.data.columns import Column
 from ...games.game import title_of
 from ...games.player_spec import exchangeable_rows, row_spaces
 from ...topology.graph import names_of
-from .examiner import table_columns
 from .signatures import Signature
+from .table_rows import table_columns
 
 COPIED = "copied rows"
 """The name of the signature."""

@@ -16,11 +16,12 @@ from ...agents.guard import energy_test, features
 from ...agents.models.text_judge import distinct_ngrams, self_similarity
 from ...agents.regret import RegretEstimate
 from ...agents.scores import Scores, bits_together
-from ...games import Batch, FleetGame, Game, GameError, Space
+from ...games import Batch, Game, GameError, Space
 from ...games.data.columns import Column
 from ...games.data.texts import decode_texts
 from ...games.data.words import Alphabet
 from ...games.game import lacks_fixed_equilibrium
+from ...games.grid import PRESENT, UNKNOWN
 from ...games.player_spec import class_histogram, class_shares_among, label_of
 from ...games.space import is_text
 from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
@@ -28,6 +29,8 @@ from ...topology import UnanchoredError
 from ...topology.old_names import compatible
 from ..engines.observation import Observation
 from .class_presence import ClassPresence
+from .table_rows import table_columns as table_columns
+from .table_rows import table_rows
 
 
 @dataclass(frozen=True, slots=True)
@@ -433,8 +436,10 @@ class RealRows:
         space = parts[0].space if parts else None
         for part in parts[1:]:
             space = None if space is None else space.intersection(part.space)
-        if space is None or sum(v.size * (v.categories or 1) for v in space) > _MOST_FEATURES:
+        variables = tuple(v for v in space or () if v.gap_of is None)
+        if not variables or sum(v.size * (v.categories or 1) for v in variables) > _MOST_FEATURES:
             return None
+        space = Space(variables)
         rng = np.random.default_rng(0)
         sizes = np.array([len(part) for part in parts])
         drawn = [  # every row has the same probability
@@ -503,12 +508,7 @@ def _passages(texts: Sequence[str]) -> Iterator[tuple[str, ...]]:
 # --- resemblance: the columns of tables -------------------------------------------------------------------------------
 
 _BINS = 10
-"""The number of bins for a numeric column that is paired with a categorical one, as in SDMetrics."""
-
-_MOST_COLUMNS = 60
-"""The maximum number of columns that are compared, since the number of pairs grows quadratically."""
-
-_MOST_ROWS = 10_000
+"""The number of bins for a numeric column whose joint distribution with another column is compared."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -516,17 +516,15 @@ class Resemblance:
     """Similarity scores of synthetic and real tables, from 0 to 1, where 1 means that they are alike.
 
     A numeric column scores 1 − D, where D is the Kolmogorov-Smirnov statistic, and a categorical column scores 1 minus
-    the total variation distance. A pair of numeric columns scores 1 − |r − r'| / 2, where r is Pearson's correlation.
-    Any other pair scores 1 minus the total variation distance of the joint categories, with numbers divided into ten
-    bins. These are `KSComplement`, `TVComplement`, `CorrelationSimilarity` and `ContingencySimilarity` of SDMetrics.
-    Rows that lack one of the values are ignored.
+    the total variation distance. A pair of numeric columns without gaps scores 1 − |r − r'| / 2, where r is Pearson's
+    correlation. Any other pair scores 1 minus the total variation distance of the joint categories, with numbers
+    divided into ten bins. A gap counts as a value above all others. The scores are not comparable with those of the
+    quality report of SDMetrics, which treats gaps, dates and weakly related pairs differently.
 
     Arguments:
         names: the names of the columns, at most the first 60.
         scores: `[k, k]`, with the score of each column on the diagonal and that of each pair off it. An entry is NaN if
             there is nothing to compare.
-
-    Source: Patki, Wedge & Veeramachaneni, *The Synthetic Data Vault*, 2016; its library SDMetrics.
     """
 
     names: tuple[str, ...]
@@ -565,59 +563,31 @@ class Resemblance:
         return cls(tuple(stored["columns"]), np.array(stored["scores"], np.float64))
 
 
-def table_columns(game: Game | FleetGame) -> tuple[Column, ...]:
-    """Returns the distinct columns of the tables that the players' rows come from, or none for other data."""
-    columns: dict[str, Column] = {}
-    for spec in () if isinstance(game, FleetGame) else game.specs.values():
-        for column in spec.columns:
-            columns.setdefault(column.name, column)
-    return tuple(columns.values())
-
-
 def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Resemblance | None:
     """Compares the rows that all players generated at the end of a run with all real rows, including held-out ones.
 
     Each player is weighted by its number of real rows. The result is None if the data is not a table, or if real or
     generated rows are missing.
     """
-    columns = [column for column in table_columns(game) if column.variable is not None]
-    if not columns:
+    rows = table_rows(game, generated)
+    if rows is None:
         return None
-    real, synthetic = list[Batch](), list[Batch]()
-    most = max((spec.rows for spec in game.specs.values()), default=0)
-    for player, spec in game.specs.items():
-        rows = generated.get(player)
-        if rows and spec.parts:
-            real += [*spec.parts, *spec.holdout_parts]
-            synthetic.append(rows.select(slice(0, max(1, len(rows) * spec.rows // most))))
-    shown = [column for column in columns if any(column.variable in rows.space for rows in synthetic)][:_MOST_COLUMNS]
-    return resemblance(shown, _cells(shown, real), _cells(shown, synthetic)) if shown else None
-
-
-def _cells(columns: Sequence[Column], batches: Sequence[Batch]) -> NDArray[np.float64]:
-    """Returns the rows as numbers, `[n, columns]`, rounded as in the table, with NaN for variables a batch lacks."""
-    cells = np.full((sum(map(len, batches)), len(columns)), np.nan)
-    start = 0
-    for batch in batches:
-        for k, column in enumerate(columns):
-            if column.variable is not None and column.variable in batch.space:
-                values = batch[column.variable]
-                cells[start : start + len(batch), k] = (
-                    values if column.kind == "categorical" else column.numbers(values)
-                )
-        start += len(batch)
-    kept = np.linspace(0, len(cells) - 1, min(len(cells), _MOST_ROWS)).round().astype(int)
-    return np.asarray(cells[kept])
+    training, held_out, synthetic = (
+        np.select([states == PRESENT, states == UNKNOWN], [values, np.nan], np.inf)
+        for (values, states), _ in (rows.training, rows.held_out, rows.generated)
+    )
+    return resemblance(rows.columns, np.concatenate([training, held_out]), synthetic)
 
 
 def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> Resemblance:
-    """Scores synthetic rows, `[m, k]`, against real rows, `[n, k]`. Missing cells are NaN in both.
+    """Scores synthetic rows, `[m, k]`, against real rows, `[n, k]`. Gaps are infinite, and ignored cells NaN.
 
     >>> columns = [Column("illness", "illness", "categorical", words=("cold", "flu"))]
     >>> resemblance(columns, np.array([[0.0], [1.0]]), np.array([[0.0], [0.0], [0.0], [1.0]])).columns
     0.75
     """
     numbers = [column.kind in ("count", "real") for column in columns]
+    gaps = np.isinf(real).any(axis=0) | np.isinf(synthetic).any(axis=0)
     codes = [_coded(real[:, k], synthetic[:, k], cut=numeric) for k, numeric in enumerate(numbers)]
     scores = np.full((len(columns), len(columns)), np.nan)
     for i, of_numbers in enumerate(numbers):
@@ -627,7 +597,7 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
                 continue
             if i == j and of_numbers:
                 score = 1 - _kolmogorov_smirnov(real[here, i], synthetic[there, i])
-            elif of_numbers and numbers[j]:
+            elif of_numbers and numbers[j] and not gaps[i] and not gaps[j]:
                 score = 1 - abs(_correlation(real[here], i, j) - _correlation(synthetic[there], i, j)) / 2
             else:
                 width = max(int(code.max()) for code in codes[j]) + 1
@@ -639,9 +609,9 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
 
 def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
     """Encodes both columns as integers from 0, one per distinct value or, with `cut`, per bin of the real range."""
-    filled, both = real[~np.isnan(real)], np.concatenate([real, synthetic])
+    filled, both = real[np.isfinite(real)], np.concatenate([real, synthetic])
     if cut and len(filled):
-        both = np.digitize(both, np.histogram_bin_edges(filled, _BINS)[1:-1]).astype(np.float64)
+        both = np.where(np.isinf(both), both, np.digitize(both, np.histogram_bin_edges(filled, _BINS)[1:-1]))
     _, place = np.unique(both, return_inverse=True)
     return np.split(place, [len(real)])
 

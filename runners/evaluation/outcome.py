@@ -3,6 +3,7 @@
 import base64
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 from html import escape
 from typing import TYPE_CHECKING, Any
 
@@ -26,6 +27,7 @@ from .diagnosis import Diagnosis
 from .examiner import Examiner, Measurement, Quality, References, Variety
 from .monitor import Record
 from .shares import Share, weights_frame
+from .table_quality import TableQuality, table_quality
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -208,6 +210,11 @@ class Outcome:
     def class_names(self) -> tuple[str, ...]:
         """The names of the classes in the user's table, by class number, or an empty tuple if they have none."""
         return class_names_of(self.examiner)
+
+    @cached_property
+    def table_quality(self) -> TableQuality | None:
+        """The quality report of the rows generated at the end, computed on first use; None unless they are a table."""
+        return None if self.examiner is None else table_quality(self.examiner.game, self.after)
 
     @property
     def headline(self) -> str:

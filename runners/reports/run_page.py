@@ -95,6 +95,8 @@ def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None) -> s
         shown=shown,
         undrawn="No graph is drawn: the directory holds none." if drawing is None else drawing.note,
         players=players_table(view),
+        quality=view.table_quality,
+        rules=_rules_table(view),
         resembling=_resemblance_table(view),
         pictures=_pictures(view) if live is None or view.ended else [],
         words=words_file.read_text("utf-8") if words_file.is_file() and not written["rows"] else "",
@@ -176,6 +178,7 @@ def happened(view: Run) -> list[str]:
     if (alike := view.resemblance) is not None:
         pairs = "" if alike.pairs is None else f", pairs of columns with {alike.pairs:.2f}"
         lines.append(f"Columns of generated rows resemble real ones with {alike.columns:.2f}{pairs}, where 1 is alike.")
+        lines.append("These scores can be high even if whole rows are unrealistic.")
     if view.diagnosis is None:
         lines.append("There is no diagnosis in the directory, so the page cannot say why.")
     return lines
@@ -247,6 +250,14 @@ def _troubles_table(view: Run) -> PageTable:
         cells.append([*("" if event.get(name) is None else str(event[name]) for name in heads), detail])
     caption = "Warnings and errors of the run's journals"
     return PageTable(caption, [*heads, "detail"], cells, len(view.troubles) - len(cells))
+
+
+def _rules_table(view: Run) -> PageTable | None:
+    if view.table_quality is None or not (rules := view.table_quality.rules):
+        return None
+    cells = [[text, *("" if share is None else f"{share:.1%}" for share in shares)] for text, *shares in rules]
+    heads, shown = ["rule", "generated rows", "held-out rows"], cells[:MOST_ROWS]
+    return PageTable("Rules of the training rows, and the rows that break them", heads, shown, len(cells) - len(shown))
 
 
 def _resemblance_table(view: Run) -> PageTable | None:

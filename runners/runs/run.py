@@ -28,6 +28,7 @@ from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, 
 from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblance_of
 from ..evaluation.outcome import Outcome, short_html
 from ..evaluation.shares import weights_frame
+from ..evaluation.table_quality import TableQuality
 from ..experiments.experiment import Experiment
 from ..experiments.loading import load_experiment
 from ..plain_values import finite, flat
@@ -55,7 +56,7 @@ from .samples import first_words, word_sheet, written
 
 _PACKAGES = ("nashgossip", "numpy", "scipy", "networkx", "ray", "torch", "scikit-learn", "pyarrow")
 
-_BEFORE, _RESEMBLANCE = "before", "resemblance.json"
+_BEFORE, _RESEMBLANCE, _QUALITY = "before", "resemblance.json", "quality.json"
 _WORDS, _FIRST_WORDS, _WRITTEN = "words.txt", "first-words.json", "written.jsonl"
 
 _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
@@ -493,6 +494,12 @@ class Run:
         return None if stored is None else Resemblance.from_json(stored)
 
     @cached_property
+    def table_quality(self) -> TableQuality | None:
+        """The quality report of a table, or None for other data, before the run has ended, and for older runs."""
+        stored = self._read(_QUALITY)
+        return None if stored is None else TableQuality.from_json(stored)
+
+    @cached_property
     def written(self) -> dict[float, dict[str, list[str]]]:
         """The generated texts, keyed by time in moves per player and then by player; empty if there are none."""
         lines = sorted(read_journal(self._require_directory() / _WRITTEN), key=lambda line: float(line["time"]))
@@ -685,6 +692,10 @@ def _resemblance_values(outcome: Outcome) -> dict[str, Any] | None:
     return None if found is None else found.as_json()
 
 
+def _quality_values(outcome: Outcome) -> dict[str, Any] | None:
+    return None if outcome.table_quality is None else outcome.table_quality.as_json()
+
+
 def _expected_table(outcome: Outcome) -> pa.Table | None:
     times = np.array([record.time for record in outcome.trace], np.float64)
     return expected_errors(outcome.prediction.replay, [str(player.player) for player in outcome.players], times)
@@ -697,5 +708,6 @@ _RESULTS: dict[str, Callable[[Outcome], Any]] = {
     "expected.parquet": _expected_table,
     "surprises.parquet": distances_to_expected,
     _RESEMBLANCE: _resemblance_values,
+    _QUALITY: _quality_values,
 }
 """The result files in the order of writing, each with a function that returns its content, or None to omit it."""

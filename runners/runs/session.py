@@ -191,7 +191,7 @@ class Session:
     def conclude(self) -> Outcome:
         """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
 
-        The records lack the reasons for rejected messages, and the similarity of generated rows to real ones.
+        The records lack the reasons for rejected messages, and the generated rows for the quality report of a table.
 
         Raises:
             RecordsError: the records end before the run does.

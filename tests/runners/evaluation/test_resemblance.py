@@ -1,4 +1,4 @@
-"""Generated rows are compared with real ones by the figures of SDMetrics."""
+"""Similarity scores of the columns, and pairs of columns, of generated and real rows."""
 
 import numpy as np
 import pytest
@@ -39,7 +39,7 @@ def tables():
         yield np.stack([ill, age, fever, visits, smokes], axis=1).astype(float)
 
 
-def test_scores_are_those_of_sdmetrics():
+def test_scores_without_gaps_equal_the_single_metrics_of_sdmetrics():
     found = resemblance(COLUMNS, *tables())
     np.testing.assert_allclose(found.scores, SDMETRICS, atol=1e-6)
     assert found.columns == pytest.approx(np.diag(SDMETRICS).mean(), abs=1e-6)
@@ -47,7 +47,7 @@ def test_scores_are_those_of_sdmetrics():
     assert (worst["with"], worst["worst_pair"]) == ("ill", pytest.approx(0.718333, abs=1e-6))
 
 
-def test_the_same_rows_resemble_each_other_and_gaps_are_left_out():
+def test_the_same_rows_resemble_each_other_and_unknown_cells_are_left_out():
     real, _ = tables()
     assert resemblance(COLUMNS, real, real).scores == pytest.approx(np.ones((5, 5)))
     lacking = real.copy()
@@ -56,6 +56,14 @@ def test_the_same_rows_resemble_each_other_and_gaps_are_left_out():
     assert found.scores[1] == pytest.approx(np.ones(5))
     lacking[:, 1] = np.nan
     assert np.isnan(resemblance(COLUMNS, lacking, real).scores[1]).all()
+
+
+def test_gaps_count_in_columns_and_pairs():
+    real, _ = tables()
+    gapped = real.copy()
+    gapped[::2, 1] = np.inf
+    assert resemblance(COLUMNS, gapped, gapped).scores == pytest.approx(np.ones((5, 5)))
+    assert resemblance(COLUMNS, gapped, real).scores[1] == pytest.approx(np.full(5, 0.5))
 
 
 def test_it_is_stored_with_what_is_not_known():

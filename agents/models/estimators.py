@@ -158,11 +158,22 @@ class SynthesizerModel(_Refitted):
     stream while the synthesizer works, and put back afterwards. `state()` holds the rows of the last fit and its seed,
     from which `load` fits again: exact on a CPU, without pickle.
 
-    With the library SDV, `make` is
+    SDV 2 takes and returns dictionaries of tables, so it needs an adapter. Pass this class as `make`::
 
-        def copula(frame):
-            metadata = sdv.metadata.Metadata.detect_from_dataframe(frame)
-            return sdv.single_table.GaussianCopulaSynthesizer(metadata)
+        import numpy as np
+        from sdv.metadata import Metadata
+        from sdv.single_table import GaussianCopulaSynthesizer
+
+        class Copula:
+            def fit(self, frame):
+                metadata = Metadata.detect_from_dataframes({"rows": frame}, infer_keys=None)
+                self.synthesizer = GaussianCopulaSynthesizer(metadata)
+                self.synthesizer.fit({"rows": frame})
+
+            def sample(self, n):
+                # SDV would otherwise start from the same seed after each fit.
+                self.synthesizer._set_random_state(np.random.randint(2**31))
+                return self.synthesizer.sample(n)["rows"]
 
     >>> import pandas as pd
     >>> from nashgossip.games import Variable
@@ -204,7 +215,7 @@ class SynthesizerModel(_Refitted):
         """Values are brought into the range of their variable."""
         seed = int(rng.integers(2**31))
         with _seeded(seed):
-            if hasattr(self._fitted, "_set_random_state"):  # SDV draws from a seed of its own, the same after each fit
+            if hasattr(self._fitted, "_set_random_state"):  # SDV 1 has a seed of its own, the same after each fit
                 self._fitted._set_random_state(seed)
             frame = self._fitted.sample(n)
         if np.ndim(frame) == 2 and not hasattr(frame, "columns") and np.shape(frame)[1] == len(self.space.names):

@@ -118,7 +118,7 @@ def table_quality(game: Game, generated: Mapping[Hashable, Batch | None]) -> Tab
 def _result(name: str, metric: Metric) -> str:
     value, reference, error = metric
     if name == "detector":
-        return f"{value:.2f} ± {error:.2f}, where 0.5 is best and 1 is worst"
+        return f"{value:.3f} ± {error:.3f}, where 0.5 is best and 1 is worst"
     if name == "tstr":
         return f"{value:.3f} trained on generated rows, {reference:.3f} on real rows"
     if name == "rules":
@@ -246,10 +246,8 @@ def _population_notes(game: Game, rows: TableRows) -> Iterator[str]:
     """Yields whose rows are compared, and whether the graph gives the players other shares than their rows do."""
     if len(game.players) == 1:
         return
-    yield (
-        f"The rows of {len(rows.players):,} of {len(game.players):,} players are pooled in proportion to their real "
-        "rows. The rows of a single player can differ from the pool."
-    )
+    whose = "all players" if len(rows.players) == len(game.players) else f"{len(rows.players):,} of the players"
+    yield f"The rows of {whose} are pooled in proportion to their real rows. A single player can differ from the pool."
     if len(game.players) > _MOST_PLAYERS:
         return
     players, pooled = list(game.graph), set(rows.players)

@@ -117,7 +117,7 @@ def _candidates(
 def _dependency(
     a: NDArray[np.int64], b: NDArray[np.int64], real: NDArray[np.bool_], *, ordered: bool
 ) -> Literal["determines", "bands"] | None:
-    """Tests whether b is a function of a. The rows are sorted by a, and within equal values the real ones come first."""
+    """Tests whether b is a function of a. Rows are sorted by a, and within equal values the real ones come first."""
     if len(a) < 2:
         return None
     counts = np.bincount(b)
@@ -130,9 +130,9 @@ def _dependency(
     # Rows that are alone in their group say nothing, so the evidence comes from the repeated ones.
     repeated = np.bincount(b[np.bincount(group)[group] > 1], minlength=1)
     runs = 1 + np.count_nonzero(np.diff(b[new]))
-    if ordered and runs == values <= _MOST_BANDS and not wrong.any() and new.sum() > values:
-        if (len(b) - 3 * runs) * surprise > EVIDENCE and np.sort(counts)[-2] >= 4:
-            return "bands"
+    intervals = ordered and runs == values <= _MOST_BANDS and not wrong.any() and new.sum() > values
+    if intervals and (len(b) - 3 * runs) * surprise > EVIDENCE and np.sort(counts)[-2] >= 4:
+        return "bands"
     enough = repeated.sum() - repeated.max() >= 4 and 2 * new.sum() <= len(b) and new.sum() <= _MOST_VALUES
     return "determines" if enough and (len(b) - new.sum()) * surprise > EVIDENCE else None
 

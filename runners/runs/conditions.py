@@ -3,7 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 
@@ -64,14 +64,12 @@ def rows_given(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: n
     over = Space(tuple(variable for variable in model.space if variable.name in values))
     condition = over.batch({name: [value] for name, value in values.items()})
     if (generate_given := getattr(model, "generate_given", None)) is not None:
-        rows: Batch = generate_given(condition, n, rng)
-        return rows
+        return cast("Batch", generate_given(condition, n, rng))
     if all(variable.kind != "real" for variable in over):
         return _by_rejection(model, values, n, rng)
     if (complete := getattr(model, "complete", None)) is None:
         raise ValueError("this kind of model cannot be conditioned on a real number")
-    rows = complete(condition.select(np.zeros(n, int)), rng)
-    return rows
+    return cast("Batch", complete(condition.select(np.zeros(n, int)), rng))
 
 
 def _by_rejection(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: np.random.Generator) -> Batch:

@@ -118,8 +118,8 @@ def generate(
         fill_gaps: whether a cell that would be empty gets a value instead. Bounds such as `<5` are kept.
 
     Raises:
-        GenerationError: no models are kept, or the player has learned nothing; no model has seen the condition; or all players together are asked for
-            more than 100,000,000 rows or 10,000,000,000 values.
+        GenerationError: no models are kept, or the player has learned nothing; no model has seen the condition; or
+            all players together are asked for more than 100,000,000 rows or 10,000,000,000 values.
         UnknownNameError: no player has this name; the nearest is suggested.
         ValueError: `rows` is below 1.
     """

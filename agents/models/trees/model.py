@@ -20,9 +20,9 @@ class TreeModel:
     """A model of tables that draws each column from a decision tree on the columns drawn before it.
 
     It takes categories, bits, counts and real values, weighted rows, and gaps. Numbers stay within the range of the
-    training rows, frequent values stay exact, and rules that hold in the training rows hold in generated ones. The label
-    is drawn last, from a logistic regression. Trees are pruned by likelihood, so the model grows with the number of
-    rows. Each call of `learn` fits it anew. docs/table-model.md describes the method and its limits.
+    training rows, frequent values stay exact, and rules that hold in the training rows hold in generated ones. The
+    label is drawn last, from a logistic regression. Trees are pruned by likelihood, so the model grows with the number
+    of rows. Each call of `learn` fits it anew. docs/table-model.md describes the method and its limits.
 
     Arguments:
         space: the variables. Load a table with `model_gaps=True` so that its gaps and decimals are modelled too.

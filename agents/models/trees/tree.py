@@ -18,10 +18,10 @@ _MOST_CLASSES = 24
 _MOST_LEAVES = 400
 
 _SPLIT_COST, _FREEDOM = 3.0, 0.75
-"""A split must add the first log-likelihood, since it is the best of many, and the second for each degree of freedom."""
+"""A split must add the first log-likelihood, since it is the best of many, and the second per degree of freedom."""
 
 _SHRINKAGE = 2.0
-"""Multiplies the estimated pull of a histogram towards its parent's, because choosing the split inflates differences."""
+"""Multiplies the estimated pull of a histogram towards its parent's, since choosing the split inflates differences."""
 
 _MOMENTS = 3.0
 """The number of rows by which the mean and the spread of a node are pulled towards those of its parent."""

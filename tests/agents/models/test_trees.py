@@ -1,0 +1,170 @@
+"""`TreeModel`: what it reproduces of a table, its conditional distributions, and its privacy mechanism."""
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from nashgossip.agents import Source, TreeModel, check_model
+from nashgossip.agents.models.trees import release
+from nashgossip.games import Dataset, Privacy, Space
+from nashgossip.games.grid import Grid
+from nashgossip.games.privacy import noise_multiplier
+from nashgossip.games.rules import find_rules
+from nashgossip.runners.experiments.private_rows import by_variables
+from nashgossip.runners.storage import CheckpointStore
+
+
+def patients(n=600, seed=0):
+    rng = np.random.default_rng(seed)
+    age, city = rng.integers(20, 90, n), rng.choice(["Oslo", "Bergen", "Rome", "Milan"], n)
+    admitted = pd.Timestamp("2020-01-01") + pd.to_timedelta(rng.integers(0, 700, n), "D")
+    left = admitted + pd.to_timedelta(rng.integers(0, 20, n), "D")
+    died = rng.random(n) < (age - 20) / 250
+    return pd.DataFrame(
+        {
+            "age": age,
+            "city": city,
+            "country": np.where(np.isin(city, ["Oslo", "Bergen"]), "NO", "IT"),
+            "admitted": admitted.strftime("%Y-%m-%d"),
+            "left": left.strftime("%Y-%m-%d"),
+            "outcome": np.where(died, "dead", "alive"),
+            "death": np.where(died, left.strftime("%Y-%m-%d"), None),
+            "cost": np.where(rng.random(n) < 0.6, 0, rng.lognormal(6, 1, n).round(2)),
+            "weight": np.where(rng.random(n) < 0.1, -999, rng.normal(50 + age / 3, 5).round(1)),
+            "crp": np.where(rng.random(n) < 0.3, "<5", rng.uniform(5, 90, n).round(1).astype(str)),
+        }
+    )
+
+
+def sources(data):
+    present = np.ones((len(data), len(data.batch.space.names)), bool) if data.gaps is None else ~data.gaps
+    return [Source(rows, len(rows) / len(data), own=True) for rows in by_variables(data.batch, present)]
+
+
+def fitted(frame, label=None, **options):
+    data = Dataset.of(frame, label, model_gaps=True, schema=options.pop("schema", None))
+    model = TreeModel(data.batch.space, label=label, **options)
+    model.learn(sources(data), np.random.default_rng(0))
+    return data, model
+
+
+@pytest.fixture(scope="module")
+def clinic():
+    real = patients()
+    data, model = fitted(real, "outcome")
+    return real, data, model, data.table(model.generate(4000, np.random.default_rng(1)))
+
+
+def test_values_stay_in_range_and_frequent_ones_stay_exact(clinic):
+    real, _, _, rows = clinic
+    for name in ("age", "cost", "admitted", "left"):
+        assert real[name].min() <= rows[name].min() <= rows[name].max() <= real[name].max()
+    for name, value in (("cost", 0), ("weight", -999), ("crp", "<5")):
+        assert (rows[name] == value).mean() == pytest.approx((real[name] == value).mean(), abs=0.03)
+    assert rows.weight[rows.weight != -999].min() >= real.weight[real.weight != -999].min()
+
+
+def test_rules_hold_and_gaps_depend_on_other_columns(clinic):
+    real, _, _, rows = clinic
+    assert set(zip(rows.city, rows.country, strict=True)) == set(zip(real.city, real.country, strict=True))
+    assert (rows.admitted <= rows.left).all()
+    assert (rows.death.notna() == (rows.outcome == "dead")).all()
+    assert (rows.outcome == "dead").mean() == pytest.approx((real.outcome == "dead").mean(), abs=0.03)
+
+
+def test_dependence_is_kept_and_no_row_is_copied(clinic):
+    real, _, _, rows = clinic
+    correlations = [one.age.corr(one.weight[one.weight > 0]) for one in (real, rows)]
+    assert correlations[1] == pytest.approx(correlations[0], abs=0.1)
+    assert real.merge(rows, on=["age", "admitted", "left", "weight", "city"]).empty
+
+
+def test_independent_columns_have_no_significant_rules():
+    rng = np.random.default_rng(0)
+    frame = {f"c{k}": rng.integers(0, 3 + 4 * k, 60) for k in range(12)}
+    batch = Dataset.of(frame, model_gaps=True).batch
+    grid = Grid(batch.space)
+    assert not [rule for rule in find_rules(grid.fields, grid.cells([batch])) if rule.significant]
+
+
+def test_complete_draws_from_the_conditional_distribution(clinic):
+    _, data, model, _ = clinic
+    country = next(column for column in data.columns if column.name == "country")
+    given = Space((data.batch.space["country"],)).batch({"country": [country.words.index("NO")] * 200})
+    assert set(data.table(model.complete(given, np.random.default_rng(0))).city) == {"Oslo", "Bergen"}
+
+
+def test_probabilities_of_a_discrete_table_sum_to_one_and_match_its_samples():
+    rng = np.random.default_rng(0)
+    a = rng.integers(0, 3, 900)
+    data, model = fitted({"a": np.array([*"xyz"])[a], "b": np.where(rng.random(900) < 0.2 + 0.3 * a, "u", "v")}, "b")
+    cells = data.batch.space.batch({"a": np.repeat([0, 1, 2], 2), "b": np.tile([0, 1], 3)})
+    p, drawn = np.exp(model.log_density(cells)), model.generate(40_000, rng)
+    assert p.sum() == pytest.approx(1.0)
+    np.testing.assert_allclose(np.bincount(2 * drawn["a"] + drawn["b"]) / 40_000, p, atol=0.01)
+    np.testing.assert_allclose(model.class_probabilities(cells)[::2, 0], [0.2, 0.5, 0.8], atol=0.06)
+
+
+def test_sources_count_by_their_weights():
+    data = Dataset.of({"a": ["x"] * 50 + ["y"] * 500}, model_gaps=True)
+    model, rng = TreeModel(data.batch.space), np.random.default_rng(0)
+    parts = data.batch.select(slice(50)), data.batch.select(slice(50, None))
+    model.learn([Source(parts[0], 0.7, own=True), Source(parts[1], 0.3)], rng)
+    assert model.generate(10_000, rng)["a"].mean() == pytest.approx(0.3, abs=0.02)
+
+
+def test_state_survives_a_checkpoint(clinic, tmp_path):
+    _, data, model, _ = clinic
+    store, other = CheckpointStore(tmp_path, "models"), TreeModel(data.batch.space, label="outcome")
+    store.save({"model": model.state()}, 0)
+    other.load(store.load(0)["model"])
+    assert data.table(other.generate(50, np.random.default_rng(2))).equals(
+        data.table(model.generate(50, np.random.default_rng(2)))
+    )
+
+
+def test_it_keeps_the_contract_of_models():
+    data = Dataset.of(patients(120)[["age", "city", "cost", "outcome"]], "outcome", model_gaps=True)
+    assert check_model(lambda: TreeModel(data.batch.space, label="outcome"), data.batch)
+
+
+SCHEMA = {
+    "columns": {
+        "age": {"kind": "real", "bounds": [0, 110], "decimals": 0},
+        "city": {"kind": "categorical", "categories": ["Oslo", "Bergen", "Rome", "Milan"]},
+        "country": {"kind": "categorical", "categories": ["NO", "IT"]},
+    }
+}
+
+
+def test_with_a_budget_the_private_rows_are_read_once():
+    frame = patients(3000)[["age", "city", "country"]]
+    data, model = fitted(frame, schema=SCHEMA, privacy=Privacy(5.0, seed=1))
+    first = data.table(model.generate(2000, np.random.default_rng(0)))
+    assert (first.city.isin(["Oslo", "Bergen"]) == (first.country == "NO")).mean() > 0.95
+    assert first.age.mean() == pytest.approx(frame.age.mean(), abs=2)
+    others = Dataset.of(frame.assign(age=20), schema=SCHEMA, model_gaps=True)
+    model.learn(sources(others), np.random.default_rng(0))
+    assert data.table(model.generate(2000, np.random.default_rng(0))).equals(first)
+
+
+def test_the_noise_of_all_releases_adds_up_to_the_budget(monkeypatch):
+    """A row changes each released table by at most 1, so the values of 1/σ² must sum to that of the budget."""
+    scales = []
+
+    class Normal(np.ndarray):
+        def __rmul__(self, scale):
+            scales.append(float(scale))
+            return scale * np.asarray(self)
+
+        def __array_ufunc__(self, ufunc, method, *inputs, **options):
+            return self.__rmul__(inputs[0])
+
+    class Recording(np.random.Generator):
+        def standard_normal(self, size=()):
+            return np.asarray(super().standard_normal(size)).view(Normal)
+
+    monkeypatch.setattr(release, "_noise_stream", lambda cells, budget: Recording(np.random.PCG64(0)))
+    fitted(patients(500)[["age", "city", "country"]], schema=SCHEMA, privacy=Privacy(1.0, 1e-5, seed=1))
+    assert len(scales) == 3 + 3 + 2
+    assert sum(scale**-2 for scale in scales) == pytest.approx(noise_multiplier(1.0, 1e-5) ** -2)

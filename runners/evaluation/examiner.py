@@ -587,7 +587,7 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
     0.75
     """
     numbers = [column.kind in ("count", "real") for column in columns]
-    gaps = np.isinf(real).any(axis=0) | np.isinf(synthetic).any(axis=0)
+    gaps = np.asarray(np.isinf(real).any(axis=0) | np.isinf(synthetic).any(axis=0))
     codes = [_coded(real[:, k], synthetic[:, k], cut=numeric) for k, numeric in enumerate(numbers)]
     scores = np.full((len(columns), len(columns)), np.nan)
     for i, of_numbers in enumerate(numbers):

@@ -130,7 +130,7 @@ class _Bench:
         try:
             np.random.seed(None)  # noqa: NPY002 - moved, so that a model that seeds it is seen
             random.seed(None)
-            before, rows = _global_states(), _copied(self._low)
+            before, rows, modules = _global_states(), _copied(self._low), len(sys.modules)
             try:
                 model = self._train(self._factory(), Source(rows, 1.0))
             except Exception as error:
@@ -139,6 +139,8 @@ class _Bench:
             with suppress(Exception):  # another check tells that it cannot generate
                 self._first = self._sample(model)
             self._globals_kept = _global_states() == before
+            if not self._globals_kept and len(sys.modules) > modules:  # a lazy import may have drawn random numbers
+                return type(self)._model.func(self)
         finally:
             np.random.set_state(kept[0])  # noqa: NPY002
             random.setstate(kept[1])

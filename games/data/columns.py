@@ -9,7 +9,6 @@ import unicodedata
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
-from datetime import datetime, timedelta
 from decimal import Decimal
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -20,12 +19,12 @@ from numpy.typing import ArrayLike, NDArray
 from ...topology import require_name
 from ..grid import EMPTY, UNKNOWN
 from ..space import Batch, SpaceError
+from .dates import DAY_OR_MONTH_FIRST, date_text, days_of, parse_dates
+from .dates import EPOCH as EPOCH
 from .errors import DatasetCorrupt
 
-EPOCH = datetime(1970, 1, 1)
-_MOST_DAYS = (datetime.max - EPOCH).days
-_LEAST_DAYS = (datetime.min - EPOCH).days + 1
 _BOUNDS = "<>≤≥~"
+_EXACT_DIGITS = 15  # float64 holds every whole number of this length
 _LARGEST_LOGARITHM = 700.0  # of numbers that float64 holds
 
 
@@ -53,6 +52,9 @@ class Column:
         public: whether a reviewed schema declares the column, so that nothing here was taken from the rows.
         gap_variable: the variable that says which cells are gaps; None if the gaps are not modelled.
         gap_texts: the texts, such as `<5`, for which that variable has categories.
+        dtype: the data type that Parquet files and workbooks get back, such as `boolean`; see `stored_types`.
+        constant: the text of the only value of a numeric column; empty if it has several.
+        capitals: whether the names of months are written in capital letters.
 
     >>> fever = Column("fever", "fever", "real", mean=38.0, deviation=0.5, decimals=1)
     >>> fever.cells([0.0, 1.23, 2.0], missing=[False, False, True])
@@ -79,6 +81,9 @@ class Column:
     public: bool = False
     gap_variable: str | None = None
     gap_texts: tuple[str, ...] = ()
+    dtype: str = ""
+    constant: str = ""
+    capitals: bool = False
 
     def numbers(self, values: ArrayLike) -> NDArray[np.float64]:
         """Values of a variable that is no category as numbers of the table, `[n]`, with the column's digits."""
@@ -96,7 +101,7 @@ class Column:
         return float((self._unscaled(np.asarray(values, np.float64)) < self.least).mean())
 
     def _unscaled(self, values: NDArray[np.float64]) -> NDArray[np.float64]:
-        numbers = values * self.deviation + self.mean
+        numbers = values * (0.0 if self.constant else self.deviation) + self.mean
         return numbers if self.offset is None else np.exp(np.minimum(numbers, _LARGEST_LOGARITHM)) - self.offset
 
     def cells(self, values: ArrayLike, missing: ArrayLike | None = None) -> list[Any]:
@@ -112,15 +117,19 @@ class Column:
         values = np.asarray(values)
         gaps = [False] * len(values) if missing is None else np.asarray(missing, bool).tolist()
         if self.kind == "categorical":
-            words = [self._cell(float(word)) if self.decimals is not None else word for word in self.words]
-            words += [None] * 2  # a single category is one of two
+            words = [word if self.decimals is None else self._cell(_exact(word)) for word in self.words]
+            # The variable of a single category has two. The second is empty only if nothing else reproduces gaps.
+            words += words if len(words) == 1 and (self.gap_variable or not self.gaps) else [None] * 2
             return [None if gap else words[k] for k, gap in zip(values.tolist(), gaps, strict=True)]
         numbers = (self.numbers(values) if self.kind == "real" or self.most is not None else values).tolist()
         return [None if gap else self._cell(number) for number, gap in zip(numbers, gaps, strict=True)]
 
     def _cell(self, number: float) -> Any:
         if self.date is not None:
-            return (EPOCH + timedelta(days=min(max(number, _LEAST_DAYS), _MOST_DAYS))).strftime(self.date)
+            text = date_text(number, self.date)
+            return text.upper() if self.capitals else text
+        if self.constant and self.decimals and self.pattern == "{}":
+            return self.mean if self.kind == "real" else number
         # Without digits after the point a number is a whole one.
         rounded = number if self.decimals is None else round(number, self.decimals or None)
         if self.pattern == "{}":
@@ -134,12 +143,17 @@ class Column:
             del plain["most"], plain["public"]
         if self.gap_variable is None:
             del plain["gap_variable"], plain["gap_texts"]
-        return plain
+        return {key: value for key, value in plain.items() if value or key not in ("dtype", "constant", "capitals")}
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> "Column":
         """What `as_json` gave."""
         return cls(**{**stored, "words": tuple(stored["words"]), "gap_texts": tuple(stored.get("gap_texts", ()))})
+
+
+def _exact(word: str) -> float:
+    """Returns the number that a category stands for. Whole numbers keep all their digits."""
+    return int(word) if len(word) > _EXACT_DIGITS and word.lstrip("-").isdecimal() else float(word)
 
 
 def table_of(
@@ -172,8 +186,18 @@ def table_of(
     for column in columns:
         if column.variable in names and column.gap_variable in names:
             _write_gaps(cells[column.name], column, batch[str(column.gap_variable)], fill=fill)
+            cells[column.name] = pd.Series(cells[column.name], dtype=_dtype_with_gaps(column, cells[column.name]))
     cells |= {name: batch[name].tolist() for name in names if name not in in_table}
     return pd.DataFrame(cells)
+
+
+def _dtype_with_gaps(column: Column, cells: Sequence[Any]) -> Any:
+    """Returns a pandas type that does not depend on which cells are gaps, and in which whole numbers stay whole."""
+    if column.gap_texts:
+        return object
+    if column.decimals is None or column.date is not None or column.pattern != "{}":
+        return None
+    return "Int64" if column.decimals == 0 and all(abs(cell or 0) < 2**63 for cell in cells) else np.float64
 
 
 def _write_gaps(cells: list[Any], column: Column, states: NDArray[Any], *, fill: bool) -> None:
@@ -195,6 +219,8 @@ class Table:
         notes: what was passed over on the way, in words.
         units: column → unit, where a line below the names says it.
         codes: columns that hold texts in a file that knows numbers, and look like numbers.
+        types: column → its data type in a typed file or a pandas frame; see `stored_types`.
+        index: the columns that hold the index of a pandas frame.
     """
 
     name: str
@@ -203,6 +229,8 @@ class Table:
     notes: tuple[str, ...] = ()
     units: Mapping[str, str] = field(default_factory=dict)
     codes: frozenset[str] = frozenset()
+    types: Mapping[str, str] = field(default_factory=dict)
+    index: frozenset[str] = frozenset()
 
     def find(self, name: str) -> str:
         """The column that a user means, whatever the letter case, blanks at the ends and form of accents."""
@@ -215,8 +243,9 @@ class Table:
     def renamed(self, names: Mapping[str, str]) -> "Table":
         """The table with a new name for each of its columns."""
         units = {names[column]: unit for column, unit in self.units.items()}
-        codes = frozenset(names[column] for column in self.codes)
-        return replace(self, frame=self.frame.rename(columns=names), units=units, codes=codes)
+        types = {names[column]: dtype for column, dtype in self.types.items()}
+        codes, index = (frozenset(names[column] for column in some) for some in (self.codes, self.index))
+        return replace(self, frame=self.frame.rename(columns=names), units=units, codes=codes, types=types, index=index)
 
     def place(self, row: int) -> str:
         """Where a row is found, for errors."""
@@ -332,7 +361,13 @@ _NEARLY_ALL = 0.9
 _SAMPLE = 200  # texts that are looked at before all are parsed
 _FEW = 10  # different texts up to which numbers in several units may be words
 
+_REPEATED, _MOST_MARKERS = 3, 5
+"""Among many different numbers or dates, up to five words that occur at least three times each stand for gaps."""
+
 _CODE = re.compile(r"0\d+")
+_MONTH = re.compile(r"(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*,? ?\d\d.*", re.IGNORECASE)
+_LETTER = re.compile(r"\{\}[A-Za-z]")
+_UNIT_LETTERS = frozenset("dghklmsyCFKLMVW")
 _PLAIN = r"^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$"
 _CERTAIN_POINT = r"[eE]|^-?0\.|^-?\d{4,}\.|\.\d{1,2}$|\.\d{4,}$"
 _UNCERTAIN_POINT = r"^-?[1-9]\d{0,2}\.\d{3}$"
@@ -359,7 +394,7 @@ class Numbers:
         values: `[n]`; NaN where there is none.
         decimals: digits after the point.
         strange: cells that are no numbers → how many there are.
-        unit, pattern, date: see `Column`.
+        unit, pattern, date, capitals: see `Column`.
     """
 
     values: NDArray[np.float64]
@@ -368,6 +403,7 @@ class Numbers:
     unit: str = ""
     pattern: str = "{}"
     date: str | None = None
+    capitals: bool = False
 
 
 class NumberReader:
@@ -377,23 +413,23 @@ class NumberReader:
         column: a pandas series; missing values are empty cells.
         place: names a row in errors.
         decimal: the sign before decimals, if the user says it.
+        legacy: whether version 1 of the reading rules applies; see `dataset_of`.
     """
 
-    def __init__(self, column: Any, place: Callable[[int], str], decimal: str | None) -> None:
+    def __init__(self, column: Any, place: Callable[[int], str], decimal: str | None, *, legacy: bool = False) -> None:
         import pandas as pd
 
         kinds = pd.api.types
         if kinds.is_bool_dtype(column) or isinstance(column.dtype, pd.CategoricalDtype):
             column = column.astype(object)
-        self.column, self._place = column, place
+        self.column, self._place, self.legacy = column, place, legacy
 
         # First the plain numbers, as programs write them, all at once.
         self._uncertain = np.zeros(len(column), bool)  # numbers such as 1.234
         self._date: str | None = None
         marks: set[str] = set()  # before decimals, where that is certain
         if kinds.is_datetime64_any_dtype(column):
-            stamps = column.dt.tz_localize(None)  # as its clocks show it
-            self._plain = ((stamps - pd.Timestamp(0)) / pd.Timedelta(days=1)).to_numpy(np.float64)
+            self._plain = days_of(column)
             self._date = "%Y-%m-%d %H:%M:%S" if (self._plain % 1 > 0).any() else "%Y-%m-%d"
         elif kinds.is_timedelta64_dtype(column):
             self._plain = (column / pd.Timedelta(days=1)).to_numpy(np.float64)
@@ -411,6 +447,8 @@ class NumberReader:
         self._spelled: dict[int, Spelled] = {}
         if sum(_number_in_cell(text) is not None or is_gap(text) for text in sample) >= len(sample) / 2:
             self._spelled = {k: number for k, text in enumerate(self.texts) if (number := _number_in_cell(text))}
+        if not legacy:
+            self._spelled = self._without_false_units()
         units: Counter[str] = Counter()
         for k, number in self._spelled.items():
             if number.unit:
@@ -422,12 +460,35 @@ class NumberReader:
         self._is_number = np.zeros(len(self.texts), bool)  # of each text; in a rarer unit it is a word
         self._is_number[[k for k, number in self._spelled.items() if number.unit in ("", self._units[0])]] = True
 
+    def _without_false_units(self) -> dict[int, "Spelled"]:
+        """Returns the spelled numbers without dates such as 05JAN2023, and without codes such as 1a among numbers."""
+        spelled = {k: number for k, number in self._spelled.items() if not _MONTH.fullmatch(number.unit)}
+        if not self._plain_count and len({number.pattern for number in spelled.values()}) == 1:
+            return spelled
+        units = _UNIT_LETTERS if self._has_many_numbers(spelled.values()) else ()
+        return {k: one for k, one in spelled.items() if one.unit in units or not _LETTER.fullmatch(one.pattern)}
+
+    def _has_many_numbers(self, spelled: Iterable["Spelled"]) -> bool:
+        numbers = np.append(self._plain, [number.value for number in spelled])
+        return len(np.unique(numbers[~np.isnan(numbers)])) > _FEW
+
+    def _markers(self, candidates: Iterable[int]) -> list[int]:
+        """Returns those of the texts, by their numbers, that are frequent enough to stand for gaps."""
+        repeated = [k for k in candidates if self._counts[k] >= _REPEATED]
+        return [] if self.legacy else sorted(repeated, key=lambda k: -self._counts[k])[:_MOST_MARKERS]
+
+    def has_long_codes(self) -> bool:
+        """Returns whether the column has whole numbers, written in full, of which float64 would change the digits."""
+        large = self.column.iloc[np.flatnonzero(np.abs(self._plain) >= 2**53)].tolist()
+        large += [self.texts[k] for k, number in self._spelled.items() if abs(number.value) >= 2**53]
+        return any(str(cell).isdecimal() for cell in large)
+
     def conventions(self) -> Conventions:
         """What the column shows of the table's conventions; nothing if it is one of words."""
         if self._share >= _NEARLY_ALL:
             return Conventions(self._decimal)
         form = _unanimous(self._dates) or ""
-        return Conventions(None, form.startswith("%d") if any(map(form.startswith, _DAYS)) else None)
+        return Conventions(None, form.startswith("%d") if any(map(form.startswith, DAY_OR_MONTH_FIRST)) else None)
 
     @cached_property
     def _share(self) -> float:
@@ -435,16 +496,23 @@ class NumberReader:
         numbers = self._plain_count + int(self._counts[self._is_number].sum())
         if not numbers or any(isinstance(text, str) and _CODE.fullmatch(text) for text in self.texts):
             return 0.0
-        words = sum(int(self._counts[k]) for k in np.flatnonzero(~self._is_number) if not is_gap(self.texts[k]))
-        return numbers / (numbers + words)
+        words = [k for k in np.flatnonzero(~self._is_number).tolist() if not is_gap(self.texts[k])]
+        count = int(self._counts[words].sum())
+        markers = self._markers(k for k in words if self._counts[k] >= _REPEATED and not _number_in_cell(self.texts[k]))
+        if markers and self._has_many_numbers(self._spelled.values()):
+            count -= int(self._counts[markers].sum())
+        return numbers / (numbers + count)
 
     @cached_property
     def _dates(self) -> dict[str, NDArray[np.float64]]:
-        """`_parse_dates` of the texts; empty if there are plain numbers among the cells."""
+        """`parse_dates` of the texts; empty if there are plain numbers among the cells."""
         if self._plain_count:
             return {}
         counts = np.where([is_gap(text) for text in self.texts], 0, self._counts)
-        return _parse_dates(self.texts, counts) if counts.any() else {}
+        words = [k for k in np.flatnonzero(counts).tolist() if not re.search(r"\d", str(self.texts[k]))]
+        if np.count_nonzero(counts) - len(words) > _FEW:
+            counts[self._markers(words)] = 0
+        return parse_dates(self.texts, counts, legacy=self.legacy) if counts.any() else {}
 
     def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
         """The column as numbers, if nearly all of its cells are; None for one of words.
@@ -514,7 +582,8 @@ class NumberReader:
                 form, days = month_first[0]
         values = np.full(len(self.column), np.nan)
         values[self._others] = days[self._codes]
-        return Numbers(values, 0, self._strange(days), date=form)
+        capitals = "%b" in form.lower() and str(self.texts[int(np.isfinite(days).argmax())]).isupper()
+        return Numbers(values, 0, self._strange(days), date=form, capitals=capitals and not self.legacy)
 
     def _require_one_unit(self) -> None:
         """Refuses many numbers with different units, as 180 cm and 1.8 m, which would be taken for words."""
@@ -648,65 +717,3 @@ def is_gap(text: Any) -> bool:
         or text.lower() in _NO_NUMBERS
         or (text[0] in _BOUNDS and number_in(text.lstrip("<>≤≥=~ ")) is not None)
     )
-
-
-# --- dates and times --------------------------------------------------------------------------------------------------
-
-_DAYS = (("%d/%m/%Y", "%m/%d/%Y"), ("%d-%m-%Y", "%m-%d-%Y"), ("%d/%m/%y", "%m/%d/%y"), ("%d-%m-%y", "%m-%d-%y"))
-_DATES = (
-    *("%d.%m.%Y", "%d.%m.%y", "%Y/%m/%d", "%Y.%m.%d", "%d %b %Y", "%d %B %Y", "%b %d, %Y", "%B %d, %Y", "%b %d %Y"),
-    *("%d-%b-%Y", "%d-%b-%y", "%d. %B %Y", "%a, %d %b %Y"),
-)
-_CLOCKS = ("%H:%M", "%H:%M:%S", "%I:%M %p")
-_FORMS = (
-    *(
-        tuple(form + time for form in forms)
-        for forms in (*_DAYS, *((form,) for form in _DATES))
-        for time in ("", " %H:%M", " %H:%M:%S", " %I:%M %p", " %I:%M:%S %p")
-    ),
-    *((form,) for form in _CLOCKS),
-)
-"""Formats of dates; those of one group are the same but for the order of day and month."""
-
-_ISO = re.compile(r"\d{4}-\d\d?-\d\d?(?:([T ])\d\d:\d\d(:\d\d(?:[.,]\d+)?)?\s?(Z|[+-]\d\d:?\d\d)?)?")
-
-
-def _parse_dates(texts: Sequence[Any], counts: NDArray[np.int64]) -> dict[str, NDArray[np.float64]]:
-    """The format that nearly all texts have → their days since 1970; NaN where a text has another.
-
-    Where days and months can be taken for each other there are two formats: day first, then month first.
-    """
-    import pandas as pd
-
-    written = [text.isoformat() if hasattr(text, "isoformat") else text for text in texts]
-    words = pd.Series([text if isinstance(text, str) else None for text in written], dtype=object)
-    filled = words[(counts > 0) & words.notna().to_numpy()]
-    sample = filled.iloc[:: max(len(filled) // _SAMPLE, 1)]
-    if sample.map(lambda word: re.search(r"\d\D", word) is not None).sum() <= len(sample) / 2:
-        return {}
-
-    def share(days: NDArray[np.float64]) -> float:
-        return float(counts[np.isfinite(days)].sum() / counts.sum())
-
-    iso = next((match for word in sample if (match := _ISO.fullmatch(word))), None)
-    if iso is not None:
-        clock = "" if iso[1] is None else f"{iso[1]}%H:%M{':%S' if iso[2] else ''}{'Z' if iso[3] else ''}"
-        days = _days(words, "ISO8601")
-        return {f"%Y-%m-%d{clock}": days} if share(days) >= _NEARLY_ALL else {}
-    for forms in _FORMS:
-        if any(np.isfinite(_days(sample, form)).mean() > 1 / 4 for form in forms):
-            readings = [(form, _days(words, form)) for form in forms]
-            best = max(share(days) for _, days in readings)
-            if best >= _NEARLY_ALL:
-                return {form: days for form, days in readings if share(days) == best}
-    return {}
-
-
-def _days(words: Any, form: str) -> NDArray[np.float64]:
-    """Days since 1970, or since midnight; NaN for texts of another format."""
-    import pandas as pd
-
-    stamps = pd.to_datetime(words, format=form, errors="coerce", utc=form == "ISO8601").dt.tz_localize(None)
-    origin = pd.Timestamp("1900-01-01" if form in _CLOCKS else "1970-01-01")
-    days: NDArray[np.float64] = ((stamps - origin) / pd.Timedelta(days=1)).to_numpy(np.float64)
-    return days

@@ -30,10 +30,12 @@ from .columns import (
     word_of,
     words_of,
 )
+from .dates import compact_dates, date_text
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
 from .gap_variables import gap_variable, lacking_cells, with_units
-from .identifiers import MOST_CATEGORIES, why_numbers_identify, why_texts_identify
+from .identifiers import MOST_CATEGORIES, is_saved_index, names_codes, why_numbers_identify, why_texts_identify
 from .schema import DeclaredColumn, Schema
+from .stored_types import typed_column, with_types
 
 _MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
 
@@ -303,16 +305,20 @@ def dataset_of(
     name: str = "table",
     schema: Mapping[str, Any] | None = None,
     model_gaps: bool = False,
+    rules_version: int = 2,
 ) -> Dataset:
     """A pandas frame, or anything `pandas.DataFrame` takes, as a data set: a column a variable, empty cells as gaps.
 
     - A column of which nine cells in ten are numbers holds numbers; its other cells, such as `?`, are gaps. Decimal
-      commas, signs between thousands, units, dates and times are understood.
+      commas, signs between thousands, units, dates and times are understood. Among more than 10 different numbers
+      or dates, a few repeated words such as `N` are gaps however frequent they are.
+    - Codes are categories: numbers with leading zeros, whole numbers beyond 2^53, and the numbers of a column with a
+      name such as `zip_code`.
     - Whole numbers are categories if there are at most 10 different ones, counts if their variance is between half and
       twice their mean, as the Poisson law has it, and real values otherwise.
     - Real values are scaled to mean 0 and variance 1 over all rows. Dates and times are real values, in days.
     - Other texts and truth values become categories, in alphabetical order. Only empty cells are gaps among them.
-    - Columns that identify rows or people are left out, and so are empty ones.
+    - Columns that identify rows or people are left out, and so are empty ones and a saved index of pandas.
     - None of these rules applies to a column that `schema` declares.
 
     `Dataset.notes` says what was made of each column, and `Dataset.columns` has the way back.
@@ -332,6 +338,8 @@ def dataset_of(
             `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see docs/data.md.
         model_gaps: whether each column with gaps gets a second variable that describes them, and each numeric variable
             its resolution. `agents.TreeModel` reproduces both. Experiments set this option for that model.
+        rules_version: the version of these rules. Stored runs that began under version 1 get it automatically, so that
+            they keep their variables.
 
     Raises:
         UnknownNameError: there is no such column, or kind.
@@ -344,11 +352,14 @@ def dataset_of(
     """
     import pandas as pd
 
+    require_option("rules_version", rules_version, rules_version in (1, 2), "1 or 2")
+    legacy = rules_version == 1
     if isinstance(frame, Table):
         table = frame
     else:
         frame = frame.to_pandas() if hasattr(frame, "to_pandas") else pd.DataFrame(frame)
         table = Table(name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1))
+        table = table if legacy else with_types(table, from_file=False)
     names = [str(column) for column in table.frame.columns]
 
     # The options, in the table's own spelling of its columns.
@@ -373,7 +384,10 @@ def dataset_of(
     if player is not None:
         owners, merged = _row_owners(table, cells.pop(player))
         described[player] = Column(player, None, "player", note="; ".join([f"{player}: whose row it is", *merged]))
-    readers = {c: NumberReader(column, table.place, decimal) for c, column in cells.items() if c not in declared}
+    index = [] if legacy else [c for c in cells if c in table.index or is_saved_index(c, cells[c])]
+    index = [c for c in index if c not in asked and c not in declared]
+    inferred = [c for c in cells if c not in declared and c not in index]
+    readers = {c: NumberReader(cells[c], table.place, decimal, legacy=legacy) for c in inferred}
     conventions = conventions_of(readers.values(), day_first)
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
     variables, changes = [], []
@@ -381,8 +395,15 @@ def dataset_of(
         if c in declared:
             described[c], data, change = _as_declared(declared[c], cells[c], decimal)
             changes += [change] if change else []
+        elif c in index:
+            note = f"{c}: left out, as it is the index of a pandas frame; name it in the option columns to keep it"
+            described[c], data = Column(c, None, "identifier", note=note), None
         else:
             described[c], data = _convert(table, readers[c], conventions, kinds.get(c), asked=c in asked)
+            if data is not None and not legacy:
+                described[c] = typed_column(
+                    _with_constant(described[c], cells[c], data), cells[c], table.types.get(c, "")
+                )
         if data is not None:
             variables.append(data)
     notes = [described[c].note for c in cells]
@@ -510,8 +531,13 @@ def _convert(
     if numbers is None and kind not in (None, "categorical"):
         example = next((text for text in reader.texts if text != ""), None)
         raise DatasetCorrupt(f"column {name!r} of {table.name} holds {example!r}, expected numbers for kind {kind}")
+    codes = False
     if numbers is not None:
         numbers = replace(numbers, unit=numbers.unit or table.units.get(name, ""))
+        if not (reader.legacy or kind or numbers.date or numbers.unit):
+            codes = _holds_codes(reader, numbers)
+            numbers = numbers if names_codes(name) else _with_compact_dates(numbers, reader.column)
+    if numbers is not None and not codes:
         present = numbers.values[~np.isnan(numbers.values)]
         if np.isinf(present).any():
             raise DatasetCorrupt(f"column {name!r} of {table.name} holds an infinite number")
@@ -520,7 +546,8 @@ def _convert(
         # Whole numbers may be identifiers, counts, real values or categories.
         different = np.unique(present)
         first = name == str(table.frame.columns[0])
-        if not asked and (why := why_numbers_identify(name, present, len(different), first)):
+        measured = bool(numbers.unit) and not reader.legacy
+        if not asked and not measured and (why := why_numbers_identify(name, present, len(different), first)):
             return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
         if len(different) > _FEW:
             poisson = present.min() >= 0 and 1 / _STEADY <= present.var() / present.mean() <= _STEADY
@@ -528,13 +555,47 @@ def _convert(
             return _as_numbers(table, name, "count" if poisson and not has_unit else "real", numbers)
         if all(map(is_gap, numbers.strange)):  # else the words among them are categories too
             rows = np.where(np.isnan(numbers.values), -1, np.searchsorted(different, numbers.values))
-            return _as_words(table, name, Words(rows, tuple(map(word_of, different.tolist())), 0), numbers.strange)
+            words = Words(rows, tuple(map(word_of, different.tolist())), 0)
+            column, data = _as_words(table, name, words, numbers.strange)
+            return column if reader.legacy else replace(column, unit=numbers.unit, pattern=numbers.pattern), data
     words = words_of(reader.column)
     if not words.words:
         return Column(name, None, "empty", note=f"{name}: left out, as it is empty"), None
     if not asked and (why := why_texts_identify(name, words)):
         return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
+    if codes:  # they are written as numbers only if that keeps every digit
+        whole = all(word.isdecimal() and str(int(word)) == word and int(word) < 2**63 for word in words.words)
+        words = replace(words, decimals=0 if whole else None)
     return _as_words(table, name, words, {})
+
+
+def _holds_codes(reader: NumberReader, numbers: Numbers) -> bool:
+    """Returns whether numbers are codes that must be read as texts. A few whole numbers are categories anyway."""
+    different = np.unique(numbers.values[~np.isnan(numbers.values)])
+    if len(different) > MOST_CATEGORIES:
+        return False
+    named = names_codes(str(reader.column.name)) and (len(different) > _FEW or numbers.decimals > 0)
+    return named or reader.has_long_codes()
+
+
+def _with_compact_dates(numbers: Numbers, cells: Any) -> Numbers:
+    """Returns numbers such as 20220314 as dates, and any others unchanged."""
+    days = compact_dates(numbers.values)
+    if days is None:
+        return numbers
+    invalid = Counter(map(word_of, cells[np.isnan(days) & ~np.isnan(numbers.values)]))
+    return Numbers(days, 0, {**numbers.strange, **invalid}, date="%Y%m%d")
+
+
+def _with_constant(column: Column, cells: Any, data: Values) -> Column:
+    """Marks a numeric column that has a single value, so that it is written back exactly, whatever the model."""
+    values = data.values[~data.missing]
+    if column.decimals is None or column.kind not in ("real", "categorical") or (values != values[0]).any():
+        return column
+    first = cells[~data.missing].iloc[0]
+    if column.kind == "real" and column.offset is None:  # the mean of equal numbers can differ from them
+        column = replace(column, mean=column.mean + float(values[0]) * column.deviation)
+    return replace(column, constant=first.strip() if isinstance(first, str) else str(column.cells(values[:1])[0]))
 
 
 def _as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) -> tuple[Column, Values]:
@@ -557,6 +618,7 @@ def _as_numbers(table: Table, name: str, kind: str, numbers: Numbers) -> tuple[C
     present, unit = values[~missing], numbers.unit and f" {numbers.unit}"
     misfit = f"column {name!r} of {table.name} holds other numbers than kind {kind!r} has"
     column = Column(name, name, kind, unit=numbers.unit, decimals=0, date=numbers.date, pattern=numbers.pattern)
+    column = replace(column, capitals=numbers.capitals)
     if kind in ("binary", "count"):
         if (present < 0).any() or (present != np.round(present)).any() or (kind == "binary" and (present > 1).any()):
             raise DatasetCorrupt(misfit)
@@ -576,6 +638,8 @@ def _as_numbers(table: Table, name: str, kind: str, numbers: Numbers) -> tuple[C
         values = (values - column.mean) / column.deviation
         if numbers.date is not None:
             meaning = f"dates and times as real values, {column.cells([0.0])[0]} ± {column.deviation:.3g} days"
+            if "%y" in numbers.date and offset is None:
+                meaning += f", from {date_text(present.min(), '%Y')} to {date_text(present.max(), '%Y')}"
     gaps = int(missing.sum())
     column = replace(column, gaps=gaps, note=f"{name}: {meaning}{_gap_note(gaps, numbers.strange)}")
     variable = Variable(name, column.kind)  # type: ignore[arg-type]

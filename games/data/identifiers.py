@@ -2,11 +2,12 @@
 
 import re
 from collections.abc import Sequence
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from .columns import Words
+from .columns import Words, words_of
 
 MOST_CATEGORIES = 1000
 
@@ -55,6 +56,14 @@ _ABOUT_THINGS = re.compile(
 _ENDS_IN_PERSON = re.compile(rf"(?:.* )?(?:{_PERSON}|record|chart)(?: (?:{_NUMBER}|name|code))?")
 """Names such as `hospital_patient`, in which a thing only qualifies a person."""
 
+_OF_CODES = re.compile(
+    r"(?:.* )?(?:(?<!of )code|id|zip|(?:zip|post|postal)code|plz|fips|icd ?\d*|snomed|loinc|naics|isco|drg)"
+)
+"""Names of columns whose numbers are codes rather than amounts."""
+
+_OF_AN_INDEX = re.compile(r"Unnamed: 0(?:\.\d+)*|__index_level_\d+__")
+"""Names that pandas gives to an index that was saved without one."""
+
 # --- values -----------------------------------------------------------------------------------------------------------
 
 _CONTACT = re.compile(r"[^@\s]+@[^@\s]+\.\w+|\+\d[\d ()/.-]{7,}|\(?\d{3}\)?[ .-]\d{2,3}[ .-]\d{4}")
@@ -62,6 +71,28 @@ _HASH = re.compile(r"(?=.*\d)[0-9a-f]{8}[0-9a-f-]*", re.IGNORECASE)
 _SERIAL = re.compile(r"(.{0,20}[^\d.,])(\d{1,20})")
 _NAME_PART = re.compile(r"[^\W\d_]+(?:['’-][^\W\d_]+)*\.?")
 _PARTICLES = frozenset(("van", "von", "der", "den", "de", "da", "di", "del", "la", "le", "bin", "al"))
+
+
+def names_codes(name: str) -> bool:
+    """Returns whether the name of a column says that its numbers are codes.
+
+    >>> names_codes("zip_code"), names_codes("StoreID"), names_codes("lines of code")
+    (True, True, False)
+    """
+    return _OF_CODES.fullmatch(_in_words(name)) is not None
+
+
+def is_saved_index(name: str, cells: Any) -> bool:
+    """Returns whether a column is the index of a pandas frame, judged by its name, which may be empty, and its cells.
+
+    An index has no gaps, and holds whole numbers or labels that all differ.
+    """
+    if name and not _OF_AN_INDEX.fullmatch(name):
+        return False
+    words = words_of(cells)
+    return bool((words.rows >= 0).all()) and (
+        len(words.words) == len(cells) if words.decimals is None else not words.decimals
+    )
 
 
 def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:

@@ -1,4 +1,4 @@
-"""Reads a user's tables from files: delimited text, workbooks, Parquet and JSON."""
+"""Reads a user's tables from files: delimited text, workbooks, Parquet, JSON, Stata, SAS and SPSS."""
 
 import gzip
 import io
@@ -32,7 +32,10 @@ from ...topology.encodings import encoding_of
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .dataset import Dataset, dataset_of, distinct, require_few_columns, with_lacking_columns
 from .errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
+from .identifiers import is_saved_index
 from .quotes import split_records
+from .statistical_files import STATISTICAL_SUFFIXES, read_statistical
+from .stored_types import with_types
 
 
 def load_table(
@@ -50,8 +53,8 @@ def load_table(
     skipped. `Dataset.notes` lists what was skipped or guessed.
 
     Arguments:
-        file: a `.csv`, `.tsv`, `.txt`, `.xlsx`, `.xls`, `.ods`, `.parquet`, `.json` or `.jsonl` file, optionally
-            compressed as `.gz`.
+        file: a `.csv`, `.tsv`, `.txt`, `.xlsx`, `.xls`, `.ods`, `.parquet`, `.json`, `.jsonl`, `.dta`, `.sav`,
+            `.zsav`, `.sas7bdat` or `.xpt` file, optionally compressed as `.gz`.
         header: whether the first line names the columns; None to detect it. Without a header the columns are called
             `column 1`, `column 2` and so on.
         encoding: the encoding of a text file, such as `cp1252`; None to detect it. With a `schema`, only Unicode
@@ -65,8 +68,8 @@ def load_table(
         DatasetOptionError, UnknownNameError: see `dataset_of`.
     """
     wide = options.get("columns") is not None or bool(options.get("drop"))
-    declared = options.get("schema") is not None
-    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, declared=declared)
+    declared, legacy = options.get("schema") is not None, options.get("rules_version") == 1
+    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, declared=declared, legacy=legacy)
     return dataset_of(cells, label, **options)
 
 
@@ -95,7 +98,8 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     tables: list[Table] = []
     for one in files:
         how = {key: one[key] for key in _OF_FILES if key in one}
-        table = read_cells(**how, wide=bool(options[0]), declared=one.get("schema") is not None)
+        declared, legacy = one.get("schema") is not None, one.get("rules_version") == 1
+        table = read_cells(**how, wide=bool(options[0]), declared=declared, legacy=legacy)
         as_in_first = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
         names = {column: as_in_first.get(key_of(column), column) for column in table.frame.columns}
         for role in ("label", "player"):
@@ -117,7 +121,10 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     notes = tuple(dict.fromkeys(chain(lacking, *(table.notes for table in tables))))
     units = {name: unit for table in tables for name, unit in table.units.items()}
     codes = frozenset(name for table in tables for name in table.codes)
-    joined = Table(", ".join(file_names), frame, None, notes, units, codes)
+    found = {c: {table.types.get(c, "") for table in tables if c in table.frame.columns} for c in frame.columns}
+    types = {column: dtypes.pop() for column, dtypes in found.items() if len(dtypes) == 1}
+    index = frozenset(name for table in tables for name in table.index)
+    joined = Table(", ".join(file_names), frame, None, notes, units, codes, types, index)
     dataset = dataset_of(joined, files[0].get("label"), player=files[0].get("player"), **options[0])
     parts = np.split(np.arange(len(frame)), np.cumsum([len(table.frame) for table in tables[:-1]]))
     dataset = with_lacking_columns(dataset, parts)
@@ -131,7 +138,7 @@ _ROOM = 12
 def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
-    `how` takes the options of `_File`: header, encoding, sheet, wide and declared.
+    `how` takes the options of `_File`: header, encoding, sheet, wide, declared and legacy.
     """
     where = Path(file)
     packed = where.suffix.lower() == ".gz"
@@ -157,7 +164,10 @@ def read_cells(file: str | Path, **how: Any) -> Table:
         raise DatasetCorrupt(f"{where} holds no row below the names of its columns")
     if not how.get("wide", True):
         require_few_columns(table.name, table.frame.shape[1])
-    return table if _READERS[suffix] is _read_delimited else replace(table, codes=_codes(table.frame))
+    if _READERS[suffix] is _read_delimited:
+        return table
+    table = replace(table, codes=_codes(table.frame))
+    return table if how.get("legacy") else with_types(table, from_file=True)
 
 
 def _codes(frame: Any) -> frozenset[str]:
@@ -187,6 +197,8 @@ class _File:
     """Whether it may have more columns than models can handle, because some are dropped later."""
     declared: bool = False
     """Whether it has a schema, in which case no row may affect how the others are decoded."""
+    legacy: bool = False
+    """Whether version 1 of the reading rules applies."""
 
     def found_encoding(self) -> str | None:
         """Returns the given encoding or the detected one, or None if the content is not text."""
@@ -397,7 +409,8 @@ def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout
             notes.append(f"line {lines[-1]} holds totals and was passed over")
             frame, lines = frame.iloc[:-1], lines[:-1]
     units = {called[kept.index(k)]: unit for k, unit in layout.units.items() if k in kept}
-    return Table(file.name, frame, lines, tuple(notes), units)
+    index = [name for name in called[:1] if not names[kept[0]] and is_saved_index("", frame[name])]
+    return Table(file.name, frame, lines, tuple(notes), units, index=frozenset(index))
 
 
 def _kind(cell: Any) -> CellKind:
@@ -421,7 +434,7 @@ def _number(text: str) -> float:
     return number_in(text).value  # type: ignore[union-attr]
 
 
-# --- workbooks, Parquet and JSON --------------------------------------------------------------------------------------
+# --- workbooks, Parquet, JSON and statistical packages ----------------------------------------------------------------
 
 
 def _read_workbook(file: _File) -> Table:
@@ -455,16 +468,42 @@ def _read_parquet(file: _File) -> Table:
     columns = [column.cast(pa.float64()) if pa.types.is_decimal(column.type) else column for column in table.columns]
     names = distinct(table.column_names)
     frame = pa.table(columns, [str(k) for k in range(len(names))]).to_pandas(date_as_object=False)
-    return Table(file.name, frame.set_axis(names, axis=1))
+    frame = frame.set_axis(names, axis=1)
+    if file.legacy:
+        return Table(file.name, frame)
+    types = {}
+    for name, column in zip(names, table.columns, strict=True):
+        whole = pa.types.is_integer(column.type) or (pa.types.is_decimal(column.type) and column.type.scale == 0)
+        if whole and frame[name].dtype.kind == "f":  # gaps have turned the numbers into floats
+            types[name] = "integer"
+            if (frame[name].abs() >= 2**53).any():
+                frame[name] = np.array([None if cell is None else int(cell) for cell in column.to_pylist()], object)
+        elif pa.types.is_date(column.type):
+            types[name] = "date"
+    index = (table.schema.pandas_metadata or {}).get("index_columns", ())
+    return Table(file.name, frame, types=types, index=frozenset(name for name in names if name in index))
+
+
+def _read_statistical(file: _File) -> Table:
+    frame, notes = read_statistical(file.name, file.suffix, file.data, file.encoding)
+    # `DataFrame.to_stata` writes the index as a first column of this name.
+    index = [
+        name
+        for name in frame.columns[:1]
+        if name == "index" and frame[name].is_unique and is_saved_index("", frame[name])
+    ]
+    return Table(file.name, frame, notes=notes, index=frozenset(index))
 
 
 def _read_json(file: _File) -> Table:
-    """Reads JSON Lines, or a single JSON list of objects."""
+    """Reads JSON Lines, a list of objects, or an object in one of the layouts of `DataFrame.to_json`."""
     import pandas as pd
 
     text = file.data.decode(file.found_encoding() or "utf-8")
     if text.lstrip().startswith("["):
         records, lines = json.loads(text), None
+    elif file.suffix == ".json" and (records := _records_in_object(text)) is not None:
+        lines = None
     else:
         records, numbers = [], []
         for number, line in enumerate(text.split("\n"), 1):
@@ -480,7 +519,36 @@ def _read_json(file: _File) -> Table:
             raise DatasetCorrupt(f"record {number} of {file.name} is {record!r:.40}, expected an object")
     nested = any(isinstance(value, dict) for record in records[:_SAMPLE] for value in record.values())
     frame = pd.json_normalize(records) if nested else pd.DataFrame(records)
+    for name in () if file.legacy else frame.select_dtypes("float").columns:
+        if name in records[0] and (frame[name].abs() >= 2**53).any():  # gaps have turned long codes into floats
+            frame[name] = np.array([record.get(name) for record in records], object)
     return Table(file.name, frame.set_axis(distinct([str(column) for column in frame.columns]), axis=1), lines)
+
+
+def _records_in_object(text: str) -> list[Any] | None:
+    """Returns the rows of a table that is a single JSON object, without its index, or None for any other text."""
+    try:
+        content = json.loads(text)
+    except ValueError:
+        return None
+    if not isinstance(content, dict) or not content:
+        return None
+    if content.keys() == {"schema", "data"}:
+        index = content["schema"].get("primaryKey", ()) if "pandas_version" in content["schema"] else ()
+        unnamed = [name for name in index if re.fullmatch(r"index|level_\d+", name)]
+        return [{name: cell for name, cell in row.items() if name not in unnamed} for row in content["data"]]
+    if content.keys() - {"index"} == {"columns", "data"}:
+        return [dict(zip(content["columns"], row, strict=True)) for row in content["data"]]
+    if all(isinstance(cells, list) for cells in content.values()):
+        if len(content) == 1 and all(isinstance(row, dict) for row in next(iter(content.values()))):
+            return list(*content.values())
+        return [dict(zip(content, row, strict=True)) for row in zip(*content.values(), strict=True)]
+    if not all(isinstance(cells, dict) for cells in content.values()):
+        return None
+    inner = dict.fromkeys(chain.from_iterable(content.values()))
+    if all(map(str.isdecimal, content)) and not all(map(str.isdecimal, inner)):  # the outer keys number the rows
+        return list(content.values())
+    return [{name: cells.get(row) for name, cells in content.items()} for row in inner]
 
 
 _READERS: Mapping[str, Callable[[_File], Table]] = {
@@ -488,6 +556,7 @@ _READERS: Mapping[str, Callable[[_File], Table]] = {
     **dict.fromkeys((".xlsx", ".xls", ".ods"), _read_workbook),
     ".parquet": _read_parquet,
     **dict.fromkeys((".jsonl", ".ndjson", ".json"), _read_json),
+    **dict.fromkeys(STATISTICAL_SUFFIXES, _read_statistical),
 }
 
 TABLE_SUFFIXES = tuple(_READERS)

@@ -183,6 +183,9 @@ def _write_workbook(file: IO[bytes], frames: Iterable[Any], target: _Target) -> 
     note = "control characters are stored as Excel's escapes (_x0001_), which some other programs do not decode"
 
     def cell_of(value: Any) -> Any:
+        if getattr(value, "tzinfo", None) is not None:
+            zoned = "Excel has no time zones, so times that have one are stored as text with their offset"
+            value = target.change(lambda text: text.replace(" ", "T"), zoned, str(value))
         if not isinstance(value, str):
             return None if pd.isna(value) else value
         text = target.change(_excel_text, note, value)

@@ -1,0 +1,145 @@
+"""Records the data types of a table's columns when it is read, and restores them when generated rows are written.
+
+Models see only categories and numbers. `Column.dtype` keeps what else a typed file or a pandas frame says of a column:
+`boolean`, `integer`, `float32`, `text`, `date`, `time`, `datetime`, `datetime[ZONE]` or `duration[RESOLUTION]`.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime
+from functools import cache
+from typing import Any
+
+import numpy as np
+
+from .columns import Column, Table, word_of
+
+_INFERRED = {
+    **{name: name for name in ("boolean", "integer", "date", "time", "datetime")},
+    "timedelta64": "duration",
+    "datetime64": "datetime",
+}
+"""Maps the results of `pandas.api.types.infer_dtype` to data types."""
+
+_EXCEL_DIGITS = 15
+
+
+def with_types(table: Table, *, from_file: bool) -> Table:
+    """Returns the table with its `types`, and with cells that keep their digits when they are converted to float64.
+
+    Arguments:
+        table: cells with the types of their source. The entries that its `types` already has are kept.
+        from_file: whether the table comes from a typed file, in which a text is meant as a text even if it is numeric.
+    """
+    frame, types = table.frame.copy(deep=False), {}
+    for name, cells in table.frame.items():
+        types[name] = _type_of(cells, from_file=from_file)
+        if types[name] == "float32":  # the shortest decimal form of a float32 is the number that was entered
+            distinct, rows = np.unique(cells.to_numpy(np.float32, na_value=np.nan), return_inverse=True)
+            frame[name] = distinct.astype(str).astype(np.float64)[rows]
+        elif cells.dtype.kind in "iu" and ((cells >= 2**53) | (cells <= -(2**53))).any():
+            frame[name] = cells.astype(object)
+    return replace(table, frame=frame, types={**types, **table.types})
+
+
+def _type_of(cells: Any, *, from_file: bool) -> str:
+    import pandas as pd
+    import pyarrow as pa
+
+    if isinstance(cells.dtype, pd.DatetimeTZDtype):
+        return f"datetime[{pa.timestamp('us', cells.dtype.tz).tz}]"
+    if str(cells.dtype).lower() == "float32":
+        return "float32"
+    if cells.dtype.kind == "O":
+        values = [cell for cell in cells.dropna().tolist() if not isinstance(cell, str)]
+        if not values:
+            return "text" if from_file else ""
+        if any(getattr(cell, "tzinfo", None) for cell in values):
+            return "datetime[UTC]" if isinstance(values[0], datetime) else ""
+        cells = values
+    return _INFERRED.get(pd.api.types.infer_dtype(cells), "")
+
+
+def typed_column(column: Column, cells: Any, dtype: str) -> Column:
+    """Returns the column with the data type of its cells, if that type can hold what the column generates."""
+    numeric = column.decimals is not None and column.date is None and column.pattern == "{}"
+    fits = {
+        "boolean": bool(column.words) and set(column.words) <= {"False", "True"},
+        "integer": column.date is not None,
+        "float32": numeric,
+        "text": numeric and bool(column.words),
+        "duration": numeric and cells.dtype.kind == "m",
+        **dict.fromkeys(("date", "time", "datetime"), column.date is not None),
+    }
+    if not fits.get(dtype.partition("[")[0]):
+        return column
+    if dtype == "duration":
+        present = cells.dropna()
+        unit = next((u for u in ("D", "h", "min", "s", "ms") if (present.dt.round(u) == present).all()), "us")
+        dtype = f"duration[{unit}]"
+    return replace(column, dtype=dtype)
+
+
+def typed_frame(frame: Any, columns: Sequence[Column], suffix: str) -> Any:
+    """Returns generated rows with the data types of the original table, as far as a file format has them.
+
+    Arguments:
+        frame: the result of `table_of`.
+        columns: the columns of the original table.
+        suffix: that of the file to be written, such as `.parquet`.
+    """
+    typed = frame.copy(deep=False)
+    for column in columns:
+        if column.variable is not None and column.name in frame:
+            typed[column.name] = _typed(frame[column.name], column, suffix)
+    return typed
+
+
+def _typed(cells: Any, column: Column, suffix: str) -> Any:
+    kind, _, detail = column.dtype.removesuffix("]").partition("[")
+    if suffix in (".csv", ".tsv"):
+        return _converted(cells, column, lambda _: column.constant) if column.constant else cells
+    # A Parquet column has a single type, and Excel would round long codes.
+    long = column.decimals == 0 and any(len(word.lstrip("-")) > _EXCEL_DIGITS for word in column.words)
+    if kind == "text" or (suffix == ".parquet" and column.gap_texts) or (suffix == ".xlsx" and long):
+        return _converted(cells, column, word_of).astype("string" if suffix == ".parquet" else object)
+    if kind == "boolean":
+        truths = _converted(cells, column, lambda word: word == "True")
+        return truths.astype("boolean" if column.gap_variable or truths.isna().any() else bool)
+    if kind == "integer":
+        numbers = _converted(cells, column, int)
+        return numbers if column.gap_texts else numbers.astype("Int64")
+    if suffix == ".jsonl" or not kind:
+        return cells
+    if kind == "float32":
+        return cells.astype("Float32").astype(np.float32) if suffix == ".parquet" else cells
+    if kind == "duration":
+        microseconds = (cells.to_numpy(np.float64, na_value=np.nan) * 86_400e6).round()
+        return type(cells)(microseconds.astype("m8[us]"), cells.index).dt.round(detail)
+    return _dates(cells, column, kind, detail, excel=suffix == ".xlsx")
+
+
+def _dates(cells: Any, column: Column, kind: str, zone: str, *, excel: bool) -> Any:
+    form = str(column.date)
+
+    def parsed(text: str) -> Any:
+        stamp = datetime.strptime(text, form)
+        whole_day = kind == "date" or (excel and not zone and "%H" not in form)
+        return stamp.time() if kind == "time" else stamp.date() if whole_day else stamp
+
+    stamps = _converted(cells, column, parsed)
+    if kind != "datetime" or column.gap_texts or (excel and not zone):
+        return stamps
+    stamps = stamps.astype("datetime64[us]")
+    # When clocks change, a time that occurs twice is the later one, and a time that is skipped moves forward.
+    return stamps.dt.tz_localize(zone or None, ambiguous=np.zeros(len(stamps), bool), nonexistent="shift_forward")
+
+
+def _converted(cells: Any, column: Column, convert: Any) -> Any:
+    """Applies a function to the cells that hold a value. Empty cells and gap texts are kept."""
+    once = cache(convert)
+    values = [
+        None if empty else cell if cell in column.gap_texts else once(cell)
+        for cell, empty in zip(cells.tolist(), cells.isna().tolist(), strict=True)
+    ]
+    return type(cells)(values, cells.index, dtype=object)

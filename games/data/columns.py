@@ -156,16 +156,13 @@ def _exact(word: str) -> float:
     return int(word) if len(word) > _EXACT_DIGITS and word.lstrip("-").isdecimal() else float(word)
 
 
-def table_of(
-    columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None, *, fill: bool = False
-) -> Any:
+def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | None = None) -> Any:
     """The rows of a batch as a pandas frame, in the columns and words of a user's table.
 
     Arguments:
         columns: of the table; those that are no variable of the batch are left out.
         batch: the rows. Variables that are no column keep their names and values.
         gaps: `[n, variables]`, which values are missing; None for none.
-        fill: whether the cells that a gap variable marks as gaps get their values instead.
 
     Raises:
         SpaceError: a variable that is no column holds more than one value a row.
@@ -185,7 +182,7 @@ def table_of(
     }
     for column in columns:
         if column.variable in names and column.gap_variable in names:
-            _write_gaps(cells[column.name], column, batch[str(column.gap_variable)], fill=fill)
+            _write_gaps(cells[column.name], column, batch[str(column.gap_variable)])
             cells[column.name] = pd.Series(cells[column.name], dtype=_dtype_with_gaps(column, cells[column.name]))
     cells |= {name: batch[name].tolist() for name in names if name not in in_table}
     return pd.DataFrame(cells)
@@ -200,11 +197,10 @@ def _dtype_with_gaps(column: Column, cells: Sequence[Any]) -> Any:
     return "Int64" if column.decimals == 0 and all(abs(cell or 0) < 2**63 for cell in cells) else np.float64
 
 
-def _write_gaps(cells: list[Any], column: Column, states: NDArray[Any], *, fill: bool) -> None:
-    """Puts the gaps into the cells of a column. With `fill` only bounds such as `<5` and unknown cells remain."""
+def _write_gaps(cells: list[Any], column: Column, states: NDArray[Any]) -> None:
+    """Puts the gaps into the cells of a column."""
     texts: list[str | None] = [None] * (EMPTY + 1) + [*column.gap_texts]
-    kept = [k for k in range(UNKNOWN, len(texts)) if not fill or k == UNKNOWN or (texts[k] or " ")[0] in _BOUNDS]
-    for row in np.flatnonzero(np.isin(states, kept)).tolist():
+    for row in np.flatnonzero(states >= UNKNOWN).tolist():
         cells[row] = texts[states[row]]
 
 

@@ -1,6 +1,7 @@
 """A data set of checked rows, the rules that make one of a table, and what all loaders share."""
 
 import os
+import re
 import warnings
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -30,7 +31,7 @@ from .columns import (
     word_of,
     words_of,
 )
-from .dates import compact_dates, date_text
+from .dates import coarsest_form, compact_dates, date_text
 from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
 from .gap_variables import gap_variable, lacking_cells, with_units
 from .identifiers import MOST_CATEGORIES, is_saved_index, names_codes, why_numbers_identify, why_texts_identify
@@ -207,7 +208,7 @@ def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset
         variables[name] = replace(variables[name], categories=categories)
         note = f"{column.name}: {len(words[name])} categories of all players ({numbered(words[name])})"
         notes = [note if old == column.note else old for old in notes]
-        columns[k] = replace(column, words=tuple(words[name]), note=note)
+        columns[k] = replace(column, words=tuple(words[name]), note=note, constant="")
     if columns == list(dataset.columns):
         return dataset
     batch = Space(tuple(variables.values())).batch(arrays)
@@ -534,7 +535,9 @@ def _convert(
     codes = False
     if numbers is not None:
         numbers = replace(numbers, unit=numbers.unit or table.units.get(name, ""))
-        if not (reader.legacy or kind or numbers.date or numbers.unit):
+        if numbers.date and not reader.legacy:
+            numbers = replace(numbers, date=coarsest_form(numbers.date, numbers.values))
+        elif not (reader.legacy or kind or numbers.unit):
             codes = _holds_codes(reader, numbers)
             numbers = numbers if names_codes(name) else _with_compact_dates(numbers, reader.column)
     if numbers is not None and not codes:
@@ -592,10 +595,13 @@ def _with_constant(column: Column, cells: Any, data: Values) -> Column:
     values = data.values[~data.missing]
     if column.decimals is None or column.kind not in ("real", "categorical") or (values != values[0]).any():
         return column
-    first = cells[~data.missing].iloc[0]
     if column.kind == "real" and column.offset is None:  # the mean of equal numbers can differ from them
         column = replace(column, mean=column.mean + float(values[0]) * column.deviation)
-    return replace(column, constant=first.strip() if isinstance(first, str) else str(column.cells(values[:1])[0]))
+    (cell,), text = column.cells(values[:1]), str(cells[~data.missing].iloc[0]).strip()
+    # Zeros at the end are kept, as in 2.50. Other spellings, such as a decimal comma, are changed as in every column.
+    same = re.fullmatch(r"-?\d+\.\d+", text) and float(text) == cell and cells.dtype.kind != "f"
+    column = replace(column, constant=text)
+    return column if same else replace(column, constant=str(column.cells(values[:1])[0]))
 
 
 def _as_words(table: Table, name: str, words: Words, strange: Mapping[str, int]) -> tuple[Column, Values]:

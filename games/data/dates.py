@@ -60,6 +60,18 @@ def date_text(days: float, form: str) -> str:
     return stamp.strftime(form.replace("%Y", f"{stamp.year:04}"))  # the C library does not pad years before 1000
 
 
+def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
+    """Returns a date format with fixed seconds, or a fixed time of day, if these are zero in all rows.
+
+    >>> coarsest_form("%Y-%m-%d %H:%M:%S", np.array([1.0, 2.0])), coarsest_form("%Y-%m-%d %H:%M:%S", np.array([0.5]))
+    ('%Y-%m-%d 00:00:00', '%Y-%m-%d %H:%M:00')
+    """
+    seconds = np.round(days[np.isfinite(days)] * _DAY)
+    if form in _CLOCKS or (seconds % 60).any():
+        return form
+    return re.sub("%S" if (seconds % _DAY).any() else "%[HIMSp]", lambda match: EPOCH.strftime(match[0]), form)
+
+
 def parse_dates(texts: Sequence[Any], counts: NDArray[np.int64], *, legacy: bool) -> dict[str, NDArray[np.float64]]:
     """Finds the format that nearly all texts have.
 
@@ -144,10 +156,11 @@ def _days(words: Any, form: str, *, find_century: bool = False) -> NDArray[np.fl
 
 
 def _last_year(two_digits: NDArray[np.int64]) -> int:
-    """Returns the last year of the shortest period that contains all of these ascending two-digit years.
+    """Returns the last year of the shortest period from 1900 to 2040 that contains these ascending two-digit years.
 
     >>> _last_year(np.array([55, 68, 69, 84])), _last_year(np.array([1, 23, 60, 98]))
     (1984, 2023)
     """
     unused = np.diff(two_digits, append=two_digits[0] + 100)
+    unused[:-1][two_digits[:-1] > _LATEST_YEAR % 100] = 0  # a period that ends there would begin before 1900
     return int((_LATEST_YEAR - (_LATEST_YEAR - two_digits[unused == unused.max()]) % 100).max())

@@ -21,7 +21,7 @@ _INFERRED = {
 }
 """Maps the results of `pandas.api.types.infer_dtype` to data types."""
 
-_EXCEL_DIGITS = 15
+_EXCEL_LIMIT = 10**15
 
 
 def with_types(table: Table, *, from_file: bool) -> Table:
@@ -100,8 +100,9 @@ def _typed(cells: Any, column: Column, suffix: str) -> Any:
     if suffix in (".csv", ".tsv"):
         return _converted(cells, column, lambda _: column.constant) if column.constant else cells
     # A Parquet column has a single type, and Excel would round long codes.
-    long = column.decimals == 0 and any(len(word.lstrip("-")) > _EXCEL_DIGITS for word in column.words)
-    if kind == "text" or (suffix == ".parquet" and column.gap_texts) or (suffix == ".xlsx" and long):
+    limit = _EXCEL_LIMIT if suffix == ".xlsx" else 2**63
+    long = column.decimals == 0 and any(abs(float(word)) >= limit for word in column.words)
+    if kind == "text" or long or (suffix == ".parquet" and column.gap_texts):
         return _converted(cells, column, word_of).astype("string" if suffix == ".parquet" else object)
     if kind == "boolean":
         truths = _converted(cells, column, lambda word: word == "True")

@@ -62,6 +62,11 @@ def test_the_first_and_the_last_date_are_written_as_they_were_read(tmp_path):
     assert written(read(tmp_path, cells)) == cells
 
 
+def test_dates_with_a_time_of_midnight_are_generated_at_midnight(tmp_path):
+    column = read(tmp_path, DAYS.strftime("%Y-%m-%dT%H:%M:%S")).columns[0]
+    assert {cell[10:] for cell in column.cells(np.linspace(-1, 1, 7))} == {"T00:00:00"}
+
+
 def test_two_digit_years_lie_in_one_period(tmp_path):
     born = pd.date_range("1955-03-20", "1984-12-31", freq="200D")
     data = read(tmp_path, born.strftime("%d.%m.%y"))
@@ -78,7 +83,7 @@ def test_dates_are_rounded_to_the_unit_of_their_format():
     assert Column("x", "x", "real", date="%H:%M").cells([0.499999, 0.999999]) == ["12:00", "23:59"]
 
 
-@pytest.mark.parametrize(("value", "generated"), [(0.1, [-3.0, 2.0]), (0.1234567890123456789, [1.0]), (2024, [0, 1])])
+@pytest.mark.parametrize(("value", "generated"), [(0.1, [-3.0, 2.0]), (0.12345678901234568, [1.0]), (2024, [0, 1])])
 def test_a_constant_is_exact_whatever_a_model_generates(value, generated):
     (column,) = Dataset.of({"x": [value] * 7}).columns
     assert Column.from_json(column.as_json()).cells(generated) == [value] * len(generated)

@@ -34,7 +34,10 @@ T = TypeVar("T")
 
 LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
     "npz": (load_npz, "file label classes binarize"),
-    "table": (load_table, "file label player kinds columns drop decimal day_first header encoding sheet schema"),
+    "table": (
+        load_table,
+        "file label player kinds columns drop decimal day_first header encoding sheet schema rules_version",
+    ),
     "images": (load_images, "file size binarize"),
     "text": (load_texts, "file label player hub column by length long encoding"),
 }

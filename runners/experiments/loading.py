@@ -139,10 +139,15 @@ def file_name(where: RunPath) -> str:
 
 
 def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
-    """Preserves the holdout of a stored experiment. Runs without `data.holdout_gaps` held out complete rows only."""
+    """Preserves the holdout of a stored experiment, and the rules by which its table was read.
+
+    Runs without `data.holdout_gaps` held out complete rows only, and read tables by version 1 of the rules.
+    """
     data = content.get("data")
     if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
         return content
+    if "holdout_gaps" not in data and _names_table(data):
+        data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
     return {**content, "data": {"holdout_gaps": False, **data}}
 
 
@@ -159,13 +164,15 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
     return kept
 
 
+def _names_table(data: Mapping[str, Any]) -> bool:
+    named_as_table = str(data.get("file")).lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)
+    return data.get("source") == "table" or (data.get("source") == "npz" and named_as_table)
+
+
 def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
     """Pins a stored experiment to the columns that its run used, because a later version might choose others."""
     data = content.get("data")
-    if not file.is_file() or not isinstance(data, dict):
-        return content
-    named_as_table = str(data.get("file")).lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)
-    if data.get("source") != "table" and not (data.get("source") == "npz" and named_as_table):
+    if not file.is_file() or not isinstance(data, dict) or not _names_table(data):
         return content
     if data.get("columns") is not None or data.get("schema") is not None:
         return content

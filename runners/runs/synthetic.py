@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, final
 
@@ -11,6 +11,7 @@ import numpy as np
 
 from ...games import Batch, Space, Variable
 from ...games.data.columns import Column, table_of
+from ...games.data.stored_types import typed_frame
 from ...games.data.texts import decode_texts
 from ...games.data.words import Alphabet
 from ...games.space import is_text
@@ -115,13 +116,14 @@ class Synthetic:
     def _write_table(self, where: Path) -> None:
         like = self._joined([self._frame("", _placeholder(space)) for space in self._spaces])
         words = [word for column in self.columns if column.name in like for word in column.words]
+        typed = partial(typed_frame, columns=self.columns, suffix=where.suffix.lower())
         try:
             require_fit(where, self._rows, like.shape[1], [*like, *words, *(self.batches if self._owner else ())])
             where.parent.mkdir(parents=True, exist_ok=True)
             if isinstance(self.batches, DeferredBatches):
-                write_table(where, self._frames(list(like)), like=like, sheet="synthetic")
+                write_table(where, map(typed, self._frames(list(like))), like=typed(like), sheet="synthetic")
             else:
-                write_table(where, [self.table()], sheet="synthetic")
+                write_table(where, [typed(self.table())], sheet="synthetic")
         except TableLimitError as error:
             raise GenerationError(str(error)) from None
 

@@ -1,0 +1,54 @@
+"""Generated files have the data types of the original, and stored runs keep the rules by which they read it."""
+
+from dataclasses import replace
+
+import numpy as np
+import pandas as pd
+import pyarrow.parquet as pq
+import pytest
+import yaml
+
+from nashgossip.runners import generate, run_experiment
+from nashgossip.runners.experiments.data import load_data
+from nashgossip.runners.experiments.loading import load_experiment
+from nashgossip.runners.runs.synthetic import DeferredBatches
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    folder, rng = tmp_path_factory.mktemp("types"), np.random.default_rng(0)
+    seen = pd.date_range("2024-03-01 08:30", periods=60, freq="19h", tz="Europe/Oslo", unit="us")
+    rows = {
+        "insured": pd.array([True, False, None] * 20, "boolean"),
+        "seen": seen.where(np.arange(60) % 5 > 0),
+        "waited": pd.to_timedelta(rng.integers(1, 200, 60), "min").as_unit("us"),
+        "pulse": pd.array([*rng.integers(50, 120, 50), *[None] * 10], "Int64"),
+        "crp": [*map(str, rng.integers(5, 90, 40)), *["<5"] * 20],
+        "zip_code": rng.integers(10_000, 99_999, 15).repeat(4),
+    }
+    pd.DataFrame(rows).to_parquet(folder / "in.parquet")
+    plan = {
+        "topology": {"generator": "complete", "arguments": {"n": 2}},
+        "data": {"source": "table", "file": str(folder / "in.parquet"), "split": {"kind": "iid"}},
+        "play": {"moves": 2, "samples": 50, "measure": 50, "runner": "rounds"},
+    }
+    run_experiment(plan, out=str(folder / "run"), progress=False)
+    return folder
+
+
+def test_generated_parquet_has_the_original_types_also_if_it_is_streamed(folder, tmp_path):
+    whole = generate(folder / "run", 0, rows=20)
+    ((player, batch),) = whole.batches.items()
+    rows = DeferredBatches({player: batch.space}, 20, lambda _: (batch.select([k]) for k in range(20)))
+    at_once = pq.read_table(whole.write(tmp_path / "whole.parquet"))
+    assert at_once.schema.types == pq.read_schema(folder / "in.parquet").types
+    assert pq.read_table(replace(whole, batches=rows).write(tmp_path / "streamed.parquet")).equals(at_once)
+
+
+def test_a_run_of_an_earlier_release_keeps_its_reading_rules(folder, tmp_path):
+    stored = yaml.safe_load((folder / "run" / "experiment.yaml").read_text())
+    del stored["data"]["holdout_gaps"]  # no earlier release had this key
+    (tmp_path / "experiment.yaml").write_text(yaml.safe_dump(stored))
+    (tmp_path / "about.json").write_bytes((folder / "run" / "about.json").read_bytes())
+    for run, kind in ((folder / "run", "categorical"), (tmp_path, "real")):
+        assert load_data(load_experiment(run / "experiment.yaml")).batch.space["zip_code"].kind == kind

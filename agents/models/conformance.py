@@ -140,7 +140,7 @@ class _Bench:
                 self._first = self._sample(model)
             self._globals_kept = _global_states() == before
             if not self._globals_kept and len(sys.modules) > modules:  # a lazy import may have drawn random numbers
-                return type(self)._model.func(self)
+                return self._model
         finally:
             np.random.set_state(kept[0])  # noqa: NPY002
             random.setstate(kept[1])

@@ -43,6 +43,9 @@ LOADERS: Mapping[str, tuple[Callable[..., Dataset], str]] = {
 }
 """Source that is a user's file → its loader, and the loader's options."""
 
+_OF_NUMBERS = ("conditional-gaussian", "flow", "gaussian-mixture", "kernel-density")
+"""Model kinds that refuse categories. Like families, they keep the rules by which numeric codes are numbers."""
+
 BLIND_SPLITS = ("iid", "quantity")
 """Splits that give each row to one player at most, whatever it holds."""
 
@@ -210,6 +213,8 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
     kinds = [experiment.model.kind, *(own.get("kind") for own in experiment.model.players.values())]
     if source == "table" and "trees" in kinds:
         arguments["model_gaps"] = True
+    if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
+        arguments.setdefault("rules_version", 1)
     return source, arguments
 
 

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, cast
 
@@ -35,7 +36,7 @@ def condition_of(given: Mapping[str, Any], columns: Sequence[Column], spaces: Se
     by_name = {column.name: column for column in columns if column.variable in variables or column.kind == "player"}
     if not columns:
         by_name = {name: _plain_column(variable) for name, variable in variables.items()}
-    values = {}
+    values: dict[str, float] = {}
     for name, cell in given.items():
         require_name("column", name, by_name)
         column, text = by_name[name], "" if cell is None else str(cell).strip()
@@ -112,9 +113,9 @@ def _number(text: str) -> float | None:
 
 
 def _days(text: str, pattern: str) -> float | None:
-    for parse in (lambda: datetime.strptime(text, pattern), lambda: datetime.fromisoformat(text)):
-        try:
-            return (parse().replace(tzinfo=None) - EPOCH) / timedelta(days=1)
-        except ValueError:
-            continue
-    return None
+    with suppress(ValueError):
+        text = datetime.strptime(text, pattern).isoformat()
+    try:
+        return (datetime.fromisoformat(text).replace(tzinfo=None) - EPOCH) / timedelta(days=1)
+    except ValueError:
+        return None

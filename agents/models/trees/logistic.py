@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import final
+from typing import Any, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -78,11 +78,10 @@ class Logistic:
             errors = (odds * (weights / sums)).T - truth
             errors = errors[:, 1:] if free == 1 else errors / np.sqrt(2)
             gradient = (back @ np.vstack([transposed @ errors, errors.sum(axis=0)]) + parameters) * scale
-            return float(
-                weights @ np.log(sums) - (truth.T * logits).sum() + (parameters**2).sum() / 2
-            ), gradient.ravel()
+            value = weights @ np.log(sums) - (truth.T * logits).sum() + (parameters**2).sum() / 2
+            return float(value), gradient.ravel()
 
-        options = {"maxiter": 50, "ftol": 1e-5}
+        options: Any = {"maxiter": 50, "ftol": 1e-5}
         best = minimize(loss, np.zeros(basis.shape[1] * free), jac=True, method="L-BFGS-B", options=options)
         effects[:, classes] += effects_of(best.x)
         return Logistic(effects, starts[:-1])
@@ -112,4 +111,4 @@ def _basis(coding: Coding, shares: Array) -> Array:
     steps = np.tri(bins, bins - 1, -1) * np.sqrt(np.clip(np.diff(rank), 0.2, 1.0))
     smooth = np.c_[_SLOPE * rank, _STEP * steps]
     smooth = np.vstack([smooth - amounts @ smooth, np.zeros((len(coding) - bins, smooth.shape[1]))])
-    return np.c_[smooth, _CATEGORY * np.eye(len(coding))[:, coding.apart]]
+    return np.hstack([smooth, _CATEGORY * np.eye(len(coding))[:, coding.apart]])

@@ -160,7 +160,7 @@ class Marginal:
         x = np.minimum(
             self.edges[k] + within * (self.edges[k + 1] - self.edges[k]), np.nextafter(self.edges[k + 1], -np.inf)
         )
-        return np.floor(x) if self.stepped else x
+        return np.asarray(np.floor(x) if self.stepped else x)
 
     def density_in_bin(self, x: Array) -> Array:
         """Returns the probability of each whole number given its bin, or else the mean density in a narrow window."""

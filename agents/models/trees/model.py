@@ -166,7 +166,7 @@ class TreeModel:
     def _imputed(self, cells: Cells, rng: np.random.Generator) -> Cells:
         """Fills the unknown cells from the previous fit, or with random cells of their column where it has none."""
         unknown = cells.states == UNKNOWN
-        columns = [j for j in np.flatnonzero(unknown.any(axis=0) & ~unknown.all(axis=0)) if j != self._label]
+        columns = [int(j) for j in np.flatnonzero(unknown.any(axis=0) & ~unknown.all(axis=0)) if j != self._label]
         if columns and self._chain is not None and all(self._chain.codings[j].known for j in columns):
             return inference.complete(self._chain, cells, rng, quick=True)
         values, states = cells.values.copy(), np.where(unknown, PRESENT, cells.states)

@@ -40,7 +40,7 @@ class Coded:
         shape = len(self.codings[i]), len(self.codings[j])
         weights = self.weights[rows] * (self.observed[rows, i] & self.observed[rows, j])
         cells = self.codes[rows, i] * shape[1] + self.codes[rows, j]
-        return np.bincount(cells, weights, shape[0] * shape[1]).reshape(shape)
+        return np.asarray(np.bincount(cells, weights, shape[0] * shape[1]), np.float64).reshape(shape)
 
 
 def analyse_pairs(

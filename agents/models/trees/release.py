@@ -70,7 +70,7 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
         for m, e, f in zip(marginals, edges, fields, strict=True)
     ]
     coarse = np.stack([np.where(codes[:, j] < 0, -1, g[codes[:, j]]) for j, g in enumerate(groups)], axis=1)
-    shares = [np.bincount(g, m) for g, m in zip(groups, marginals, strict=True)]
+    shares = [np.bincount(g, m).astype(np.float64) for g, m in zip(groups, marginals, strict=True)]
     counts = list(map(len, shares))
 
     # A row changes the L1 distance of a table from a fixed one by at most 1.

@@ -57,7 +57,7 @@ class Tree:
         """
         rows = slice(None) if data.observed[:, target].all() else np.flatnonzero(data.observed[:, target])
         y, weights, size = data.codes[rows, target], data.weights[rows], len(data.codings[target])
-        total = np.bincount(y, weights, size)
+        total = np.asarray(np.bincount(y, weights, size), np.float64)
         if not total.any():
             return _stump(np.r_[np.ones(data.codings[target].values), np.zeros(size - data.codings[target].values)])
         leaf = max(leaf, total.sum() / _MOST_LEAVES)
@@ -72,7 +72,7 @@ class Tree:
 
         left, right = grown.children_left, grown.children_right
         nodes = grown.apply(np.ascontiguousarray(inputs))
-        counts = np.bincount(nodes * size + y, weights, grown.node_count * size).reshape(-1, size)
+        counts = np.asarray(np.bincount(nodes * size + y, weights, grown.node_count * size), float).reshape(-1, size)
         depths = grown.compute_node_depths()
         levels = [np.flatnonzero((depths == depth) & (left >= 0)) for depth in range(1, depths.max())]
         for inner in reversed(levels):

@@ -202,6 +202,7 @@ def scores(table: Table, train: pd.DataFrame, test: pd.DataFrame, made: pd.DataF
     from sklearn.metrics import roc_auc_score
 
     def auc(X: Any, y: Any, test_X: Any, test_y: Any, kept: Any, steps: int) -> float:
+        kept = kept & ~np.isnan(X).all(axis=0)  # scikit-learn refuses a column without values
         model = HistGradientBoostingClassifier(
             max_iter=steps, categorical_features=categorical[kept], early_stopping=False, random_state=0
         )
@@ -216,7 +217,7 @@ def scores(table: Table, train: pd.DataFrame, test: pd.DataFrame, made: pd.DataF
     to_train, to_test = (closest(S[:1000], rows, categorical, T) for rows in (R, T[: len(R)]))
     numbers, names = train[table.numeric], list(train)
     results = {
-        "detector": auc(X[fit], y[fit], X[~fit], y[~fit], slice(None), 100),
+        "detector": auc(X[fit], y[fit], X[~fit], y[~fit], True, 100),
         "TSTR": auc(made_X, S[:, label], test_X, T[:, label], others, 60),
         "out of range": (made[table.numeric].lt(numbers.min()) | made[table.numeric].gt(numbers.max())).any(axis=1),
         "nearer": (to_train < to_test) + (to_train == to_test) / 2,
@@ -279,7 +280,10 @@ def serve() -> None:
 
 def score_file(table: Table, train: Any, test: Any, out: Path, sdv: Sdv | None) -> dict[str, float]:
     """Returns all scores of a written table."""
-    results = scores(table, train, test, read(out, table.numeric))
+    made = read(out, table.numeric)
+    if empty := [name for name in made if made[name].isna().all()]:
+        print(f"{table.name}: no values in {', '.join(empty)}, which shapes and trends may ignore", file=sys.stderr)
+    results = scores(table, train, test, made)
     return results | ({} if sdv is None else sdv.call("sdmetrics", table, out))
 
 

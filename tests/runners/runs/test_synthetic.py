@@ -28,6 +28,7 @@ def run(tmp_path_factory):
     plan = {
         "topology": {"generator": "complete", "arguments": {"n": 2}},
         "data": {"source": "table", "file": str(folder / "team.csv"), "label": "result", "split": {"kind": "iid"}},
+        "model": {"kind": "naive-bayes"},
         "play": {"moves": 2, "samples": 50, "measure": 50, "runner": "rounds"},
     }
     run_experiment(plan, out=str(folder / "run"), progress=False)

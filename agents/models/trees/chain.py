@@ -105,6 +105,7 @@ class Chain:
         real: int,
         label: int,
         leaf: float,
+        rows: float,
         rng: np.random.Generator,
     ) -> "Chain":
         """Fits all columns.
@@ -117,10 +118,11 @@ class Chain:
             real: the number of private rows, which come first.
             label: the column that is drawn last from a logistic regression; −1 for none.
             leaf: the smallest weight of a leaf.
+            rows: the number of rows by which the number of bins is chosen.
             rng: breaks ties.
         """
         rules = find_rules(fields, cells, real)
-        bins = int(np.clip(_BINS * np.sqrt(weights.sum()), 6, 32))
+        bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
         codings, clipped = fit_codings(fields, cells, weights, rules, bins)
         observed = np.asfortranarray(cells.states != UNKNOWN)
         whole = Cells(np.where(observed, clipped.values, imputed.values), imputed.states)

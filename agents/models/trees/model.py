@@ -15,6 +15,13 @@ from .chain import Chain
 from .release import private_rows
 
 
+_RECEIVED = 2.0
+"""Received rows count up to 1 + this many times in pruning and shrinkage.
+
+Their senders have smoothed them already. Smoothing them as much again would weaken dependence with every round.
+"""
+
+
 @final
 class TreeModel:
     """A model of tables that draws each column from a decision tree on the columns drawn before it.
@@ -83,16 +90,17 @@ class TreeModel:
         others = self._grid.cells([s.batch for s in received])
         cells = Cells(*(np.asfortranarray(np.concatenate(pair)) for pair in zip(mine, others, strict=True)))
         weights = np.r_[shares, _row_weights(received)]
-        # The effective number of rows is Kish's, but a private row never counts as more than one.
-        weights /= max(unit, (weights**2).sum() / weights.sum())
+        kish = (weights**2).sum() / weights.sum()  # the weight of one effective row
+        one_row = kish / (1 + _RECEIVED * (1 - shares.sum() / weights.sum()))
         self._chain = Chain.fit(
             self._grid.fields,
             cells,
             self._imputed(cells, rng),
-            weights,
+            weights / one_row,
             real=len(shares),
             label=self._label,
-            leaf=self._leaf,
+            leaf=self._leaf * max(unit, kish) / one_row,
+            rows=weights.sum() / max(unit, kish),
             rng=rng,
         )
 

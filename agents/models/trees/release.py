@@ -26,7 +26,7 @@ SHARES = {"columns": 0.3, "scores": 0.1, "pairs": 0.6}
 _NEAR = 20
 """Only columns that are at most this far apart are scored, since every score adds noise to the others."""
 
-_MOST_BINS, _MOST_GROUPS, _MOST_ROWS = 100, 16, 50_000
+_FEWEST_BINS, _MOST_BINS, _MOST_GROUPS, _MOST_ROWS = 8, 100, 16, 50_000
 
 _UNDECLARED = 4.0
 """The bounds of a standardised column that has no declared ones."""
@@ -50,17 +50,15 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
             "privacy.clip and privacy.noise do not apply to the noisy marginals of a tree model; leave them out"
         )
     sigma, rng, width = noise_multiplier(budget.epsilon, budget.delta), _noise_stream(cells, budget), len(fields)
-    edges = [_public_bins(field) for field in fields]
+    # A row adds 1 to one cell of each histogram, so k histograms have the sensitivity √k.
+    noise = sigma * np.sqrt(width / SHARES["columns"])
+    edges = [_public_bins(field, int(np.clip(count / noise, _FEWEST_BINS, _MOST_BINS))) for field in fields]
     sizes = [len(e) - 1 + field.gap_states for e, field in zip(edges, fields, strict=True)]
     codes = np.stack([_encode(e, cells.values[:, j], cells.states[:, j]) for j, e in enumerate(edges)], axis=1)
 
-    # A row adds 1 to one cell of each histogram, so k histograms have the sensitivity √k.
-    noise = sigma * np.sqrt(width / SHARES["columns"])
     noisy = [_histogram(codes, [j], sizes) + noise * rng.standard_normal(sizes[j]) for j in range(width)]
-    known = [
-        one.sum() > min(count / 2, 3 * noise * np.sqrt(len(one))) or f.gap is None
-        for one, f in zip(noisy, fields, strict=True)
-    ]
+    # The player lacks a column if its histogram is significantly too small.
+    known = [one.sum() > min(count / 2, count - 4 * noise * np.sqrt(len(one))) for one in noisy]
     marginals = [_denoised(one, count, noise) for one in noisy]
 
     pair_noise = sigma * np.sqrt(max(width - 1, 1) / SHARES["pairs"])
@@ -108,7 +106,7 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
         k = np.minimum(fine, len(e) - 2)
         values[:, j] = e[k] + rng.random(n) * (e[k + 1] - e[k])
         values[:, j] = np.floor(values[:, j]) if field.stepped else values[:, j]
-        states[:, j] = np.where(fine == k, PRESENT, EMPTY + fine - k - 1) if known[j] else UNKNOWN
+        states[:, j] = np.where(fine == k, PRESENT, EMPTY + fine - k - 1) if known[j] or field.gap is None else UNKNOWN
     return Cells(values, states)
 
 
@@ -120,7 +118,7 @@ def _noise_stream(cells: Cells, budget: Privacy) -> np.random.Generator:
     return np.random.default_rng(np.random.SeedSequence([budget.seed, *np.frombuffer(digest.digest(), "<u8").tolist()]))
 
 
-def _public_bins(field: Field) -> Array:
+def _public_bins(field: Field, most: int) -> Array:
     """Returns the edges of bins that depend only on the declaration. Both bounds, and 0, have bins of their own."""
     if field.categories:
         return np.arange(field.categories + 1.0)
@@ -130,11 +128,11 @@ def _public_bins(field: Field) -> Array:
         [fallback[0] if units.low is None else units.low, fallback[1] if units.high is None else units.high]
     )
     if not field.stepped:
-        return np.linspace(low, high, 33)
-    if high - low < _MOST_BINS:
+        return np.linspace(low, high, min(most, 32) + 1)
+    if high - low < most:
         return np.arange(low, high + 2)
     exact = np.array([low, high, *([0.0] if low < 0 < high else [])])
-    return np.unique(np.r_[np.linspace(low, high, 33).round(), exact, exact + 1])
+    return np.unique(np.r_[np.linspace(low, high, min(most, 32) + 1).round(), exact, exact + 1])
 
 
 def _encode(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:

@@ -14,7 +14,6 @@ from . import inference
 from .chain import Chain
 from .release import private_rows
 
-
 _RECEIVED = 2.0
 """Received rows count up to 1 + this many times in pruning and shrinkage.
 

@@ -18,6 +18,7 @@ from nashgossip.runners.experiments.remote_rows import answer_here, build_lean_g
 def plan(data: dict, *players: str, **settings) -> Experiment:
     edges = [[a, b] for a in players for b in players if a < b]
     topology = {"generator": "edges", "arguments": {"edges": edges}}
+    settings = {"model": {"kind": "naive-bayes"}, **settings}  # its variables are the columns alone
     return experiment_of({"name": "trees", "topology": topology, "data": {"source": "table", **data}, **settings})
 
 

@@ -20,7 +20,7 @@ from ...games.theory.prediction import floor_limits
 from ...topology.graph import names_of
 from .comparison import Array
 from .evidence import Evidence
-from .monitor import average, judged_without_equilibrium
+from .monitor import average
 
 _ONE, _ALL = 3.0, 1.6
 """Factors by which the root mean square error of one player, and of all, may exceed the bound on its noise.
@@ -54,8 +54,8 @@ def distances(run: Evidence) -> tuple[str, ...]:
     game = run.game
     if isinstance(game, FleetGame):
         return _of_arrays(run) if run.floors is None else ()
-    if judged_without_equilibrium(game):
-        return ()
+    if any(spec.rule is not None for spec in game.specs.values()):
+        return ()  # a rule chooses its own weights, whereas a defence is meant to keep those of honest neighbours
     if run.errors is None:
         return _without_family(run)
     errors = np.sqrt(average(errors**2 for errors in run.errors[run.half]))

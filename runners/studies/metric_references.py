@@ -104,13 +104,14 @@ def _reference(metric: Any) -> dict[str, Any]:
 
 
 def _digest(metric: Any) -> str:
-    """Returns a hash of the values in an object or closure, so that a study does not resume with another metric."""
+    """Returns a hash of the values in an object or closure, so that a study does not resume with other values.
+
+    The code is left out, because a study may resume after its metric has been corrected.
+    """
     closure = [cell.cell_contents for cell in getattr(metric, "__closure__", None) or ()]
-    code = getattr(metric, "__code__", None)
-    constants = [] if code is None else [code.co_code.hex(), code.co_names, *code.co_consts]
     values = [*getattr(metric, "__dict__", {}).values(), *getattr(metric, "keywords", {}).values(), *closure]
     digest = hashlib.sha256()
-    for value in (*values, *constants):
+    for value in values:
         with contextlib.suppress(TypeError):  # other objects have no stable representation
             digest.update(json.dumps(encode(value), default=np.ndarray.tolist).encode())
     return digest.hexdigest()[:16]

@@ -444,7 +444,8 @@ class Supervisor:
             StallError: a player has made no move for longer than patience allows.
         """
         present = self.poll(thorough=thorough)
-        if (graph_index := self._layout.in_force(self.counts.time)) != self.graph_index:
+        # Players keep moving while the graph is switched, so the time of the next change may have come by then.
+        while (graph_index := self._layout.in_force(self.counts.time)) != self.graph_index:
             self.connect(graph_index)
             present = self.poll()
         if not thorough:

@@ -98,7 +98,8 @@ class Column:
         """The share of values that stand for numbers below `least`, which then become that; 0 for declared bounds."""
         if self.kind != "real" or self.least is None or self.most is not None:
             return 0.0
-        return float((self._unscaled(np.asarray(values, np.float64)) < self.least).mean())
+        rounding = 1e-9 * max(self.deviation, 1.0)  # an exact 0 does not survive standardising
+        return float((self._unscaled(np.asarray(values, np.float64)) < self.least - rounding).mean())
 
     def _unscaled(self, values: NDArray[np.float64]) -> NDArray[np.float64]:
         numbers = values * (0.0 if self.constant else self.deviation) + self.mean

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from ...agents.views import PlayerView
-from ...games import FleetGame, Game, Prediction, predict
+from ...games import FleetGame, Game, PlayerSpec, Prediction, predict
 from ...games.adversaries import ATTACKS, Attack, Flooder, Poisoner
 from ...games.theory.costs import honest_players, predict_poisoned, predict_privacy
 from ...games.theory.equilibrium import NoClosedFormError
@@ -109,6 +109,11 @@ def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
     return predict(Game(game.graph, specs, anchored=game.anchored), prediction.schedule).floors
 
 
+def _learns_by_steps(spec: PlayerSpec) -> bool:
+    """Returns whether a model would go on reading its private rows. Families and tree models read them once."""
+    return spec.model is not None and spec.model.traits.name != "TreeModel"
+
+
 _PRIVACY_FIGURES = (
     *("budgets", "epsilon_max", "delta_max", "exhausted", "exhausted_networks"),
     *("predicted_cost_rms", "measured_cost_rms"),
@@ -153,7 +158,7 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
         "epsilon_max": max((one.epsilon for one in spent), default=None),
         "delta_max": max((one.delta for one in spent), default=None),
         "exhausted": sum(one.exhausted for one in spent),
-        "exhausted_networks": sum(one.exhausted and spec.model is not None for one, spec in private),
+        "exhausted_networks": sum(one.exhausted and _learns_by_steps(spec) for one, spec in private),
         "predicted_cost_rms": None if cost is None else cost.predicted_rms,
         "measured_cost_rms": None if cost is None else cost.measured_rms,
     }

@@ -5,7 +5,7 @@ import pandas as pd
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.runners import generate, run_experiment
+from nashgossip.runners import generate, read_run, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs.synthetic import GenerationError
 
@@ -66,7 +66,9 @@ def test_command_fills_gaps_but_keeps_bounds(run, tmp_path):
 
 
 def test_a_column_that_an_owner_lacks_is_learned_from_its_neighbour(run):
-    rows = generate(run, "south").table()
+    generated = generate(run, "south")
+    assert generated.notes == ()  # exact zeros are not reported as clipped
+    rows = generated.table()
     assert rows.cost.notna().all()
     assert 0.45 < (rows.cost == 0).mean() < 0.75
 
@@ -81,3 +83,10 @@ def test_other_models_take_conditions_and_play_beside_trees(tmp_path):
     mixed = played(tmp_path, model={"kind": "trees", "players": {"0": {"kind": "naive-bayes"}}})
     assert set(generate(mixed, rows=30, given={"city": "Rome"}).table().city) == {"Rome"}
     assert set(generate(mixed, "north", rows=30, given={"admitted": "2021-01-05"}).table().admitted) == {"2021-01-05"}
+
+
+def test_a_run_with_a_budget_spends_it_once_and_generates(tmp_path):
+    run = played(tmp_path, privacy={"epsilon": 5.0})
+    spent = read_run(run).summary["privacy"]
+    assert (spent["epsilon_max"], spent["exhausted"], spent["exhausted_networks"]) == (5.0, 2, 0)
+    assert set(generate(run, rows=200).table().outcome) == {"alive", "dead"}

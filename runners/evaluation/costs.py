@@ -111,7 +111,8 @@ def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
 
 def _learns_by_steps(spec: PlayerSpec) -> bool:
     """Returns whether a model would go on reading its private rows. Families and tree models read them once."""
-    return spec.traits is not None and spec.traits.name != "TreeModel"
+    model = spec.traits
+    return model is not None and model.name != "TreeModel"
 
 
 _PRIVACY_FIGURES = (

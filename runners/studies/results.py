@@ -519,7 +519,7 @@ def _writing(folder: RunPath) -> Iterator[None]:
 
 
 def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
-    """Returns the study with the rule for held-out rows under which it was begun, perhaps by an earlier version.
+    """Returns the study with the held-out rows, reading rules and default model of the version that began it.
 
     Arguments:
         study: with its experiment written out.
@@ -527,11 +527,12 @@ def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
     file = run_path(path) / "study.yaml"
     if not file.is_file():
         return study
-    base = study.base()
-    data = {
-        **base["data"],
-        "holdout_gaps": base["data"]["holdout_gaps"] and load_study(file).base()["data"]["holdout_gaps"],
-    }
+    base, stored = study.base(), load_study(file).base()
+    data = {**base["data"], "holdout_gaps": base["data"]["holdout_gaps"] and stored["data"]["holdout_gaps"]}
+    if stored["data"]["options"].get("rules_version") == 1:  # it also keeps its reading rules and its default model
+        data["options"] = {"rules_version": 1, **data["options"]}
+        if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):
+            base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}
     return study.model_copy(update={"experiment": {**base, "data": data}})
 
 

@@ -41,6 +41,7 @@ def test_what_passes_has_the_mean_of_a_truncated_law(mu: float, keep: float) -> 
 
 
 @pytest.mark.parametrize("graph", ["ring", "star"])
+@pytest.mark.slow
 def test_a_biased_verifier_leads_players_to_the_fixed_point(graph: str) -> None:
     game = game_of(graph)
     own = np.mean([game.specs[i].private_mean() for i in game.players])

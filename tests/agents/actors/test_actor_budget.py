@@ -124,6 +124,7 @@ async def test_a_player_that_joins_and_whose_spending_cannot_be_saved_is_not_hea
     assert not crew.handles[1, 0].arrived
 
 
+@pytest.mark.slow
 async def test_networks_with_a_budget_draw_the_same_noise_in_every_process() -> None:
     space, budget = Space((Variable("x", "real", (2,)),)), Privacy(10.0, noise=2.0, seed=4)
 

@@ -115,6 +115,7 @@ def test_what_is_not_predicted_is_none() -> None:
     assert predict_tables(falling, Schedule(), TableClosedForm.of(falling)).noise_floor_rms is None
 
 
+@pytest.mark.slow
 def test_the_slope_is_measured_where_the_start_lifts_it_above_the_noise() -> None:
     game = random_table_game(4, np.random.default_rng(6), samples=20_000)
     outcome = play(game, seed=0, moves=100)

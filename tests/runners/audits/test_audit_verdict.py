@@ -63,6 +63,7 @@ def audited(memorisers: set[int], seed: int, n: int = PLAYERS) -> Audit:
     return audit_batches(plan, game, kept.batches, shadows=0, seed=seed)
 
 
+@pytest.mark.slow
 def test_one_who_memorises_among_ten_is_named() -> None:
     found = audited({7}, 1)
     assert len(found.players) == 3 * PLAYERS

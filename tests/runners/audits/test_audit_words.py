@@ -85,6 +85,7 @@ def test_a_budget_stands_in_the_verdict_in_json_and_on_the_page(tmp_path: Path) 
     assert [segment[0][1] for segment in axes.collections[-1].get_segments()] == [bound] * 3
 
 
+@pytest.mark.slow
 def test_where_one_has_no_budget_all_together_have_no_bound(tmp_path: Path) -> None:
     found = audited("budget=one")
     bound = norm.cdf(1 / noise_multiplier(1.0, 1e-5))

@@ -63,11 +63,13 @@ def changing() -> GraphSequence:
     return GraphSequence((0.0, 40.0, 80.0), tuple(graphs))
 
 
+@pytest.mark.slow
 def test_a_graph_that_changes_is_foretold_too() -> None:
     options = {"network": Network(compute=POISSON), "graphs": changing()}
     require_agreement(play(game_of(), "virtual", seed=1, moves=160, **options))
 
 
+@pytest.mark.slow
 def test_players_who_come_and_go_are_foretold_too() -> None:
     game = game_of()
     graphs = membership(game.graph, [(30.0, 3, "join"), (60.0, 5, "leave"), (60.0, 7, "leave")])

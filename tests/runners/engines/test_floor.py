@@ -104,6 +104,7 @@ def test_error_and_regret_settle_where_theory_says(family: str, topology: str) -
 
 
 @pytest.mark.parametrize(("family", "topology"), [("gaussian", "star"), ("poisson", "ring")])
+@pytest.mark.slow
 def test_figures_are_exact_where_the_noise_does_not_depend_on_the_state(family: str, topology: str) -> None:
     """V is constant for the Gaussian and linear for Poisson, so that E V(μ) = V(μ*), and the floor is no expansion.
 

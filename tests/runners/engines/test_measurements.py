@@ -132,6 +132,7 @@ def test_measurements_are_the_same_in_virtual_time_and_in_threads(runner: str, r
     assert all(same(a, b) for a, b in zip(reference.measurements, found.measurements, strict=True))
 
 
+@pytest.mark.slow
 def test_looking_changes_nothing(reference: Outcome) -> None:
     """Looks draw from streams of their own: rows generated at the end are those of a run that is looked at less."""
     blind = play(mixture_game(), seed=3, moves=8, keep_states=True)

@@ -70,8 +70,8 @@ def test_first_messages_and_relayed_rows_are_searched():
 def test_times_of_one_day_are_equal_in_a_column_of_dates():
     rng = np.random.default_rng(2)
     game, private = game_of(rng, date="%Y-%m-%d")
-    noon = SPACE.batch({**private[0].arrays, "c": np.floor(private[0]["c"]) + 0.5})
-    assert copying_of(game, {0: noon}).flagged[0].share == 1
+    later = SPACE.batch({**private[0].arrays, "c": np.round(private[0]["c"]) + 0.4})
+    assert copying_of(game, {0: later}).flagged[0].share == 1
 
 
 @pytest.mark.parametrize(("held", "gaps"), [(40, 0.0), (40, 0.3), (0, 0.0)])

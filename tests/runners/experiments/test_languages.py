@@ -59,6 +59,7 @@ def two_scripts() -> Game:
     return Game(graph, specs)
 
 
+@pytest.mark.slow
 def test_words_and_their_languages_cross_scripts_as_the_influence_matrix_says() -> None:
     """A model that remembers whole words, and a bridge that spells one to one: p_i* = Σ_j B_ij π_j in any script."""
     game = two_scripts()
@@ -101,6 +102,7 @@ def wordfreq() -> None:
 
 
 @pytest.mark.usefixtures("wordfreq")
+@pytest.mark.slow
 def test_a_run_holds_languages_against_the_influence_matrix(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     import_module("scipy.stats")  # it cannot be loaded while torch is hidden
     monkeypatch.setitem(sys.modules, "torch", None)  # the judge of words does without
@@ -127,6 +129,7 @@ def test_a_run_holds_languages_against_the_influence_matrix(tmp_path: Path, monk
 
 
 @pytest.mark.usefixtures("wordfreq")
+@pytest.mark.slow
 def test_the_laboratory_draws_words_of_its_own() -> None:
     plan = load_experiment("languages", small())
     game = build_game(plan)

@@ -53,6 +53,7 @@ def test_the_plan_is_once_alone_and_then_as_often_as_is_played():
     assert [f["plan"].calls[1] for f in explicit.values()] == [(0.2, 2), (0.7, 2)]
 
 
+@pytest.mark.slow
 def test_models_are_made_with_the_budgets_of_their_players_seeds_included():
     specs = build_game(experiment("privacy.epsilon=3", "privacy.players={'1': {epsilon: .inf}}")).specs
     assert specs[0].privacy is not None
@@ -70,6 +71,7 @@ def test_players_without_rows_or_without_a_finite_epsilon_need_no_plan():
 
 
 @pytest.mark.parametrize("runner", ["rounds", "virtual"])
+@pytest.mark.slow
 def test_a_run_spends_its_budget_and_no_more(runner):
     settings = ["privacy.epsilon=3", "privacy.players={'1': {epsilon: 1.0, clip: 2.0}}"]
     game = build_game(experiment(*settings))
@@ -95,6 +97,7 @@ def test_a_network_whose_budget_pays_for_no_step_is_warned_of(tmp_path, monkeypa
     assert unpaid_sentence([(0, None, None), (1, 2.0, True), (2, 0.0, False)]) is None
 
 
+@pytest.mark.slow
 def test_an_infinite_epsilon_changes_nothing():
     outcomes = [
         play(build_game(experiment(*settings)), "rounds", seed=1, moves=2, keep_states=True)

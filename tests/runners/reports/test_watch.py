@@ -92,6 +92,7 @@ def newer(port: int, page: str) -> str:
     raise AssertionError("the page did not change")
 
 
+@pytest.mark.slow
 def test_a_run_is_followed_from_before_its_first_record_to_its_end(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("nashgossip.runners.reports.live._QUIET", 120.0)  # however long the last page takes
     with watched(run) as port:

@@ -70,6 +70,7 @@ def test_a_picture_that_cannot_be_drawn_is_a_warning(desk: Path, monkeypatch: py
     assert (desk / "run" / "summary.json").exists()
 
 
+@pytest.mark.slow
 def test_nobody_has_to_read_what_a_run_says(desk: Path) -> None:
     """Its output is a pipe that is closed, or cannot show α."""
     reader, writer = os.pipe()
@@ -85,6 +86,7 @@ def test_nobody_has_to_read_what_a_run_says(desk: Path) -> None:
     assert shown.stdout.decode("ascii")
 
 
+@pytest.mark.slow
 def test_a_page_a_terminal_and_a_summary_name_one_prediction(desk: Path) -> None:
     """Formulas know no floor of messages that come late; a replay of the moves does."""
     late = ["--runner", "virtual", "--set", "network.latency.mean=2", "--set", "play.moves=60"]

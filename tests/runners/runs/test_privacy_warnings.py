@@ -93,3 +93,14 @@ def test_a_study_of_a_released_version_keeps_its_held_out_rows(tmp_path, experim
     file.write_text(yaml.safe_dump(stored))
     study("study" if by_directory else source, out="study", jobs=1)
     assert read_study("study").file.base()["data"]["holdout_gaps"] is False
+
+
+def test_a_study_of_a_released_version_keeps_its_default_model(tmp_path, experiment):
+    unnamed = {key: value for key, value in experiment.items() if key != "model"}
+    study({"name": "old", "experiment": unnamed | {"model": {"kind": "naive-bayes"}}, "seeds": 1}, out="study", jobs=1)
+    file = tmp_path / "study" / "study.yaml"
+    stored = yaml.safe_load(file.read_text("utf-8"))
+    del stored["experiment"]["data"]["holdout_gaps"]
+    file.write_text(yaml.safe_dump(stored))
+    study({"name": "old", "experiment": unnamed, "seeds": 1}, out="study", jobs=1)
+    assert read_study("study").file.base()["model"]["kind"] == "naive-bayes"

@@ -273,6 +273,7 @@ def test_a_run_killed_before_its_first_checkpoint_is_played_from_its_beginning(d
     require_same(desk / "run", desk / "whole")
 
 
+@pytest.mark.slow
 def test_a_damaged_checkpoint_is_passed_over(desk: Path) -> None:
     run, every_time = desk / "run", "--set=play.checkpoint_seconds=1e-9"
     changes = [f"--set={change}" for change in SHORT]
@@ -290,6 +291,7 @@ def test_a_damaged_checkpoint_is_passed_over(desk: Path) -> None:
 
 
 @pytest.mark.usefixtures("pictures")
+@pytest.mark.slow
 def test_what_is_missing_of_a_run_is_made_up_from_its_records(desk: Path) -> None:
     assert call("run", "nasty.yaml", "--out", "run", *(f"--set={change}" for change in SHORT)).exit_code == 0
     shutil.copytree(desk / "run", desk / "whole")
@@ -345,6 +347,7 @@ def each_observation(keep: Callable[[int, Any], None], **options: Any) -> tuple[
     return steps.outcome(), records
 
 
+@pytest.mark.slow
 def test_resuming_at_every_observation_gives_the_same_outcome(desk: Path) -> None:
     saved_states: dict[int, Any] = {}
 

@@ -221,6 +221,7 @@ def test_wherever_a_stream_ends_the_whole_records_are_there(table: str, share: f
 
 
 @pytest.mark.kills
+@pytest.mark.slow
 def test_a_process_killed_in_the_midst_loses_no_record(tmp_path: Path) -> None:
     """The child says which records it has written; all of them, and no half one, are there after SIGKILL."""
     code = (

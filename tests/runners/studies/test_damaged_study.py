@@ -93,6 +93,7 @@ def test_too_many_points_are_refused_before_they_are_listed(tmp_path: Path) -> N
             study({**STUDY, **content, "figures": {}}, out=tmp_path / "none")
 
 
+@pytest.mark.slow
 def test_no_password_is_written_or_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     out = f"memory://me:s3cr3t@{tmp_path.name}/s"
     file = tmp_path / "study.yaml"

@@ -85,6 +85,7 @@ def test_trials_are_played_side_by_side_in_workers_and_those_that_raise_stop_no_
     assert {**here, "seconds": 0} in [{**row, "seconds": 0} for row in rows]  # the very same in another process
 
 
+@pytest.mark.slow
 def test_a_study_is_played_read_back_drawn_and_gone_on_with(tmp_path: Path) -> None:
     found = study(SMALL, jobs=1, out=tmp_path / "s")
     table = found.table
@@ -390,6 +391,7 @@ def test_a_trial_whose_process_dies_is_a_row_and_is_played_again_when_the_study_
     assert [row["trial"] for row in again] == [lost["trial"]]
 
 
+@pytest.mark.slow
 def test_a_study_that_is_interrupted_before_its_first_trial_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
     def interrupt(*_: Any) -> None:
         raise KeyboardInterrupt

@@ -209,6 +209,7 @@ def membership(privacy: Privacy | None, seed: int) -> float:
     return float((densities[0] - densities[1:].mean()) / densities[1:].std())
 
 
+@pytest.mark.slow
 def test_without_privacy_a_row_is_told_by_its_density_and_with_it_not():
     assert membership(None, 0) > 4  # one in 3000, were it as the 40 others
     assert abs(membership(Privacy(1.0, delta=1e-3), 0)) < 4

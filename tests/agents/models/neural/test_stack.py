@@ -66,6 +66,7 @@ def sources_of(k: int, message: Batch) -> list[Source]:
     return [Source(rows(k), own, own=True), Source(message, (1 - own) / 2), Source(rows(50), (1 - own) / 2)]
 
 
+@pytest.mark.slow
 def test_a_stack_learns_and_generates_what_each_does_alone() -> None:
     message = hvae(9).generate(40, np.random.default_rng(1))
     sources = [sources_of(k, message) for k in range(PLAYERS)]
@@ -82,6 +83,7 @@ def test_a_stack_learns_and_generates_what_each_does_alone() -> None:
         assert np.mean(before["x"] == after["x"]) > 0.99  # a bit on the edge may fall to the other side
 
 
+@pytest.mark.slow
 def test_networks_that_learn_from_other_variables_keep_steps_of_their_own() -> None:
     whole = rows(1)
     images = whole.restrict(Space((IMAGE,)))

@@ -122,6 +122,7 @@ def reference() -> Outcome:
     return play(game_on(undirected()), seed=11, moves=12, keep_states=True, measure=5)
 
 
+@pytest.mark.slow
 def test_synchronous_play_in_a_session_of_its_own_has_the_states_of_rounds(reference: Outcome) -> None:
     end_session()
     assert not ray.is_initialized()

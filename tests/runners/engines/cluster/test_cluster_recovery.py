@@ -121,6 +121,7 @@ def events(storage: Path, name: str = "laboratory") -> list[str]:
         pytest.param(1e9, True, marks=pytest.mark.slow),  # to the start, over players that have come and gone since
     ],
 )
+@pytest.mark.slow
 def test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do(
     checkpoint_seconds: float, changing: bool, tmp_path: Path
 ) -> None:

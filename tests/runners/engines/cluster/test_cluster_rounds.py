@@ -128,6 +128,7 @@ def test_players_come_go_and_come_back_between_rounds(style: str, size: int) -> 
     assert [change.time for change in found.changes[-4:]] == [3.0, 5.0, 6.5, 9.0]
 
 
+@pytest.mark.slow
 def test_messages_count_once_when_a_player_that_was_absent_at_a_resume_comes_back(tmp_path: Path) -> None:
     game, saved = game_on(), dict[str, Any]()
     graphs = membership(game.graph, EVENTS)  # after round 8 player 0 is absent for a while, and player 4 for good
@@ -159,6 +160,7 @@ def called(*arguments: str) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.slow
 def test_rows_that_players_read_themselves_give_the_figures_of_rows_that_the_driver_reads(tmp_path: Path) -> None:
     settings = ["play.runner=ray", "play.mode=synchronous", "topology.arguments.n=4", "play.moves=6", "data.rows=30"]
     arguments = [f"--set={setting}" for setting in [*settings, "cluster.players_per_actor=4"]]

@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 from .grid import PRESENT, Cells, Field
 
 EVIDENCE = float(np.log(1000))
-"""A rule is significant if independent columns would satisfy it in fewer than 1 of 1,000 tables."""
+"""A rule is significant if two independent columns would satisfy it with a probability below about 0.001."""
 
 WINDOW = 200
 """Columns that are further apart than this are not compared, which keeps the cost linear in their number."""

@@ -23,7 +23,7 @@ from .dates import DAY_OR_MONTH_FIRST, date_text, days_of, parse_dates
 from .dates import EPOCH as EPOCH
 from .errors import DatasetCorrupt
 
-_BOUNDS = "<>≤≥~"
+BOUND_SIGNS = tuple("<>≤≥~")
 _EXACT_DIGITS = 15  # float64 holds every whole number of this length
 _LARGEST_LOGARITHM = 700.0  # of numbers that float64 holds
 
@@ -712,5 +712,5 @@ def is_gap(text: Any) -> bool:
     return isinstance(text, str) and (
         not text
         or text.lower() in _NO_NUMBERS
-        or (text[0] in _BOUNDS and number_in(text.lstrip("<>≤≥=~ ")) is not None)
+        or (text[0] in BOUND_SIGNS and number_in(text.lstrip("<>≤≥=~ ")) is not None)
     )

@@ -14,12 +14,10 @@ from numpy.typing import NDArray
 
 from ..grid import EMPTY, PRESENT
 from ..space import Batch, Space, Units, Variable
-from .columns import Column, clean
+from .columns import BOUND_SIGNS, Column, clean
 
 _REPEATED, _MOST_TEXTS = 3, 20
 """A text in a column of numbers is kept if it occurs this often. Rarer ones count as empty cells."""
-
-_BOUNDS = tuple("<>≤≥~")
 
 _LACKING = 0.01
 """A group of rows lacks a column if the share of filled cells among other rows makes its empty column this unlikely."""
@@ -83,7 +81,7 @@ def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
     arrays = dict(batch.arrays)
     for column in columns:
         if (name := column.gap_variable) is not None and name in arrays:
-            gaps = [EMPTY + k for k, text in enumerate(("", *column.gap_texts)) if not text.startswith(_BOUNDS)]
+            gaps = [EMPTY + k for k, text in enumerate(("", *column.gap_texts)) if not text.startswith(BOUND_SIGNS)]
             arrays[name] = np.where(np.isin(arrays[name], gaps), PRESENT, arrays[name])
     return batch.space.batch(arrays) if columns else batch
 

@@ -469,10 +469,15 @@ class Experiment(Section):
     @model_validator(mode="before")
     @classmethod
     def _model_of_tables(cls, value: Any) -> Any:
-        """Makes `trees` the default model for tables. A stored experiment names its model, and so keeps it."""
+        """Makes `trees` the default model for tables, or `naive-bayes` if parameters are averaged, which trees lack.
+
+        A stored experiment names its model, and so keeps it.
+        """
         data = value.get("data") if isinstance(value, dict) and "model" not in value else None
-        own = isinstance(data, dict) and data.get("source") == "table"
-        return {**value, "model": {"kind": "trees"}} if own else value
+        if not (isinstance(data, dict) and data.get("source") == "table"):
+            return value
+        averages = isinstance(play := value.get("play"), dict) and play.get("exchange", "data") != "data"
+        return {**value, "model": {"kind": "naive-bayes" if averages else "trees"}}
 
 
 USED_BY = {

@@ -197,13 +197,20 @@ class StudyFile(Section):
         Raises:
             ValueError: see `load_experiment`; an experiment that is given whole cannot be played.
         """
-        if isinstance(self.experiment, str):
-            experiment = load_experiment(self.experiment, to_play=False)  # trials join no cluster, and have no trackers
-        else:
-            experiment = experiment_of(self.experiment, f"the experiment of study {self.name}")
-        content: dict[str, Any] = yaml.safe_load(dump_experiment(experiment))
+        content = self._written_out()
         content["variants"] = {**content["variants"], **self.variants}
+        changes = repr([self.model_dump(exclude={"experiment", "name", "description"}), content["variants"]])
+        if content["model"]["kind"] == "trees" and "exchange" in changes:
+            # All trials share one model. If it is the default, it must be the one whose parameters can be averaged.
+            content["model"] = self._written_out("play.runner=rounds", "play.exchange=parameters")["model"]
         return content
+
+    def _written_out(self, *settings: str) -> dict[str, Any]:
+        if isinstance(self.experiment, str):  # trials join no cluster, and have no trackers
+            experiment = load_experiment(self.experiment, settings, to_play=False)
+        else:
+            experiment = experiment_of(self.experiment, f"the experiment of study {self.name}", settings)
+        return dict(yaml.safe_load(dump_experiment(experiment)))
 
     def whole(self) -> "StudyFile":
         """Returns the study with its experiment written out, so that it no longer depends on other files."""

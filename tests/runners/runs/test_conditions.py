@@ -8,6 +8,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import generate, read_run, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.runs.synthetic import GenerationError
+from nashgossip.runners.studies.study import StudyFile
 
 from ...agents.models.test_trees import patients
 
@@ -90,3 +91,16 @@ def test_a_run_with_a_budget_spends_it_once_and_generates(tmp_path):
     spent = read_run(run).summary["privacy"]
     assert (spent["epsilon_max"], spent["exhausted"], spent["exhausted_networks"]) == (5.0, 2, 0)
     assert set(generate(run, rows=200).table().outcome) == {"alive", "dead"}
+
+
+@pytest.mark.parametrize("exchange", ["parameters", "fedavg"])
+def test_the_default_model_can_be_averaged_where_an_experiment_asks_for_that(tmp_path, exchange):
+    run = played(tmp_path, play={"moves": 1, "runner": "rounds", "exchange": exchange})
+    assert read_run(run).experiment.model.kind == "naive-bayes"
+
+
+@pytest.mark.parametrize(("model", "kind"), [({}, "naive-bayes"), ({"model": {"kind": "trees"}}, "trees")])
+def test_a_study_of_the_exchange_changes_only_a_default_model(model, kind):
+    experiment = {"topology": {"generator": "ring"}, "data": {"source": "table", "file": "a.csv"}, **model}
+    file = StudyFile(name="s", experiment={"name": "e", **experiment}, vary={"play.exchange": ["data", "fedavg"]})
+    assert file.base()["model"]["kind"] == kind

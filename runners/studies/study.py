@@ -207,7 +207,7 @@ class StudyFile(Section):
 
     def _written_out(self, *settings: str) -> dict[str, Any]:
         if isinstance(self.experiment, str):  # trials join no cluster, and have no trackers
-            experiment = load_experiment(self.experiment, settings, to_play=False)
+            experiment = load_experiment(self.experiment, list(settings), to_play=False)
         else:
             experiment = experiment_of(self.experiment, f"the experiment of study {self.name}", settings)
         return dict(yaml.safe_load(dump_experiment(experiment)))

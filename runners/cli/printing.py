@@ -317,7 +317,10 @@ def study_table(study: Study, width: int) -> Group:
         else:
             parts.append([*study.varied, name])
     order = "" if objective is None or not study.varied else f", ranked by {objective}"
-    lines: list[Table | Text] = [Text(f"{study.file.name}: means over {study.file.replicates} seeds{order}", "italic")]
+    seeds = study.file.replicates
+    fewer = "up to " if any(row["trials"] < seeds for row in rows) else ""
+    values = "one seed per setting" if seeds == 1 else f"means ± standard errors over {fewer}{seeds} seeds"
+    lines: list[Table | Text] = [Text(f"{study.file.name}: {values}{order}", "italic")]
     for part in parts:
         table, crowded = _bare_table(), sum(widths[name] + _BORDER for name in part) - _BORDER > width
         for name in part:

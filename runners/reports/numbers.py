@@ -24,12 +24,20 @@ def number_text(value: Any, spec: str = ".4g", missing: str = MISSING) -> str:
 
 
 def with_error(value: Any, error: float | None, digits: int) -> str:
-    """Formats a value with its standard error, as in `0.410 ± 0.021`. The error has `digits` significant digits."""
+    """Formats a value with its standard error, as in `0.410 ± 0.021`. The error has `digits` significant digits.
+
+    Very small and very large values share one exponent with their error.
+
+    >>> with_error(0.0007024, 2.6e-07, 2), with_error(3.21e8, 4e6, 1), with_error(0.0, 3e-9, 1)
+    ('(7.0240 ± 0.0026)e-04', '(3.21 ± 0.04)e+08', '(0 ± 3)e-09')
+    """
     if not (error and error > _ROUNDING * abs(value)):
         return number_text(value)
     places = digits - 1 - math.floor(math.log10(error))
     if places > _MOST_PLACES or abs(value) >= _LARGE:
-        return f"{number_text(value)} ± {error:.{digits}g}"
+        exponent = math.floor(math.log10(max(abs(value), error)))
+        scale, places = 10.0**exponent, places + exponent
+        return f"({value / scale:.{places}f} ± {error / scale:.{places}f})e{exponent:+03d}"
     if places < 0:
         return f"{round(value, places):,.0f} ± {round(error, places):,.0f}"
     return f"{value:,.{places}f} ± {error:.{places}f}"

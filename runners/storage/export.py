@@ -12,6 +12,7 @@ from typing import IO, Any, final
 
 from ...topology.characters import NOT_IN_XML, NOT_PRINTED, escaped
 from .atomic import whole_file, write_whole
+from .latex import typeset
 from .paths import RunPath
 
 _EXCEL_ROWS, _EXCEL_COLUMNS, _EXCEL_CELL = 1_048_576, 16_384, 32_767
@@ -51,13 +52,15 @@ def write_table(path: RunPath, frames: Iterable[Any], *, like: Any = None, sheet
     target.log_changes()
 
 
-def write_latex(path: RunPath, frame: Any) -> None:
-    """Writes a pandas frame atomically as a booktabs `tabular`. Text is escaped, so that it cannot run a command."""
+def write_latex(path: RunPath, frame: Any, note: str = "") -> None:
+    """Writes a pandas frame atomically as a booktabs `tabular`, with `note` as a comment in the first line.
+
+    The text of the frame is escaped, so that it cannot run a command.
+    """
     target = _Target(path, frame)
     visible = partial(target.change, partial(escaped, characters=_NOT_IN_LATEX), "control characters became escapes")
     text = _map_texts(frame, visible).to_latex(index=False, escape=True, float_format="%.4g", na_rep="–")
-    # After the `\\` of the previous row, LaTeX would read `[` and `*` as arguments.
-    write_whole(path, re.sub(r"(?m)^(?= *[\[*])", "{}", text).translate(_LATEX_SIGNS).encode())
+    write_whole(path, typeset(text, note).encode())
     target.log_changes()
 
 
@@ -212,9 +215,6 @@ def _write_workbook(file: IO[bytes], frames: Iterable[Any], target: _Target) -> 
 # --- other formats ----------------------------------------------------------------------------------------------------
 
 _NOT_IN_LATEX = re.compile(rf"{NOT_PRINTED.pattern}|[\t\n\r]")
-
-_LATEX_SIGNS = str.maketrans({"<": r"\textless{}", ">": r"\textgreater{}", "|": r"\textbar{}"})
-"""Escapes for the characters that pandas leaves unchanged, and that LaTeX's default font encoding misprints."""
 
 
 def _write_parquet(file: IO[bytes], frames: Iterable[Any], target: _Target) -> None:

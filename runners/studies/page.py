@@ -210,6 +210,11 @@ _LETTERS = 7.0
 _MOST_COLUMNS = 8
 """The maximum number of columns in a LaTeX table."""
 
+_LATEX_NOTES = {
+    "points": "Needs the package booktabs. Each row is a setting, with means +- standard errors over its seeds.",
+    "players": "Needs the package booktabs. Each row is a player at the end of the run.",
+}
+
 _Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]
 """Figures and tables by name. Each table is a pair of pandas frames: the full one for CSV, an excerpt for LaTeX."""
 
@@ -246,7 +251,7 @@ def save_for_paper(source: RunPath | str | Run, folder: RunPath | str, *, axis: 
     for name, (everything, excerpt) in tables.items():
         csv, latex = where / f"{name}.csv", where / f"{name}.tex"
         write_table(csv, [everything.dropna(axis="columns", how="all")])
-        write_latex(latex, excerpt)
+        write_latex(latex, excerpt, _LATEX_NOTES[name])
         written += [csv, latex]
     return written
 

@@ -114,6 +114,17 @@ def test_a_table_is_written_to_a_url(tmp_path):
     file.unlink()
 
 
+def test_latex_tables_have_wrapped_headings_and_symbols_that_pdflatex_accepts(tmp_path):
+    frame = pd.DataFrame({"self-weight α [own data]": [-0.1], "slope": ["(-7.02 ± 0.03)e-04"], "run": ["ring-2e8"]})
+    write_latex(tmp_path / "t.tex", frame, "Means.")
+    lines = (tmp_path / "t.tex").read_text("ascii").splitlines()
+    assert lines[0] == "% Means."
+    assert [line for line in lines if " & " in line] == [
+        r"\begin{tabular}[b]{@{}l@{}}self-weight $\alpha$\\{}[own data]\end{tabular} & slope & run \\",
+        r"$-$0.1 & ($-$7.02 $\pm$ 0.03)${}\times 10^{-4}$ & ring-2e8 \\",
+    ]
+
+
 def test_no_text_is_a_latex_command(tmp_path, caplog):
     frame = pd.DataFrame({"a_b%": [r"\input{x}", "[1]", "*", "a<b", "a\n\nb\x01"], "x": -1.5})
     write_latex(tmp_path / "t.tex", frame)

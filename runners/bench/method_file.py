@@ -1,6 +1,7 @@
 """A user's entry to the benchmark: a Python file that defines the dictionary `METHOD`."""
 
 import contextlib
+import copy
 import hashlib
 import os
 import sys
@@ -12,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trust
-from ..experiments.loading import plain_content
+from ..experiments.loading import experiment_of, plain_content
 from ..experiments.overrides import put_key
 from .suite import BenchmarkError, LoadedTask, Settings
 
@@ -32,7 +33,7 @@ class Entry:
     Arguments:
         name: the name of its file without `.py`.
         settings: its `METHOD`, with functions and classes replaced by their names.
-        checksum: the SHA-256 of the file.
+        checksum: the SHA-256 of the file, followed by the modules that it imports from its own folder.
     """
 
     name: str
@@ -40,14 +41,31 @@ class Entry:
     checksum: str
 
     def on(self, task: LoadedTask) -> Settings:
-        """Returns its settings for a task. A model replaces those of all players, and has all variables of the data."""
-        if "model.kind" not in self.settings:
-            return self.settings
-        others, model = dict(self.settings), self.settings["model.kind"]
-        del others["model.kind"]
-        model = model if isinstance(model, Mapping) else {"kind": model}
-        options = {"variables": list(task.dataset.batch.space.names)} | model.get("options", {})
-        return {"model": {"kind": model["kind"], "options": options | others.pop("model.options", {})}, **others}
+        """Returns the method's settings for a task.
+
+        A user's model replaces the models of all players, and gets all variables of the data.
+
+        Raises:
+            BenchmarkError: the method uses the verifier `judge`, which is trained on the held-out rows too.
+            ExperimentError: a setting has an invalid value.
+        """
+        settings = dict(self.settings)
+        if "model.kind" in settings:
+            model = settings.pop("model.kind")
+            model = model if isinstance(model, Mapping) else {"kind": model}
+            options = {"variables": list(task.dataset.batch.space.names)} | model.get("options", {})
+            options |= settings.pop("model.options", {})
+            settings = {"model": {"kind": model.get("kind"), "options": options}, **settings}
+        content = copy.deepcopy(task.content)
+        for key, value in settings.items():
+            put_key(content, key, copy.deepcopy(value))
+        verifier = experiment_of(content).verifier
+        if any(one.kind == "judge" for one in (verifier, *verifier.players.values())):
+            raise BenchmarkError(
+                f"the method {self.name} uses the verifier judge, which is trained on all real rows, including the "
+                "held-out rows on which the benchmark measures quality; choose another verifier"
+            )
+        return settings
 
 
 @contextlib.contextmanager
@@ -67,13 +85,24 @@ def entered(file: Path) -> Iterator[Entry]:
                 f"{file} cannot be imported as {file.stem!r}, which is no valid name or belongs to another module; "
                 "rename it, for example to my_method.py"
             )
+        before = set(sys.modules)
         try:
             module = import_module(file.stem)
-        except Exception as error:
+        except (Exception, SystemExit) as error:
             raise BenchmarkError(f"importing {file} raised {type(error).__name__}: {error}") from error
         trust(file.stem)
         settings = _checked(file, getattr(module, "METHOD", None))
-        yield Entry(file.stem, settings, hashlib.sha256(file.read_bytes()).hexdigest())
+        sources = [file, *_local_modules(file, set(sys.modules) - before)]
+        yield Entry(file.stem, settings, hashlib.sha256(b"".join(map(Path.read_bytes, sources))).hexdigest())
+
+
+def _local_modules(file: Path, names: set[str]) -> Iterator[Path]:
+    """Yields the files of those named modules that were imported from the folder of the method file."""
+    for name in sorted(names - {file.stem}):
+        path = Path(getattr(sys.modules[name], "__file__", None) or "")
+        expected = file.absolute().parent.joinpath(*name.split("."))
+        if path in (expected.with_suffix(".py"), expected / "__init__.py"):
+            yield path
 
 
 def _checked(file: Path, method: Any) -> Settings:
@@ -88,6 +117,15 @@ def _checked(file: Path, method: Any) -> Settings:
                 f"METHOD in {file} sets {key!r}, but a method must not change the task; expected one of: "
                 + ", ".join(_ALLOWED)
             )
+    model = settings.get("model.kind", "")
+    if not isinstance(model, Mapping):
+        model = {"kind": model}
+    options = (model.get("options", {}), settings.get("model.options", {}))
+    if not isinstance(model.get("kind"), str) or not all(isinstance(one, Mapping) for one in options):
+        raise BenchmarkError(
+            f"METHOD in {file} has an invalid model; expected a class or a name as model.kind, and a dictionary as "
+            "model.options"
+        )
     return settings
 
 

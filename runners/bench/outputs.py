@@ -14,8 +14,9 @@ HEADS = ("method", "quality", "worst gain", "bytes", "time (s)", "MIA AUC")
 
 LEGEND = (
     "Values are means over seeds ± standard error. Quality is measured on each honest player's own held-out "
-    "rows, and higher is better. The worst gain is the smallest change of a player's quality against training alone. "
-    "Time is simulated. MIA AUC measures membership inference on the messages, where 0.5 is chance."
+    "rows, and higher is better. The worst gain is the smallest change of a player's quality against the method alone. "
+    "Time is simulated. MIA AUC is that of the strongest membership inference attack on the messages; values near 0.5 "
+    "mean that no attack succeeds."
 )
 
 _UNITS = {"log-likelihood": "log-likelihood in nats per row"}
@@ -25,8 +26,6 @@ def write_outputs(suite: Suite, results: Results, folder: Path) -> None:
     """Writes `results.json`, `table.csv` and `report.html`."""
     import pandas as pd
 
-    folder.mkdir(parents=True, exist_ok=True)
-    (folder / "studies").mkdir(exist_ok=True)  # It marks the directory of a benchmark, even if all tasks were skipped.
     write_whole(folder / "results.json", (results.model_dump_json(indent=1) + "\n").encode())
     frame = pd.DataFrame([row.model_dump() for row in results.rows], columns=list(Row.model_fields))
     write_table(folder / "table.csv", [frame])

@@ -1,5 +1,7 @@
 """The quality metrics of the benchmark. Each is computed on a player's own held-out rows, and higher is better."""
 
+from collections.abc import Sequence
+
 import numpy as np
 
 from ...agents.guard import features
@@ -19,9 +21,13 @@ _GENERATED = 2000
 """The number of generated rows on which the TSTR classifier is trained."""
 
 
-def log_likelihood(context: MetricContext, label: str | None = None) -> float | None:
-    """Returns the mean log-density of the held-out rows in nats per row, or None if the model has no density."""
-    return held_out_density(context)
+def log_likelihood(context: MetricContext, variables: Sequence[str]) -> float | None:
+    """Returns the mean log-density of the held-out rows in nats per row.
+
+    The result is None if the model has no density, or if it lacks one of the data's `variables`, because a density over
+    fewer variables would be higher without being better.
+    """
+    return held_out_density(context) if set(variables) <= set(context.model.space.names) else None
 
 
 def accuracy(context: MetricContext, label: str) -> float | None:

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from pydantic import Field, ValidationError
+from pydantic import Field, FiniteFloat, ValidationError
 
 from ..experiments.experiment import Experiment, Section
 from ..studies.results import FAILED, Study, rows_by
@@ -17,7 +17,7 @@ from .suite import ALONE, BenchmarkError, LoadedTask, Settings
 Trials = Sequence[Mapping[str, Any]]
 
 _LACKING = {
-    "log-likelihood": "the model has no finite log_density for all held-out rows",
+    "log-likelihood": "the model has no finite log_density over all variables of the held-out rows",
     "accuracy": "the model has neither class_probabilities nor log_density",
     "TSTR AUC": "the model was never trained",
 }
@@ -39,14 +39,14 @@ class Row(Section):
 
     task: str
     method: str
-    quality: float | None = None
-    quality_error: float | None = None
-    worst_gain: float | None = None
-    worst_gain_error: float | None = None
-    bytes: float | None = None
-    simulated_time: float | None = None
-    membership_auc: float | None = None
-    membership_auc_error: float | None = None
+    quality: FiniteFloat | None = None
+    quality_error: FiniteFloat | None = None
+    worst_gain: FiniteFloat | None = None
+    worst_gain_error: FiniteFloat | None = None
+    bytes: FiniteFloat | None = None
+    simulated_time: FiniteFloat | None = None
+    membership_auc: FiniteFloat | None = None
+    membership_auc_error: FiniteFloat | None = None
     reason: str | None = None
     failed: bool = False
 
@@ -58,7 +58,7 @@ class Results(Section):
         suite: the version of the suite.
         rows: the results, by task.
         skipped: the reason for each task that could not be played.
-        entries: the SHA-256 of the file of each user's method.
+        entries: the SHA-256 checksum of the code of each user's method.
         notes: warnings about the comparison.
         about: the wall-clock seconds, the machine and the versions of packages.
     """

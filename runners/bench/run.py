@@ -15,15 +15,13 @@ from ...topology.machine_limits import usable_cpus
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import ray_session
 from ..runs.run import about
-from ..storage.directory import is_vacant
 from ..storage.paths import new_folder
 from ..studies.run import study
+from .directory import STUDIES, open_directory
 from .method_file import Entry, entered
 from .outputs import write_outputs
 from .results import Results, Row, read_results, rows_of
 from .suite import ALONE, BenchmarkError, LoadedTask, Suite, UnavailableError, load_suite, load_task
-
-_STUDIES = "studies"
 
 
 def run_benchmark(
@@ -41,7 +39,8 @@ def run_benchmark(
         tasks: the names of the tasks, by default all.
         method: a user's method file. It is played instead of the built-in methods, and shown beside their results.
         against: the `results.json` to show beside `method`, by default the recorded one.
-        out: the directory. If it holds an unfinished benchmark, only the missing trials are played.
+        out: the directory. If it holds a benchmark of the same method, only the missing trials are played, and the
+            results of its other tasks are kept.
         jobs: the most trials at a time, by default one for each CPU.
         on_progress: called with the numbers of finished and of all tasks, and a description.
 
@@ -53,8 +52,6 @@ def run_benchmark(
     chosen = {require_name("task", name, suite.tasks) for name in tasks} or set(suite.tasks)
     if jobs is not None and jobs < 1:
         raise BenchmarkError(f"jobs is {jobs}, expected at least 1")
-    if out is not None and not is_vacant(out) and not (out / _STUDIES).is_dir():
-        raise BenchmarkError(f"{out} exists already and holds no benchmark; choose another --out")
     if method is None and against is not None:
         raise BenchmarkError("--against names the results to show beside your method; add --method FILE")
     reference = None if method is None else read_results(against, suite.version)
@@ -63,9 +60,10 @@ def run_benchmark(
         entry = None if method is None else stack.enter_context(entered(method))
         if entry is not None and entry.name in suite.methods:
             raise BenchmarkError(f"{entry.name!r} is the name of a built-in method; rename {method}")
+        out = out or new_folder(Path("runs"), f"bench-{datetime.now(UTC):%Y%m%d-%H%M%S}")
+        earlier = open_directory(out, suite.version, entry)
         if (jobs := jobs or usable_cpus()) > 1:  # One session serves all studies.
             stack.enter_context(ray_session(Deployment("local", workers=jobs)))
-        out = out or new_folder(Path("runs"), f"bench-{datetime.now(UTC):%Y%m%d-%H%M%S}")
         for number, name in enumerate(name for name in suite.tasks if name in chosen):
 
             def report(share: float, number: int = number, name: str = name) -> None:
@@ -73,7 +71,7 @@ def run_benchmark(
 
             try:
                 task = load_task(suite, name)
-                played, warned = _play(suite, task, entry, out / _STUDIES / name, jobs, report)
+                played, warned = _play(suite, task, entry, out / STUDIES / name, jobs, report)
             except UnavailableError as error:
                 skipped[name] = str(error)
                 continue
@@ -85,9 +83,14 @@ def run_benchmark(
                 notes += _comparison_notes(played[ALONE], recorded.get(ALONE))
                 played = recorded | played
             rows += played.values()
+    if earlier is not None:
+        kept = {row.task for row in earlier.rows} - {row.task for row in rows}
+        rows += [row for row in earlier.rows if row.task in kept]
+        notes += [note for note in earlier.notes if note.partition(":")[0] in kept]
+        skipped = {name: why for name, why in earlier.skipped.items() if name not in chosen} | skipped
     results = Results(
         suite=suite.version,
-        rows=rows,
+        rows=[row for name in suite.tasks for row in rows if row.task == name],
         skipped=skipped,
         entries=(reference.entries if reference else {}) | ({entry.name: entry.checksum} if entry else {}),
         notes=notes,
@@ -119,10 +122,8 @@ def _play(
         done += 1
         report(done / total)
 
-    # With the checksum in the experiment, a study is not resumed after the method has been edited.
-    content = task.study(methods, "" if entry is None else f"-{entry.checksum[:12]}")
     with warnings.catch_warnings(action="ignore", category=IgnoredSettingWarning):  # They are in `Study.notes`.
-        played = study(content, out=out, jobs=jobs, on_start=on_start, on_trial=on_trial)
+        played = study(task.study(methods), out=out, jobs=jobs, on_start=on_start, on_trial=on_trial)
     rows = rows_of(task, methods, played)
     rows |= {name: Row(task=task.name, method=name, reason=reason) for name, reason in reasons.items()}
     return {name: rows[name] for name in names}, [f"{task.name}: {note}" for note in played.notes]

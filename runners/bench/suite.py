@@ -1,6 +1,7 @@
 """The tasks and methods of the benchmark, and the study that plays each task."""
 
 import copy
+import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
@@ -10,7 +11,7 @@ from typing import Any, Literal
 from pydantic import Field
 
 from ...games import Dataset
-from ...games.data import DatasetNotFound
+from ...games.data import DatasetCorrupt, DatasetNotFound
 from ...topology.plugins import reference_to
 from ..experiments.built_in import built_in_text
 from ..experiments.data import load_data
@@ -44,6 +45,7 @@ class Task(Section):
         experiment: the game with fixed weights, which each method changes.
         packages: the optional packages that it needs.
         one_move: the methods that play a single move.
+        settings: further settings of built-in methods, by method, which apply to this task only.
         not_applicable: the reason for each method that cannot be played.
     """
 
@@ -53,6 +55,7 @@ class Task(Section):
     experiment: dict[str, Any]
     packages: list[str] = Field(default_factory=list)
     one_move: list[str] = Field(default_factory=list)
+    settings: dict[str, Settings] = Field(default_factory=dict)
     not_applicable: dict[str, str] = Field(default_factory=dict)
 
 
@@ -91,19 +94,23 @@ class LoadedTask:
 
     def built_in(self, method: str, settings: Settings) -> Settings:
         """Returns the settings of a built-in method on this task."""
-        settings = dict(settings)
+        settings = settings | self.task.settings.get(method, {})
         if method in self.task.one_move:
             settings |= {"play.moves": 1, "play.mode": "synchronous"}
         if "play.exchange" in settings:  # Only `rounds` averages parameters; see `results.averaging_time`.
             settings |= {"play.runner": "rounds", "play.mode": "asynchronous", "network": {}}
         return settings
 
-    def study(self, methods: Mapping[str, Settings], suffix: str = "") -> dict[str, Any]:
-        """Returns the study that plays each method with the same seeds. `suffix` extends its experiment's name."""
+    def study(self, methods: Mapping[str, Settings]) -> dict[str, Any]:
+        """Returns the study that plays each method with the same seeds.
+
+        The name of its experiment contains a checksum of the data, so that the study is not resumed on other rows.
+        """
+        rows = hashlib.sha256(b"".join(array.tobytes() for array in self.dataset.batch.arrays.values()))
         return {
             "name": f"bench-{self.name}",
             "description": self.task.description,
-            "experiment": copy.deepcopy(self.content) | {"name": self.name + suffix},
+            "experiment": copy.deepcopy(self.content) | {"name": f"{self.name}-{rows.hexdigest()[:12]}"},
             "variants": {"method": dict(methods)},
             "vary": {"method": list(methods)},
             "seeds": list(range(self.task.seeds)),
@@ -117,7 +124,7 @@ def load_task(suite: Suite, name: str) -> LoadedTask:
     """Loads the data of a task, and completes its experiment.
 
     Raises:
-        UnavailableError: a package is not installed, or the data is missing and cannot be downloaded.
+        UnavailableError: a package is not installed, or the data is damaged, or missing and cannot be downloaded.
     """
     task = suite.tasks[name]
     for package in task.packages:
@@ -128,8 +135,10 @@ def load_task(suite: Suite, name: str) -> LoadedTask:
         content[section] = shared | content.get(section, {})
     try:
         dataset = load_data(experiment_of(copy.deepcopy(content)))
-    except DatasetNotFound as error:
+    except (DatasetNotFound, DatasetCorrupt) as error:
         raise UnavailableError(str(error)) from error
-    metric = reference_to(METRICS[task.quality]) | {"options": {"label": dataset.label}}
+    of_density = task.quality == "log-likelihood"
+    options = {"variables": list(dataset.batch.space.names)} if of_density else {"label": dataset.label}
+    metric = reference_to(METRICS[task.quality]) | {"options": options}
     content["play"]["metrics"] = {SCORE: metric}
     return LoadedTask(name, task, content, dataset)

@@ -591,7 +591,8 @@ def bench(
         for warning in warnings_of(results):
             term.say(f"warning: {warning}", "yellow")
         term.say(f"written to {folder} after {results.about['seconds']} s: table.csv, report.html, results.json")
-    if not results.rows or any(row.failed for row in results.rows):
+    own = [row for row in results.rows if method is None or row.method == method.stem]
+    if not own or any(row.failed for row in own):
         raise typer.Exit(1)
 
 

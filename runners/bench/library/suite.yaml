@@ -17,7 +17,7 @@ methods:
   pooled: {alpha.self_weight: 1.0, data.pool: true}
 
 # A task lists the methods that it plays for `one_move` only, because its model is fitted in closed form and further
-# moves would only add to their cost.
+# moves would give the same result at a higher cost.
 tasks:
   census:
     description: Twenty census districts with 20 to 500 training rows each estimate the density of their residents.
@@ -70,7 +70,7 @@ tasks:
       model:
         kind: hvae
         # All networks start from the same weights, which parameter averaging needs.
-        options: {label: true, publish_latents: false, latents: {z0: 8, z1: 16}, networks: {width: 64}, batch: 32, warmup: 100, steps: 10, rate: 0.002, decay: 1000.0, seed: 0}
+        options: {label: true, publish_latents: false, latents: {z0: 8, z1: 16}, networks: {width: 64}, batch: 32, warmup: 100, steps: 30, rate: 0.002, decay: 1000.0, seed: 0}
       play: {moves: 8, samples: 300}
 
   mixed-models:
@@ -114,7 +114,10 @@ tasks:
     description: Twelve players with 30 training digits each gossip asynchronously for 30 s over links of 64 kbit/s.
     quality: log-likelihood
     seeds: 5
-    one_move: *not_iterative
+    one_move: [alone, one exchange, FedAvg, pooled]
+    settings:
+      # On a ring, parameters spread only if a move keeps most of the last average. Fifteen rounds fit into the 30 s.
+      neighbour averaging: {model.step.size: 0.1, play.moves: 15}
     experiment:
       topology: {generator: ring, arguments: {n: 12}}
       alpha: {self_weight: 0.3}

@@ -12,8 +12,13 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
+from nashgossip.agents import NaiveBayesModel, Source
+from nashgossip.agents.metrics import MetricContext
+from nashgossip.games import load_dataset
 from nashgossip.runners import read_study, study
+from nashgossip.runners.bench.method_file import entered
 from nashgossip.runners.bench.outputs import cells
+from nashgossip.runners.bench.quality import log_likelihood
 from nashgossip.runners.bench.results import averaging_time, read_results, rows_of
 from nashgossip.runners.bench.suite import Task, load_suite, load_task
 from nashgossip.runners.cli.main import app
@@ -144,7 +149,28 @@ def test_entry_equal_to_a_built_in_method_gets_its_results(played, method, tmp_p
     file.write_text(file.read_text() + "\n# edited\n")
     edited = bench(*arguments)
     assert edited.exit_code == 2
-    assert "choose another --out" in text_of(edited)
+    assert "the method's code has changed; choose another --out" in text_of(edited)
+
+
+def test_trials_are_not_reused_after_a_module_beside_the_method_is_edited(method, tmp_path):
+    helper, file = method("ROWS = 5", "sizes"), method("from sizes import ROWS\nMETHOD = {'play.samples': ROWS}")
+    checksums = []
+    for rows in (5, 5, 66):
+        helper.write_text(f"ROWS = {rows}")
+        for name in ("sizes", "entry"):
+            sys.modules.pop(name, None)
+        with entered(file) as entry:
+            checksums.append(entry.checksum)
+    assert checksums[0] == checksums[1] != checksums[2]
+
+
+def test_density_over_fewer_variables_is_not_scored():
+    rows = load_dataset("digits", binarize=0.5).batch
+    model = NaiveBayesModel(rows.space)
+    model.learn([Source(rows, 1.0, True)], np.random.default_rng(0))
+    context = MetricContext(0, 1, model, [rows], [rows])
+    assert log_likelihood(context, rows.space.names) < 0
+    assert log_likelihood(context, [*rows.space.names, "more"]) is None
 
 
 def test_model_that_repeats_its_rows_is_exposed_and_other_reference_data_is_noticed(played, method, tmp_path):
@@ -178,6 +204,11 @@ def test_entry_without_a_result_shows_why(method, tmp_path, text, status, reason
     [
         ("entry", "x = 1", "defines no dictionary METHOD"),
         ("entry", "import no_such_module", "raised ModuleNotFoundError"),
+        ("entry", "raise SystemExit", "raised SystemExit"),
+        ("entry", "METHOD = {'verifier': {'kind': 'judge', 'keep': 0.5}}", "including the held-out rows"),
+        ("entry", "METHOD = {'verifier.players': {'0': {'kind': 'judge'}}}", "including the held-out rows"),
+        ("entry", "METHOD = {'model.kind': {'options': {}}}", "has an invalid model"),
+        ("entry", "METHOD = {'model.kind': 'trees', 'model.options': None}", "has an invalid model"),
         ("entry", "METHOD = {'data.train_rows': 500}", "a method must not change the task"),
         ("entry", "METHOD = {'alpha.rul': 'learned'}", "did you mean 'alpha.rule'"),
         ("entry", "METHOD = {'alpha.rule': lambda context: 1}", "defined at the top level of a module"),
@@ -198,6 +229,7 @@ def test_invalid_method_is_refused(method, tmp_path, name, text, message):
     [
         ('{"suite": 0, "rows": []}', f"version 0, which cannot be compared with those of version {SUITE.version}"),
         ("[]", "is not the results.json of a benchmark"),
+        ('{"suite": 1, "rows": [{"task": "a", "method": "b", "quality": NaN}]}', "should be a finite number"),
         ("{", "cannot be read"),
     ],
 )
@@ -208,11 +240,12 @@ def test_results_of_another_version_or_format_are_refused(method, tmp_path, cont
     assert message in text_of(result)
 
 
-def test_wrong_arguments_are_refused(tmp_path):
-    (tmp_path / "notes.txt").touch()
+def test_wrong_arguments_are_refused(played, method, tmp_path):
+    (tmp_path / "studies").mkdir()
     for result, message in [
         (bench(task="hospital"), "hospitals"),
         (bench("--out", tmp_path), "holds no benchmark"),
+        (bench("--method", method("METHOD = {'play.samples': 5}"), "--out", played[0]), "of another method"),
         (bench("--method", tmp_path / "none.py"), "there is no Python file"),
         (bench("--against", tmp_path), "add --method FILE"),
     ]:
@@ -220,11 +253,11 @@ def test_wrong_arguments_are_refused(tmp_path):
         assert message in text_of(result)
 
 
-def test_task_without_its_data_is_skipped_by_name(played, tmp_path, monkeypatch):
+def test_task_without_its_data_is_skipped_by_name_and_earlier_results_are_kept(played, tmp_path, monkeypatch):
     experiment = SMALL.experiment | {"data": {"source": "adult", "options": {"root": str(tmp_path)}}}
     monkeypatch.setitem(SUITE.tasks, "absent", SMALL.model_copy(update={"experiment": experiment}))
     before = rows_in(played[0])
-    result = bench("--task", "absent", "--out", played[0])
+    result = bench("--out", played[0], task="absent")
     assert result.exit_code == 0
     assert "The task absent was skipped: the files of 'adult' are not in" in text_of(result)
     assert rows_in(played[0]) == before

@@ -1,0 +1,46 @@
+"""The output directory of the benchmark, which belongs to one method and can be resumed."""
+
+import json
+from importlib.metadata import version
+from pathlib import Path
+
+from ..storage.atomic import write_whole
+from ..storage.directory import is_vacant
+from .method_file import Entry
+from .results import Results, read_results
+from .suite import BenchmarkError
+
+STUDIES = "studies"
+"""The subfolder that holds the study of each task."""
+
+_MARKER = "benchmark.json"
+
+
+def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | None:
+    """Creates the directory, or checks that its trials can be reused. Returns the results that it holds already.
+
+    Arguments:
+        folder: the output directory.
+        suite: the version of the suite.
+        entry: the user's method, or None for the built-in methods.
+
+    Raises:
+        BenchmarkError: the directory holds other files, or the trials of another method, suite or nashgossip version.
+    """
+    method = None if entry is None else [entry.name, entry.checksum]
+    identity = {"suite version": suite, "nashgossip version": version("nashgossip"), "method": method}
+    marker = folder / STUDIES / _MARKER
+    unused = marker.is_file() and set(folder.rglob("*")) == {marker.parent, marker}  # The method was refused.
+    if unused or is_vacant(folder):
+        marker.parent.mkdir(parents=True, exist_ok=True)
+        write_whole(marker, json.dumps(identity).encode())
+        return None
+    try:
+        stored = dict(json.loads(marker.read_bytes()))
+    except (OSError, TypeError, ValueError):
+        raise BenchmarkError(f"{folder} exists already and holds no benchmark; choose another --out") from None
+    for what, value in identity.items():
+        if stored.get(what) != value:
+            edited = ", or the method's code has changed" if what == "method" and method else ""
+            raise BenchmarkError(f"{folder} holds a benchmark of another {what}{edited}; choose another --out")
+    return read_results(folder, suite) if (folder / "results.json").exists() else None

@@ -18,16 +18,22 @@ from .scores import model_failures, most_densities, visible_rows, visible_variab
 from .streams import stream
 
 Baseline: TypeAlias = bool | Literal["auto"]
-"""Whether the baseline is trained: always, never, or with `auto` only for models whose baseline is cheap."""
+"""Whether a player's baseline, which is its model trained on the private rows alone, is computed.
+
+With `auto`, the baseline is computed only for models that are cheap to train.
+"""
 
 _REFITTED = (TreeModel, NgramModel)
 """The models that each call of `learn` refits from scratch. They use the previous fit only to impute missing values."""
 
 _REFITS = 10
-"""The number of times that a refitted model is fitted for its baseline if its rows have missing values."""
+"""The number of fits that give the baseline of a tree or n-gram model if the private rows have missing values."""
 
 _SETTLED = 1e-13
-"""The relative change of mean parameters in one step below which an exponential family is at its fixed point."""
+"""The tolerance at which the baseline of an exponential family counts as converged.
+
+It applies to the relative change of the mean parameters in one step.
+"""
 
 
 @dataclass(frozen=True, eq=False)
@@ -35,9 +41,10 @@ class BaselineResult:
     """The comparison of one player with its baseline, which is computed where the player runs.
 
     Arguments:
-        gains: the gains on its held-out rows and on its test set.
-        states: the states of its model and of the baseline, with which the driver can compare the two on further rows.
-            It is None for expensive models, and if the driver has no rows.
+        gains: the gains over the baseline, on the player's held-out rows and on its test set.
+        states: the state of the player's model and the state of the baseline. The driver uses them to compare the two
+            models on further rows. The value is None for models that are expensive to train, and if the driver has no
+            rows.
     """
 
     gains: Gains
@@ -61,7 +68,7 @@ def compare_with_baseline(
     Arguments:
         player: the player at the end of a run.
         baseline: whether to train the baseline.
-        test: its test rows, or None.
+        test: the player's test rows, or None.
         label: the class variable of the test rows.
         streamed: whether the player drew new rows for each move, if it has a stream of rows.
         states: whether the result may hold the states of the two models.
@@ -84,16 +91,16 @@ def compare_with_baseline(
 
 
 def train_alone(player: Player, *, streamed: bool = True, last_fits: bool = False) -> GenerativeModel:
-    """Returns the model that a player would have now if it had made its moves with a self-weight of 1.
+    """Trains and returns the model that a player would have now if it had used only its private rows in every move.
 
-    The new model has the same specification, initial weights, privacy budget and random numbers. An exponential
-    family stops at its fixed point.
+    The new model has the same specification, initial weights, privacy budget and random numbers. The training of an
+    exponential family stops early once its parameters no longer change.
 
     Arguments:
         player: the player, which is not changed.
         streamed: whether each move draws new rows, if the player has a stream of rows.
-        last_fits: whether a model that is refitted from scratch in each call of `learn` skips all but the last calls.
-            The result is equally good, but ties are broken with different random numbers.
+        last_fits: whether to skip all but the last calls of `learn` for a model that each call refits from scratch. The
+            result is equally good, but ties are broken with different random numbers.
 
     Raises:
         ModelError: the model failed.

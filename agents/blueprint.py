@@ -26,12 +26,13 @@ class Blueprint:
         index: its position in the graph's order.
         seed: the seed of the run.
         spec: the specification of the player. It has no rows if there is a `source`.
-        self_weight: the weight of the private rows, which is α_ii unless the player has an echo.
-        neighbours: the players that it receives from, in the graph's order. With an echo they include the player
-            itself.
-        listeners: maps each receiver of its messages to the variables that are sent.
-        source: loads the specification with its rows in the process where the player is built. It is sent with the
-            blueprint, so it must be picklable. It is None if `spec` has the rows.
+        self_weight: the weight of the private rows. It is α_ii, unless the player also trains on its own messages (an
+            echo).
+        neighbours: the players from which this player receives messages, in the graph's order. A player with an echo is
+            its own neighbour.
+        listeners: maps each receiver of the player's messages to the variables that are sent to that receiver.
+        source: a function that loads the specification with its rows in the process where the player is built. The
+            function is sent with the blueprint, so it must be picklable. It is None if `spec` already has the rows.
         players: the number of players that share the cores of the machine; see `Player.threads`.
     """
 
@@ -46,14 +47,16 @@ class Blueprint:
     players: int = 1
 
     def build(self, graph: int = 0) -> Player:
-        """Builds the player with a new model. A player with a privacy budget releases its statistics at this point.
+        """Builds the player with a new model.
+
+        If the player has a privacy budget, its noisy statistics are computed (released) during this call.
 
         Arguments:
             graph: the index of the blueprint's graph, if the graph changes during the run.
 
         Raises:
-            GameError: the rows are not available, the source reads a different number of rows than the summary has, or
-                the model's variables differ from `PlayerSpec.space`.
+            GameError: the rows are not available, `source` reads a different number of rows than `spec` states, or the
+                model's variables differ from `PlayerSpec.space`.
         """
         spec = self.spec if self.source is None else self.source()
         if spec.summary is not None:
@@ -105,7 +108,8 @@ def blueprints(game: Game, seed: int, source: Callable[[Hashable], Reader] | Non
 
     Arguments:
         seed: the seed of the run, from which random streams are spawned by (player, purpose).
-        source: returns the `source` of a player's blueprint, which then holds no rows; None if the game has the rows.
+        source: a function that returns the loader of a given player's rows (`Blueprint.source`). The blueprints then
+            hold no rows. Pass None if the game contains the rows.
     """
     graph = game.graph
     position = {player: index for index, player in enumerate(graph)}

@@ -3,8 +3,8 @@
 Training a hundred small networks one at a time is dominated by overhead, and is several times slower than training them
 as one stacked network. However, players move one at a time, and each move needs the rows that other players generated
 earlier. A model call is therefore only queued, and a call of `generate` returns a lazy batch (a promise). Players send,
-store and train on lazy batches as they do with any others. The queued calls run when the values of a lazy batch are
-read, or at the end of the block:
+store and train on lazy batches as they do with ordinary batches. The queued calls run when the values of a lazy batch
+are read, or at the end of the block:
 
     with DeferredCalls():       # the engine
         player.learn(1)         # calls its model by `call_model`
@@ -30,7 +30,9 @@ _OPEN = threading.local()
 
 
 def call_model(request: Request) -> Any:
-    """Calls a model and returns its result. Inside a `DeferredCalls` block, the call is queued and rows are lazy.
+    """Calls a model and returns its result.
+
+    Inside a `DeferredCalls` block, the call is only queued, and `generate` returns a batch that is computed lazily.
 
     Raises:
         ModelError: the model failed.
@@ -50,7 +52,8 @@ def run_batched(functions: Mapping[Hashable, Callable[[], Result]]) -> dict[Hash
     """Calls one function per player, and batches the model calls that these functions make.
 
     Returns:
-        The result of each player's function, as if they had run one at a time, or the error if its model failed.
+        A dictionary with the result of each player's function, or with the `ModelError` if the player's model failed.
+        The results are the same as if the functions had run one at a time.
 
     >>> run_batched({"a": lambda: 1, "b": lambda: 2})
     {'a': 1, 'b': 2}
@@ -81,7 +84,8 @@ class DeferredCalls:
 
     Arguments:
         most: the maximum number of queued calls.
-        raises: whether a failure is raised after the other calls have run. If several fail, the earliest is raised.
+        raises: whether to raise the error of a failed call after the other calls have run. If several calls fail, the
+            error of the earliest call is raised.
 
     Attributes:
         failures: the error of each player whose model failed. Later calls of that player are skipped.
@@ -151,7 +155,10 @@ class DeferredCalls:
             raise min(self._failed, key=itemgetter(0))[1]
 
     def _take(self) -> "list[list[_Call]]":
-        """Removes and returns the queued stages. Calls that are made while they run are queued in new stages."""
+        """Empties the queue and returns its calls, grouped by stage.
+
+        Calls that are made while the returned calls run are queued in new stages.
+        """
         stages, self._stages, self._next_stage, self._waiting = self._stages, [], {}, 0
         return stages
 

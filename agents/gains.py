@@ -20,7 +20,10 @@ CLEAR: Final = 2.0
 """The number of standard errors above which a gain or a loss counts as significant."""
 
 _UNANIMOUS = 6
-"""The minimum number of identical per-row differences that is significant, as a two-sided sign test has p < 0.05."""
+"""The minimum number of rows for a significant gain if the gain is identical on every row.
+
+With this many rows, a two-sided sign test has p < 0.05.
+"""
 
 _ROUNDING = 1e-9
 """The relative difference of two log-densities below which they count as equal."""
@@ -28,7 +31,9 @@ _ROUNDING = 1e-9
 
 @dataclass(frozen=True, slots=True)
 class Gain:
-    """A comparison of a player's final model with the same model trained alone, by one metric on the same rows.
+    """A comparison of a player's final model with the same model trained on the player's private rows alone.
+
+    Both models are evaluated by one metric on the same rows.
 
     Arguments:
         rows: `held_out` for the player's own held-out rows, `test` for its test set, or `pooled` for the held-out rows
@@ -36,8 +41,8 @@ class Gain:
         metric: `log_likelihood` in nats per row, `auc` or `accuracy`.
         played: the metric of the model that took part in the game.
         alone: the metric of the model that was trained alone.
-        error: the standard error of `value` over the rows. It is None for a single row, for an AUC with a single row of
-            a class, and for an infinite `value`.
+        error: the standard error of `value` over the rows. It is None if there is only one row, or if `value` is
+            infinite. For the AUC, it is also None if a class has only one row.
         count: the number of rows.
 
     >>> gain = Gain("held_out", "accuracy", played=0.75, alone=0.5, error=0.1, count=40)
@@ -72,7 +77,7 @@ class Gain:
 
 @dataclass(frozen=True, slots=True)
 class Gains:
-    """All gains of one player.
+    """The gains of one player, which compare its final model with the same model trained on private rows alone.
 
     Arguments:
         measured: a gain for each kind of rows and each metric that applies.
@@ -85,7 +90,8 @@ class Gains:
     def get(self, metric: Metric = "log_likelihood", rows: Rows | None = None) -> Gain | None:
         """Returns the gain for a metric and a kind of rows, or None if that gain was not measured.
 
-        By default the player's held-out rows are used. If it has no gains on held-out rows, its test set is used.
+        By default the player's held-out rows are used. If the player has no gains on held-out rows, its test set is
+        used.
         """
         rows = rows or next((gain.rows for gain in self.measured if gain.rows != "pooled"), None)
         return next((gain for gain in self.measured if (gain.metric, gain.rows) == (metric, rows)), None)
@@ -105,7 +111,7 @@ def compare(
         played: the model that took part in the game.
         alone: the model that was trained alone.
         parts: the rows, with one batch for each pattern of missing variables. They hold only variables of the models.
-        rows: which rows these are.
+        rows: the kind of the rows, which is `held_out`, `test` or `pooled`.
         label: the class variable, or None. Rows that lack it are not classified.
         most: the largest number of rows whose log-density is computed; None for all.
     """
@@ -136,9 +142,10 @@ def class_variable(model: GenerativeModel, spec: PlayerSpec) -> str | None:
 def auc_placements(scores: Array, positive: NDArray[np.bool_]) -> tuple[Array, Array]:
     """Returns DeLong's placement values, from which the AUC and its variance are computed.
 
-    The first array, `[m]`, has for each positive row the fraction of negative rows with a lower score. The second
-    array, `[n]`, has for each negative row the fraction of positive rows with a higher score. A tie counts as a half.
-    The mean of either array is the AUC, and the variance of the AUC is var(first) / m + var(second) / n.
+    The result is a pair of arrays. The first array, `[m]`, has one entry per positive row: the fraction of negative
+    rows with a lower score. The second array, `[n]`, has one entry per negative row: the fraction of positive rows with
+    a higher score. A tie counts as a half. The mean of either array is the AUC, and the variance of the AUC is
+    var(first) / m + var(second) / n.
 
     Source: DeLong, DeLong & Clarke-Pearson, *Comparing the areas under two or more correlated receiver operating
     characteristic curves: a nonparametric approach*, 1988.

@@ -25,8 +25,10 @@ class EnergyTest:
     """The result of `energy_test`.
 
     Arguments:
-        coefficient: `H = (2 E|X−Y| − E|X−X'| − E|Y−Y'|) / (2 E|X−Y|)`, in [0, 1]; 0 for equal distributions.
-        p_value: the share of permutations of the pooled rows with at least this distance; None if not tested.
+        coefficient: the normalised energy distance `H = (2 E|X−Y| − E|X−X'| − E|Y−Y'|) / (2 E|X−Y|)`. It lies in [0,
+            1], and is 0 for equal distributions.
+        p_value: the fraction of permutations of the pooled rows whose energy distance is at least the observed
+            distance. It is None if the permutation test was skipped.
     """
 
     coefficient: float
@@ -38,12 +40,12 @@ class EnergyTest:
 class Guard:
     """The weighting rule that `games.Defence` configures: it screens messages, adapts trust and clips weights.
 
-    The weight that a neighbour loses goes to the other sources, so that the row of α still sums to 1. Random numbers
-    depend on the seed, the player and the number of the message, so a message always gets the same test result.
+    The weight that a neighbour loses goes to the other sources, so that the player's weights still sum to 1. Random
+    numbers depend on the seed, the player and the number of the message, so a message always gets the same test result.
 
     Arguments:
-        settings: which of the three steps are applied, and their parameters.
-        data: the listener's private rows.
+        settings: selects which of screening, trust and clipping are applied, and holds their parameters.
+        data: the receiver's private rows.
         seed, index: the seed of the run, and the position of the player in the graph's order.
     """
 
@@ -92,7 +94,7 @@ class Guard:
         self._shares = {sender: self._shares.get(sender, 0.0) for sender in self._records}
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint. Neighbours are stored by position."""
+        """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
         records = self._records.values()
         return {
             "trust": [record.trust for record in records],
@@ -102,7 +104,7 @@ class Guard:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores a `state()`."""
+        """Restores the trust values, weights and test results from a result of `state()`."""
         self._shares = dict(zip(self._records, map(float, state["shares"]), strict=True))
         saved = state["trust"], state["judged"], state.get("found") or [[]] * len(self._records)
         for record, trust, judged, tests in zip(self._records.values(), *saved, strict=True):
@@ -110,7 +112,10 @@ class Guard:
             record.tests = {int(k): EnergyTest(float(h), None if p is None else float(p)) for k, h, p in tests}
 
     def _normalized(self, own: float, weights: Mapping[Hashable, float]) -> tuple[float, dict[Hashable, float]]:
-        """Rescales the weights to sum to 1, and clips them if the settings have a bound."""
+        """Rescales the weights to sum to 1, and clips them if the settings have a bound.
+
+        Returns the weight of the private rows, and the weight of each sender by name.
+        """
         total = own + sum(weights.values())
         if total == 0:
             return 0.0, {}
@@ -169,7 +174,7 @@ def energy_test(
     Arguments:
         x: the first sample, `[n, d]`.
         y: the second sample, `[m, d]`.
-        permutations: B. With 0 the test is skipped.
+        permutations: the number of permutations B. With 0 the test is skipped.
         rng: the random generator for the permutations.
         above: the test is skipped if the coefficient is at most this value, which saves most of the time.
 

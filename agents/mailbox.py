@@ -15,7 +15,10 @@ from .saved_rows import saved_rows
 from .streams import keyed_stream
 
 _MOST_EMPTY = 100
-"""The number of messages per sender that are remembered after losing all rows, so that duplicates are detected."""
+"""The maximum number of empty messages that the mailbox keeps per sender.
+
+A message becomes empty if the row budget drops all of its rows. It is kept so that duplicates can be detected.
+"""
 
 
 class Received(NamedTuple):
@@ -25,7 +28,8 @@ class Received(NamedTuple):
         sequence: the sender's sequence number.
         batch: the rows.
         arrived: the number of moves that the receiver had made when the message arrived.
-        keys: a random number for each row, `[n]`, by which a memory with a budget selects rows; None without a budget.
+        keys: a random number for each row, `[n]`. A mailbox with a row budget keeps the rows with the smallest numbers.
+            The value is None if there is no budget.
         verified: whether the receiver's verifier has filtered the rows.
         in_transit: the number of moves that the receiver made between the sending and the arrival.
     """
@@ -64,22 +68,27 @@ class Received(NamedTuple):
 @compatible
 @final
 class Mailbox:
-    """Stores the messages of a player's neighbours. Its content does not depend on their order of arrival.
+    """Stores the messages of a player's neighbours. The result does not depend on their order of arrival.
 
-    A memory with a window keeps the messages with the highest sequence numbers. With a budget, each row gets a random
-    key that depends only on its message, and the rows with the smallest keys are kept. They are a uniform sample of all
-    received rows.
+    If the memory is limited to a number of messages (a window), the messages with the highest sequence numbers are
+    kept. If it is limited to a number of rows (a budget), each row gets a random key that depends only on its message,
+    and the rows with the smallest keys are kept. The kept rows are then a uniform sample of all received rows.
 
     Arguments:
         neighbours: the accepted senders.
         memory: what is kept per sender, as a number of messages or a `Memory`.
-        key: seeds the random keys. It has the seed of the run, the position of the player in the graph's order, and the
-            index of the purpose.
+        key: the seed of the random keys. It is a tuple of the seed of the run, the position of the player in the
+            graph's order, and the index of the random stream in `PURPOSES`.
 
-    `put` may be called from a different thread than the other methods. `counts` has the number of messages that were
-    `accepted`, `duplicate` (the sequence number was already stored), `outdated` (newer ones were already stored) and
-    `replaced` (evicted by a newer one before any move used it). With a verifier it also has the number of rows that
-    `passed` and `failed`. Without a window, `news` has the sequence numbers that the last move used for the first time.
+    `put` may be called from a different thread than the other methods.
+
+    The attribute `counts` holds the number of messages with each of four outcomes. A message is `accepted` if it is
+    stored, a `duplicate` if its sequence number was already stored, and `outdated` if newer messages were already
+    stored. It is `replaced` if a newer message evicted it before any move used it. With a verifier, `counts` also holds
+    the numbers of rows that `passed` and `failed`.
+
+    If the memory has no window, the attribute `news` holds the sequence numbers of the messages that the last move used
+    for the first time.
     """
 
     def __init__(
@@ -134,11 +143,13 @@ class Mailbox:
         A message is omitted if none of its rows pass.
 
         Arguments:
-            passes: returns a mask, `[n]`, of the rows that pass. A message is verified once if the result is stored.
-            commit: as in `read`. The result of the verification is stored only if it is set.
+            passes: a function that returns a mask, `[n]`, of the rows that pass. Once its result for a message has been
+                stored, that message is not verified again.
+            commit: whether a move trains on the messages, as in `read`. The result of the verification is stored only
+                if `commit` is True.
 
         Returns:
-            The messages, and the number of messages that lost all their rows in this call.
+            A pair of the messages by sender, and the number of messages that lost all their rows in this call.
         """
         passed: dict[Hashable, list[Received]] = {}
         emptied = 0
@@ -165,8 +176,8 @@ class Mailbox:
         """Returns the stored messages of each sender that has any, newest first and in the order of the neighbours.
 
         Arguments:
-            commit: whether a move trains on them, so that they do not count as `replaced` later. Otherwise the call
-                changes nothing.
+            commit: whether a move trains on the returned messages. If True, the messages are marked as used, so they do
+                not count as `replaced` later. If False, the call changes nothing.
         """
         with self._lock:
             held = {sender: received for sender, received in self._received.items() if received}
@@ -219,7 +230,7 @@ class Mailbox:
                     self._received[sender] = messages
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint. Senders are stored by position."""
+        """Returns the state for a checkpoint. Senders are identified by their position, not by name."""
         with self._lock:
             return {
                 "counts": dict(self.counts),
@@ -229,7 +240,10 @@ class Mailbox:
             }
 
     def load(self, state: Mapping[str, Any], spaces: Iterable[Space]) -> None:
-        """Restores a `state()`. `spaces` has the variables of each sender's messages, in the order of the senders."""
+        """Restores the mailbox from a result of `state()`.
+
+        `spaces` lists the variables of each sender's messages, in the order of the senders.
+        """
         with self._lock:
             self.counts = {name: index(count) for name, count in ({**self.counts, **state["counts"]}).items()}
             self._read_up_to = dict(zip(self._received, map(index, state["read_up_to"]), strict=True))
@@ -242,8 +256,8 @@ class Mailbox:
 def _thinned(held: tuple[Received, ...], budget: int) -> tuple[Received, ...]:
     """Reduces the stored messages of one sender to the `budget` rows with the smallest random keys.
 
-    Of the messages that lose all their rows, the newest are kept as empty messages, so that duplicates can still be
-    detected by their sequence numbers.
+    A message may lose all its rows. The newest such messages are kept as empty messages, so that duplicates can still
+    be detected by their sequence numbers.
     """
     keys = np.concatenate([one.keys for one in held if one.keys is not None])
     if len(keys) <= budget:

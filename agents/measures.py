@@ -21,7 +21,7 @@ class Measure:
     Arguments:
         name: the name of its column.
         meaning: a description in a few words.
-        read: the metric.
+        read: the function that computes the metric.
         unit: the unit of its value; empty for a plain number.
     """
 
@@ -32,7 +32,7 @@ class Measure:
 
     @property
     def title(self) -> str:
-        """The description with the unit."""
+        """The description of the metric, followed by its unit in parentheses if it has a unit."""
         return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
 
 

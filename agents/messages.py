@@ -17,7 +17,7 @@ from ..topology.old_names import forward_moved_names
 _MADE = object()
 
 _PACKED = "<packed>"
-"""The name of the only array that a compact message is sent as."""
+"""The name of the single array of bytes that is sent for a message with a compact encoding."""
 
 
 @final
@@ -29,12 +29,14 @@ class Message:
     calls it. `Message.received` wraps data from another process, which is not trusted until `Player.receive` has
     validated it.
 
-    The rows of a compact message are packed only when it leaves the process or is saved in a checkpoint.
+    If the message has a compact encoding, its rows are packed into bytes only when the message leaves the process or is
+    saved in a checkpoint.
 
     Arguments:
         sender: the player that sent it.
         sequence: the sequence number, which increases with each publication of the sender.
-        content: a validated `Batch`, or for a received message the unvalidated arrays by name.
+        content: the rows, as a validated `Batch`. For a message from another process, it is a mapping from variable
+            names to arrays that have not been validated yet.
     """
 
     sender: Hashable
@@ -63,7 +65,8 @@ class Message:
     def wire(self) -> tuple[Hashable, int, dict[str, NDArray[Any]]]:
         """Returns the sender, the sequence number and plain arrays, which are the arguments of `received`.
 
-        A plain message has an array for each variable, and a compact one has a single array of bytes.
+        A plain message has an array for each variable, and a message with a compact encoding has a single array of
+        bytes.
         """
         arrays = self._arrays() if self._compact is None else {_PACKED: self._compact.payload(self.content)}
         return self.sender, self.sequence, arrays
@@ -71,7 +74,8 @@ class Message:
     def state(self) -> list[Any]:
         """Returns the sequence number, the rows and any packed bytes of a message in transit, for a checkpoint.
 
-        A compact message keeps its rows too, because only its receiver knows the variables that unpacking needs.
+        For a message with a compact encoding, the rows are saved in addition to the bytes. Unpacking the bytes requires
+        the list of variables, which only the receiver knows.
         """
         return [self.sequence, self._arrays(), *([] if self._compact is None else self.wire()[2].values())]
 

@@ -16,10 +16,10 @@ class MetricContext:
 
     Arguments:
         player: the name of the player.
-        move: the number of moves that it has made.
-        model: its model, which has been trained at least once. The metric must not change it.
-        data: its private training rows, with one batch for each pattern of missing variables.
-        holdout: its held-out rows, in the same form. The sequence is empty if there are none.
+        move: the number of moves that the player has made.
+        model: the player's model, which has been trained at least once. The metric must not change the model.
+        data: the player's private training rows, with one batch for each pattern of missing variables.
+        holdout: the player's held-out rows, in the same form. The sequence is empty if there are none.
     """
 
     player: Hashable
@@ -39,5 +39,5 @@ class PlayerMetric(Protocol):
     """Measures one player. Any function of a `MetricContext` is a player metric."""
 
     def __call__(self, context: MetricContext, /) -> float | None:
-        """Returns a number, or None if the metric does not apply to this player."""
+        """Returns the value of the metric, or None if the metric does not apply to this player."""
         ...

@@ -16,8 +16,8 @@ class Placement:
 
     Arguments:
         blueprint: the player's blueprint in this graph.
-        former_neighbours: senders of earlier graphs, whose unused messages the player still learns from.
-        former_listeners: receivers of earlier graphs, whose requests the player still answers.
+        former_neighbours: the player's senders in earlier graphs. The player still trains on their unused messages.
+        former_listeners: the player's receivers in earlier graphs. The player still answers their pull requests.
     """
 
     blueprint: Blueprint
@@ -51,10 +51,12 @@ class Placement:
 
 @final
 class Placements:
-    """The placements of a set of players in a sequence of graphs. Only one graph's placements are kept in memory.
+    """Computes the connections (`Placement`) of a set of players in each graph of a time-varying topology.
+
+    Only the placements of one graph are kept in memory at a time.
 
     Arguments:
-        blueprints: returns the blueprints for the graph with a given index.
+        blueprints: a function that returns the blueprints for the graph with a given index.
         absent: the absent players, for each graph.
     """
 

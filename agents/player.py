@@ -32,10 +32,13 @@ from .streams import PURPOSES, keyed_stream, stream
 from .weighting import RuleWeighting, Weighting, Weights
 
 _MOST_LOGGED = 10_000
-"""The maximum number of moves that the log holds between two observations."""
+"""The maximum number of moves that a player's log holds between two observations."""
 
 _LARGEST = 2**31 - 1
-"""The largest number in the log, which is int32. Sequence numbers after a restart or from an attack may be larger."""
+"""The largest value that a player's log of moves can store, because the log has the type int32.
+
+Larger sequence numbers, which occur after a restart or in an attack, are clipped to this value.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +67,8 @@ class FormerNeighbour:
 class Player:
     """One player of the game. The same class is used by every engine that has player objects.
 
-    A new player is isolated: it trains on its private rows and has no listeners. `connect` places it in a graph.
+    A new player is isolated: it trains on its private rows and sends to no other player. `connect` places it in a
+    graph.
 
     Arguments:
         name: the name that identifies the player in messages.
@@ -72,7 +76,8 @@ class Player:
         spec: the player's other settings, such as its private rows, gossip policy, message size and attack.
         seed: the seed of the run.
         index: the position of the player in the graph's order. `seed` and `index` determine its random streams.
-        weighting: replaces the `rule` or the `defence` of the specification.
+        weighting: an object that chooses the weights of each move. If given, it replaces the `rule` or the `defence` of
+            the specification.
 
     Attributes:
         moves: the number of moves made.
@@ -149,7 +154,7 @@ class Player:
         """Trains the model, which is the first half of a move.
 
         Arguments:
-            number: the number of the move, which is one more than `moves`, or 0 for `open`.
+            number: the number of the move. It is `moves` + 1, or 0 for the initial training in `open`.
             alone: whether to train on the private rows alone, as players that exchange parameters do.
 
         Raises:
@@ -170,14 +175,17 @@ class Player:
         return self.speaker.publish(number, self.neighbours, self._generate if self.ready else None)
 
     def mixture(self, *, commit: bool = False) -> list[Source]:
-        """Returns the training mixture: the private rows with weight α_ii, and the messages of j with weight α_ij.
+        """Returns the training mixture, which consists of the private rows and the stored messages, with their weights.
+
+        The private rows have the weight α_ii, and the messages of neighbour j have the weight α_ij.
 
         The weights are rescaled to sum to 1, so the weight of a neighbour without a message goes to the other sources.
-        If the gossip weights are `rows`, they are proportional to the number of rows instead. A weighting rule replaces
-        them with its own. Unused messages of former neighbours are included, as `games.former_edges` describes.
+        If the gossip setting `weights` is `rows`, each source is instead weighted by its number of rows. If the player
+        has a weighting rule, the rule chooses the weights. Unused messages of former neighbours are included, as
+        `games.former_edges` describes.
 
         Arguments:
-            commit: whether a move follows. Otherwise the call changes nothing.
+            commit: whether a move will train on the result. If False, the call changes no state.
         """
         heard = self._heard(commit=commit)
         if commit:
@@ -216,15 +224,16 @@ class Player:
     def receive(self, message: Message, in_transit: int = 0) -> str | None:
         """Validates a message and stores it in the mailbox. An invalid message is rejected and never stops the player.
 
-        It may be called while the player moves in another thread, because a move reads the mailbox once, at its start.
+        This method may be called while the player moves in another thread, because a move reads the mailbox once, at
+        its start.
 
         Arguments:
             in_transit: the number of moves that this player has made since the message was sent.
 
         Returns:
-            None, or the reason for the rejection, which is also counted in `rejected`. The reasons are `sender` (not a
-                neighbour), `sequence` (not an integer from 0 to 2⁶³ − 1), `space`, `shape`, `type`, `range`, `finite`
-                and `size`.
+            None if the message is valid. Otherwise the reason for the rejection, which is also counted in `rejected`.
+            The reasons are `sender` (not a neighbour), `sequence` (not an integer from 0 to 2⁶³ − 1), `space`, `shape`,
+            `type`, `range`, `finite` and `size`.
         """
         try:
             neighbour = self._senders.get(message.sender)
@@ -246,8 +255,8 @@ class Player:
     def answer(self, listener: Hashable) -> Message | None:
         """Generates a new message in reply to a pull request.
 
-        It returns None if the requester is not a current or former listener, if the model is not ready, or if the
-        player's attack sends nothing.
+        The result is None if the requester is not a current or former receiver of this player, if the model is not
+        ready, or if the player's attack sends nothing.
         """
         return self.speaker.answer(listener, self.moves, self._generate) if self.ready else None
 
@@ -265,8 +274,9 @@ class Player:
 
         Arguments:
             self_weight: α_ii, the weight of the private rows.
-            neighbours: the players that it receives from. Their order determines the order of the sources.
-            listeners: maps each receiver of its messages to the variables that are sent.
+            neighbours: the players from which this player receives messages. Their order determines the order of the
+                training sources.
+            listeners: maps each receiver of this player's messages to the variables that are sent.
             graph: the index of the graph, if the graph changes during the run.
             former_neighbours: senders of earlier graphs, the most recent first. Each of their messages is used once.
             former_listeners: receivers of earlier graphs, whose requests are still answered.
@@ -294,7 +304,7 @@ class Player:
         }
 
     def load(self, state: State) -> None:
-        """Restores a `state()`, after which the player continues exactly as the saved one would have."""
+        """Restores a result of `state()`. The player then continues exactly as the saved player would have."""
         self.model.load(state["model"])
         former = self._former
         if len(state["mailbox"]["received"]) == len(self.neighbours):
@@ -363,10 +373,12 @@ class Player:
     def _log_move(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
         """Appends a row to the player's log that records which messages the coming move trains on.
 
-        The row starts with the move number, the graph index and the player's next sequence number. If the memory has no
-        window, it continues for each neighbour with the number of new messages and their sequence numbers. With a
-        window, it continues with the sequence numbers of each neighbour's stored messages, padded with -1. The former
-        neighbours then follow in the same form, up to the last one whose message is used.
+        The row starts with the move number, the graph index and the player's next sequence number. The rest of the row
+        depends on whether the mailbox keeps a fixed number of messages per sender (a window).
+
+        Without a window, each neighbour contributes the number of its new messages, followed by their sequence numbers.
+        With a window, each neighbour contributes the sequence numbers of its stored messages, padded with -1. The
+        former neighbours then follow in the same form, up to the last former neighbour whose message is used.
         """
         row, window = [self.moves + 1, self.graph, self.speaker.sequence], self.mailbox.memory.window
         for neighbour in self.neighbours:
@@ -397,7 +409,8 @@ class Player:
 
         There is one row per move, and shorter rows are padded with -1.
 
-        An engine that saves a player between two observations must save and restore it along with the player's state.
+        An engine that saves a player between two observations must save and restore this log along with the player's
+        state.
         """
         rows = tuple(self.log)
         if len(rows) == 1:
@@ -428,7 +441,7 @@ def move_together(players: Mapping[Hashable, Player], *, first: bool = False) ->
 
     Arguments:
         players: the players by name.
-        first: whether to `open` instead of moving.
+        first: whether the players make their initial move (`Player.open`), which trains on the private rows alone.
 
     Returns:
         The `Move` of each player, or the error if its model failed.
@@ -446,7 +459,7 @@ def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move:
 
     Arguments:
         parts: all private rows.
-        drawn: the number of rows, and whether all players use the same random numbers.
+        drawn: the sampling settings, which give the number of rows and whether all players use the same random numbers.
         seed: the seed of the run.
         index: the position of the player in the graph's order.
         move: the number of the move.
@@ -464,8 +477,9 @@ def own_sources(parts: Sequence[Batch], weight: float) -> list[Source]:
     """Returns the private rows as training sources. All rows have equal weight, whichever variables they lack.
 
     Arguments:
-        parts: batches over subsets of the model's variables. Each gets a share of `weight` in proportion to its rows.
-        weight: α_ii. The result is empty if it is 0.
+        parts: the private rows, as batches over subsets of the model's variables. Each batch gets a fraction of
+            `weight` in proportion to its number of rows.
+        weight: α_ii, the total weight of the private rows. The result is empty if this weight is 0.
 
     >>> from nashgossip.games import Space, Variable
     >>> c, x = Variable("c", "categorical", categories=2), Variable("x", "binary")

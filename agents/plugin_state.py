@@ -50,7 +50,7 @@ def encode(value: Any) -> Any:
 
 
 def decode(tree: Any) -> Any:
-    """Inverts `encode`."""
+    """Restores a plug-in's state from the tree that `encode` returned."""
     if isinstance(tree, list):
         return [decode(item) for item in tree]
     if not isinstance(tree, dict):

@@ -19,7 +19,7 @@ from .models.protocol import ModelError
 from .plugin_state import decode, encode, repeats_object
 
 _DELETED, _ITEMS, _OPTION = "deleted attributes", "its items", "option "
-"""Keys in a state that cannot be names of attributes."""
+"""Special keys in the saved state of a plug-in. They contain a space, so they cannot clash with attribute names."""
 
 
 class PluginError(ModelError):
@@ -40,14 +40,15 @@ class PluginError(ModelError):
 class Plugin:
     """A wrapper that calls a plug-in for one player, saves and restores its state, and reports its failures.
 
-    If the plug-in has the methods `state()` and `load(state)`, they define its state. Otherwise its state consists of
-    the attributes, and the keywords of a `partial`, that have changed since construction. Unchanged values are not
-    saved, so that corrections to the plug-in's code still apply when a run resumes.
+    If the plug-in has the methods `state()` and `load(state)`, they define its state. Otherwise the state consists of
+    the attributes that have changed since construction. For a `partial`, the state also includes the keyword arguments
+    that have changed. Unchanged values are not saved, so that corrections to the plug-in's code still apply when a run
+    resumes.
 
     Arguments:
         role: the extension point, such as "weighting rule".
         function: the plug-in.
-        shared: whether other players use the same object. This instance then works on a deep copy.
+        shared: whether other players use the same plug-in object. If True, this wrapper works on a deep copy.
 
     Raises:
         ValueError: the object cannot be copied, or has a method `state` without a method `load`.
@@ -80,7 +81,7 @@ class Plugin:
         return getattr(function, "__self__", function)
 
     def call(self, player: Hashable, move: int, *arguments: Any, **options: Any) -> Any:
-        """Calls the plug-in on behalf of a player. A generator that it returns is exhausted.
+        """Calls the plug-in on behalf of a player. If the plug-in returns an iterator, it becomes a list.
 
         Raises:
             PluginError: the plug-in raised an exception.
@@ -110,7 +111,7 @@ class Plugin:
         return PluginError(str(player), move, cause, self.name)
 
     def state(self, player: Hashable, move: int) -> Any:
-        """Returns the state as a tree for a checkpoint, which is empty if there is none.
+        """Returns the plug-in's state as a tree for a checkpoint. The tree is empty if the plug-in has no state.
 
         Raises:
             PluginError: the method `state()` raised an exception, or returned what a checkpoint cannot hold.
@@ -139,7 +140,7 @@ class Plugin:
         return {**saved, _DELETED: deleted} if deleted else saved
 
     def load(self, tree: Any, player: Hashable, move: int) -> None:
-        """Restores a `state()`.
+        """Restores the plug-in's state from a result of `state()`.
 
         Raises:
             PluginError: the method `load(state)` raised an exception.

@@ -26,13 +26,14 @@ class RegretEstimate:
 
     The gain is in nats, and its expectation is a lower bound on the regret.
 
-    A black-box model may not have reached its best response. The player could have gained what a clone gains in a few
-    more steps on the same mixture, so its regret is at least that large. This holds up to the sampling noise of the
-    evaluation rows and the accuracy of the model's log-density.
+    A black-box model may not have reached its best response. A clone of the model is therefore trained for a few more
+    steps on the same mixture. The player could have gained as much as the clone, so its regret is at least the clone's
+    gain. This holds up to the sampling noise of the evaluation rows and the accuracy of the model's log-density.
 
     Arguments:
-        gain: Σ_k α_k (mean log-density of the clone − that of the player), over rows of source k that the further steps
-            did not use. It is negative if further training made the model worse.
+        gain: Σ_k α_k (mean log-density under the clone − mean log-density under the player's model). Each mean is over
+            rows of source k on which the clone was not trained further. The gain is negative if further training made
+            the model worse.
         error: the standard error of `gain` over the rows.
     """
 
@@ -78,14 +79,14 @@ def gain_of_clone(
 
     Each source is split into a training half and an evaluation half. If there is a holdout, all private rows are used
     for training and the holdout for evaluation. A private source that lacks variables is evaluated on the variables
-    that it has. Held-out rows with missing values represent all private sources together.
+    that it has. If the held-out rows have missing values, every private source is evaluated on all held-out rows.
 
     The clone of a player with a privacy budget trains without privacy, so its gain includes the cost of privacy. The
     player's own budget is not spent, and the clone sends nothing.
 
     Arguments:
         model: the player's model, which is not changed.
-        clone: creates a model of the same kind.
+        clone: a function that creates a new model of the same kind.
         sources: the player's training mixture, with weights that sum to 1.
         holdout: the held-out private rows, in several batches if they have missing values.
         steps: the number of calls of `learn`.

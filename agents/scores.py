@@ -31,12 +31,13 @@ class Scores:
         auc: the area under the ROC curve of p(c = 1), which is the probability that a row of class 1 ranks above one of
             class 0. It is None unless there are two classes and both occur in the rows.
         log_class: the mean log-probability of the true class, in nats per row. It is −∞ if any probability is 0.
-        log_density: the mean log-density of the visible variables, and of the class if the model has it, in nats per
-            row. It is computed on at most 1,000 evenly spaced rows, or 300 texts.
+        log_density: the mean log-density of the test rows, in nats per row. It covers the variables that the model may
+            see, and the class if the model has a class variable. It is computed on at most 1,000 evenly spaced rows, or
+            300 texts.
         bits_per_byte: the code length of the test texts under the model, in bits per byte.
         untouched: `bits_per_byte` of the untrained model, at the first measurement; None if that model cannot score
             texts.
-        by_part: the `accuracy` on each batch of test rows, if there are several.
+        by_part: the `accuracy` on each batch of test rows. It is empty unless the test rows come in several batches.
         by_byte: the log-probability of each byte of the test texts, for text models; see `HasByteDensity`.
     """
 
@@ -84,10 +85,11 @@ def score_model(
 
     Arguments:
         model: the player's model.
-        test: the test rows. The model classifies them from the variables that it shares with them, without the label.
-            Rows that lack variables are in separate batches.
+        test: the test rows, with one batch for each pattern of missing variables. The model classifies each row from
+            the variables that both the row and the model have, except the label.
         label: the name of the class variable; empty for unlabelled texts.
-        held: the variables that the model may see, usually those of the player's rows; None for all of its variables.
+        held: the names of the variables that the model may see, which are usually the variables of the player's private
+            rows. If None, the model may see all of its variables.
     """
     parts = [test] if isinstance(test, Batch) else test
     texts = [v for v in model.space if is_text(v)]
@@ -188,8 +190,8 @@ def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
     Models with different tokenizers are averaged over the segments between their common token boundaries.
 
     Arguments:
-        logs: the result of each model's `byte_log_density` on the same texts. If there are none, or their shapes
-            differ, the result is None.
+        logs: the result of each model's `byte_log_density` on the same texts. The function returns None if this
+            sequence is empty or the arrays differ in shape.
 
     >>> sure, unsure = np.log([[0.75, np.nan]]), np.log([[0.25, np.nan]])
     >>> round(bits_together([sure, unsure]), 9)

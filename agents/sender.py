@@ -25,9 +25,9 @@ class Move:
 
     Arguments:
         number: the number of moves that the player has made.
-        messages: the message for each listener. It is empty while the model is not ready.
+        messages: the message for each receiver. The mapping is empty while the model is not ready.
         requests: the neighbours that are sent a pull request.
-        more: the additional messages of a flooding attack, as pairs of listener and message.
+        more: the additional messages of a flooding attack, as pairs (receiver, message).
     """
 
     number: int
@@ -42,15 +42,17 @@ class Speaker:
 
     Arguments:
         name: the name that identifies the player in messages.
-        space: the variables of its model.
-        spec: provides the gossip policy, the message size and the attack.
-        mailbox: the received messages, which an attack may use. The player's echo is stored there too.
+        space: the variables of the player's model.
+        spec: the player's specification, which provides the gossip policy, the message size and the attack.
+        mailbox: the received messages, which an attack may use. If the player trains on its own messages (an echo),
+            these messages are stored there too.
         streams: the player's random streams by purpose, of which `gossip`, `conduct` and `rounding` are used.
 
     Attributes:
         sequence: the sequence number of the next publication. A number may be skipped if the model fails to generate.
-        rounding: rounds rows to the floats of the encoding; None if the encoding is lossless. The functions `generate`
-            that an honest player passes in apply it, so that deferred rows need not be read here.
+        rounding: a function that rounds rows to the floating-point precision of the message encoding, or None if the
+            encoding is lossless. For an honest player, the `generate` function that the player passes in applies this
+            rounding. This class therefore does not have to read lazily generated rows.
     """
 
     def __init__(
@@ -100,8 +102,9 @@ class Speaker:
 
         Arguments:
             number: the number of moves that the player has made.
-            neighbours: the players that it receives from, in order. With an echo they include the player itself.
-            generate: generates n rows from the model; None while the model is not ready.
+            neighbours: the players from which this player receives messages, in order. A player that trains on its own
+                messages (an echo) is its own neighbour.
+            generate: a function that generates n rows from the model, or None while the model is not ready.
         """
         gossip, self._move = self._gossip, number
         due = number == 0 if gossip.every is None else number % gossip.every == 0
@@ -139,7 +142,7 @@ class Speaker:
         return Move(number, messages, requests, tuple(more))
 
     def answer(self, listener: Hashable, number: int, generate: Callable[[int], Batch]) -> Message | None:
-        """Replies to a pull request. Returns None for an unknown listener, or if the attack sends nothing."""
+        """Replies to a pull request. Returns None for an unknown requester, or if the attack sends nothing."""
         speech = self._speak(number, generate) if listener in self._may_ask else None
         if speech is None or speech.messages < 1:
             return None
@@ -159,7 +162,7 @@ class Speaker:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores a `state()`.
+        """Restores the sender from a result of `state()`.
 
         The argument may be the whole state of the player. The number of moves is then read from its entry `moves`.
         """
@@ -196,7 +199,7 @@ class Speaker:
         return speech
 
     def _address(self, batch: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
-        """Returns a message for each listener. Listeners that receive the same variables share one object."""
+        """Returns a message for each receiver. Receivers that are sent the same variables share one message object."""
         by_space: dict[int, Message] = {}
         messages, encoding = {}, self._gossip.encoding
         for listener in listeners:

@@ -10,11 +10,12 @@ PURPOSES = (
     *("learn", "generate", "pace", "measure", "gossip", "network"),
     *("inspect", "conduct", "screen", "memory", "rows", "weights", "metrics", "rounding"),
 )
-"""The uses of random numbers. Each has its own stream, so that draws for one do not affect another.
+"""The names of the random streams. Each purpose has its own stream, so that purposes do not affect each other.
 
-`network` belongs to the simulated network, and the others belong to the player. Attacks use `conduct`, screening and
-trust use `screen`, a memory with a row budget uses `memory`, and the sampling of new private rows uses `rows`.
-Weighting rules use `weights`, player metrics use `metrics`, and encodings with short floats use `rounding`.
+The stream `network` belongs to the simulated network, and all other streams belong to the player. Attacks use
+`conduct`, screening and trust use `screen`, a memory with a row budget uses `memory`, and the sampling of new private
+rows uses `rows`. Weighting rules use `weights`, player metrics use `metrics`, and encodings with short floats use
+`rounding`.
 """
 
 
@@ -40,7 +41,10 @@ def stream(seed: int, player: int, purpose: str) -> np.random.Generator:
 
 
 def keyed_stream(seed: int, *key: int) -> np.random.Generator:
-    """Returns the stream for an arbitrary key, such as that of one message. It does not depend on earlier draws."""
+    """Returns a new random generator that depends only on the seed and on a key of integers.
+
+    The key may identify one message, for example. The generator does not depend on earlier draws.
+    """
     return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=key))
 
 

@@ -28,15 +28,18 @@ class PlayerView:
         mean: the mean parameters, `[size]`, or None. They are ignored while the player is absent from the graph.
         received: the number of valid messages that were `accepted`, `duplicate`, `outdated` and `replaced`.
         rejected: the number of rejected messages by reason.
-        staleness: the mean age of each sender's newest stored message, in moves of the player since it arrived.
-        bytes: the size of its delivered messages, if the engine counts them per player.
+        staleness: the mean age of each sender's newest stored message. The age is the number of moves that the player
+            has made since the message arrived.
+        bytes: the total size of the player's delivered messages, if the engine counts it per player.
         shares: the weight of each neighbour in the last move, if the player has a weighting rule or a defence.
-        privacy: the privacy budget that it has spent; None for a player without a budget.
+        privacy: the privacy budget that the player has spent, or None if it has no budget.
         heard: the log of the messages that each move used since the last observation (see `take_moves`); None if the
             engine does not report it.
-        name: the player, in the report of an actor. Elsewhere the position of a view identifies the player.
-        sent: the number of messages that `bytes` covers, in the report of an actor.
-        staleness_since_sent: the same age since the message was sent, or None if the engine does not know it.
+        name: the name of the player. It is set only in the report of an actor. Elsewhere, the position of the view in
+            its list identifies the player.
+        sent: the number of the player's delivered messages. It is set only in the report of an actor.
+        staleness_since_sent: like `staleness`, but the age is counted from the time when the message was sent. It is
+            None if the engine does not know that time.
     """
 
     moves: int
@@ -56,8 +59,8 @@ class PlayerView:
 def mean_parameters(player: Player) -> NDArray[np.float64] | None:
     """Returns the mean parameters of the player's model, `[size]`, or None if theory does not predict them.
 
-    The result is None for a model without mean parameters, and for families whose rows may lack variables, except joint
-    tables.
+    The result is None for a model without mean parameters. It is also None for an exponential family that accepts rows
+    with missing variables, unless the model is a joint probability table.
 
     Raises:
         ModelError: the model failed.
@@ -75,12 +78,14 @@ def mean_parameters(player: Player) -> NDArray[np.float64] | None:
 def view_player(
     player: Player, mean: Callable[[Player], NDArray[np.float64] | None] = mean_parameters, *, moving: bool = False
 ) -> PlayerView:
-    """Observes a player in this process.
+    """Returns the counters and mean parameters of a player that runs in this process.
 
     Arguments:
         player: the player. Its log of moves is cleared.
-        mean: reads the mean parameters. Pass another function if the model may be training at the same time.
-        moving: whether the player has read its mailbox for a move that is not finished. Staleness counts that move.
+        mean: the function that reads the mean parameters. Pass another function if the model may be training at the
+            same time.
+        moving: whether the player is in the middle of a move and has already read its mailbox. If True, that move
+            counts towards the staleness.
     """
     return PlayerView(
         player.moves,

@@ -27,8 +27,8 @@ class WeightContext:
         move: the number of the coming move, from 1.
         own: the self-weight α_ii in the graph.
         alpha: the weight α_ij in the graph of each neighbour j from which the player holds a message.
-        messages: the messages held from each of these neighbours, the newest first. Each has the rows as `batch`, and
-            the sender's number of the message as `sequence`.
+        messages: the stored messages of each neighbour in `alpha`, newest first. Each message has the attributes
+            `batch`, which holds its rows, and `sequence`, which is its sequence number.
     """
 
     player: Hashable
@@ -76,8 +76,8 @@ class WeightContext:
 
         Arguments:
             sender: a key of `messages`.
-            message: one of its messages.
-            counted: whether it adds to the player's number of `screened` messages.
+            message: one of the messages of that sender.
+            counted: whether the rejection is added to the player's count of `screened` messages.
 
         Raises:
             ValueError: no message of this sender is held.
@@ -90,7 +90,8 @@ class WeightContext:
 class WeightingRule(Protocol):
     """Chooses the weights of a move. Any function of a `WeightContext` is a weighting rule.
 
-    If the rule has a method `resize(neighbours)`, it is called with their names whenever they change.
+    If the rule has a method `resize(neighbours)`, that method is called with the names of the player's neighbours
+    whenever the neighbours change.
     """
 
     def __call__(self, context: WeightContext, /) -> tuple[float, Mapping[Hashable, float]]:
@@ -129,8 +130,8 @@ class Weighting(Protocol):
         """Returns the weights that a move uses in place of α.
 
         Arguments:
-            weights: α of the private rows and of the neighbours from which a message is held.
-            commit: whether a move follows. Otherwise the call changes nothing.
+            weights: the weights α that the graph gives to the private rows and to each neighbour with a stored message.
+            commit: whether a move will train on the result. If False, the call changes no state.
         """
         ...
 
@@ -143,7 +144,7 @@ class Weighting(Protocol):
         ...
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores a `state()`."""
+        """Restores the weighting from a result of `state()`."""
         ...
 
 
@@ -154,9 +155,9 @@ class RuleWeighting:
     Arguments:
         rule: the player's instance of the rule.
         player: the name of the player.
-        moves: returns the number of moves that it has made.
-        data: its private rows.
-        model: its model.
+        moves: a function that returns the number of moves that the player has made.
+        data: the player's private rows.
+        model: the player's model.
         key: the seed of the run, and the position of the player in the graph.
     """
 
@@ -207,11 +208,14 @@ class RuleWeighting:
             self._rule.notify("resize", self._player, self._moves(), tuple(self.shares))
 
     def state(self) -> dict[str, Any]:
-        """Returns the last weights and the rule's state for a checkpoint. Neighbours are stored by position."""
+        """Returns the last weights and the rule's state for a checkpoint.
+
+        Neighbours are identified by their position, not by name.
+        """
         return {"shares": list(self.shares.values()), "rule": self._rule.state(self._player, self._moves())}
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores a `state()`."""
+        """Restores the last weights and the rule's state from a result of `state()`."""
         self.shares = dict(zip(self.shares, map(float, state["shares"]), strict=True))
         self._rule.load(state.get("rule", state), self._player, self._moves())  # format 3 has the rule's keys here
 

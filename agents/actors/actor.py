@@ -31,14 +31,14 @@ T = TypeVar("T")
 class PlayerActor:
     """Runs one or more players in one process. Create it with `ray.remote(PlayerActor)`.
 
-    Unless they are very fast, moves run in a worker thread, so that the event loop keeps receiving messages. In
-    asynchronous play, sending is fire-and-forget: at most one batch is in transit to each other process, and newer
-    messages replace queued ones.
+    Moves run in a worker thread, so that the event loop keeps receiving messages. Only very fast moves run in the event
+    loop itself. In asynchronous play, sending is fire-and-forget: at most one batch is in transit to each other
+    process, and a newer message replaces a queued message on the same edge.
 
-    An actor that finds a checkpoint in its store resumes from it. In asynchronous play it starts a new incarnation,
-    whose sequence numbers are above all earlier ones. After a crash it starts to play immediately, because `start` will
-    not be called again. Otherwise it waits for `start`, so that it does not play while the other actors are being
-    built.
+    An actor that finds a checkpoint in its store resumes from that checkpoint. In asynchronous play, the resumed actor
+    numbers its messages above all sequence numbers that it used before (a new incarnation). An actor that was restarted
+    after a crash plays immediately, because `start` will not be called again. Any other actor waits for `start`, so
+    that it does not play while the other actors are being built.
 
     Arguments:
         plan: the settings of the actor, or a function that fetches them. A function is needed for large plans, because
@@ -160,7 +160,7 @@ class PlayerActor:
         """Receives the messages from the players of another process, and answers their pull requests.
 
         Arguments:
-            packet: messages and requests.
+            packet: the messages and pull requests, as created by `pack`.
             large: the large payloads, which are sent separately from the packet.
         """
         if requests := self._host.receive(packet, large):
@@ -215,10 +215,11 @@ class PlayerActor:
 
         Arguments:
             number: the number of rounds played.
-            homes: the indices of the actors that may receive messages from this one.
+            homes: the indices of the actors that may receive messages from this actor.
 
         Returns:
-            True as a completion flag, followed by a parcel for each of `homes`. `answer` and `move` return the same.
+            A tuple whose first element is True, which signals that the call has completed. The other elements are the
+            packed messages (parcels), one for each actor in `homes`. `answer` and `move` return the same kind of tuple.
         """
         return True, *await self._rounds.publish(number, homes)
 
@@ -238,7 +239,7 @@ class PlayerActor:
         """Rolls back to the checkpoint that was saved after `number` rounds, and removes later checkpoints.
 
         Raises:
-            CheckpointError: it cannot be read.
+            CheckpointError: the checkpoint cannot be read.
         """
         await self._rounds.go_on(number, lambda: self._checkpointer.go_back(number))
         self._begun = True
@@ -246,7 +247,7 @@ class PlayerActor:
     # --- queries of the supervisor --------------------------------------------------------------------------------
 
     async def report(self) -> Report:
-        """Returns the counters and failures of the actor, and a view of each player."""
+        """Returns a `Report` with the actor's counters and failures, and a `PlayerView` of each of its players."""
         self._gossip.raise_if_crashed()
         players = [
             replace(
@@ -336,7 +337,8 @@ def find_actor(namespace: str, run: str, index: int) -> Any:
 def fetch_plan(plan: Any) -> HostPlan:
     """Returns the plan of the calling actor, fetching it from Ray's object store if it is a reference.
 
-    If the actor requested no GPU, all GPUs are hidden from it, because every actor would otherwise use the first one.
+    If the actor requested no GPU, this function also hides all GPUs from the actor. Otherwise every actor would use the
+    first GPU.
     """
     if not ray.get_gpu_ids():
         os.environ["CUDA_VISIBLE_DEVICES"] = ""

@@ -18,10 +18,13 @@ from .side_thread import SideThread
 from .transport import Envelope, Outbox
 
 _IN_LOOP_S, _IN_THREAD_S = 0.0005, 0.002
-"""The duration in seconds of one slice of moves, in the event loop and in the worker thread respectively."""
+"""The time in seconds for which moves run without interruption, in the event loop and in the worker thread."""
 
 _QUICK_S = 0.0005
-"""The duration of a turn, in seconds, below which passing it to the worker thread costs more than the turn itself."""
+"""The duration in seconds below which a move runs in the event loop instead of the worker thread.
+
+Passing such a short move to the thread would cost more time than the move itself.
+"""
 
 
 @final
@@ -80,8 +83,8 @@ class AsynchronousPlay:
     def _moves(self, seconds: float) -> list[Envelope]:
         """Moves the players that are due, for about `seconds`. Returns their envelopes for other processes.
 
-        It normally runs in the worker thread, so that the event loop is not blocked while models train. Moves that are
-        faster than the hand-over to the thread run in the event loop.
+        This method normally runs in the worker thread, so that the event loop is not blocked while models train. Moves
+        that are faster than the hand-over to the thread run in the event loop.
         """
         envelopes: list[Envelope] = []
         began, turns = time.monotonic(), 0
@@ -103,7 +106,8 @@ class AsynchronousPlay:
     def _next(self, now: float) -> list[Hashable]:
         """Returns the names of the players that move next, or an empty list if no player is due to move.
 
-        Due players whose models can be trained in one batch are returned together. Any other player is returned alone.
+        Players that are due and whose models can be trained in one batch are returned together. Any other player is
+        returned alone.
         """
         if not self._turns:
             turns: dict[Hashable, list[Hashable]] = {}
@@ -166,8 +170,8 @@ class WallClocks:
     than the mean interval between ticks, all its clocks pause until it has caught up.
 
     Arguments:
-        rate: ticks per second; None for players that take turns without pause.
-        pause: samples the seconds until a given player's next tick. It returns 0 if there is no rate.
+        rate: the mean number of ticks per second of each clock. If None, the players take turns without a pause.
+        pause: a function that samples the seconds until a given player's next tick. It returns 0 if `rate` is None.
         now: the time at the start, in seconds.
 
     >>> clocks = WallClocks(None, pause=lambda player: 0.0, now=0.0)

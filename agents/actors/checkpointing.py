@@ -17,21 +17,24 @@ from .plan import Failure, HostPlan
 from .synchronous import SynchronousPlay
 
 _LEAST_SPACING = 20.0
-"""The minimum interval between checkpoints, as a multiple of the time that the last one took."""
+"""The minimum interval between checkpoints, as a multiple of the time that saving the last checkpoint took."""
 
 _ATTEMPTS = 5
 """The number of consecutive failed checkpoints that ends the run."""
 
 _NUMBERS = 1 << 32
-"""The number of sequence numbers reserved for each incarnation, which is more than any player uses."""
+"""The number of sequence numbers that are reserved for each restart (incarnation) of an actor.
+
+No player sends this many messages between two restarts.
+"""
 
 
 @final
 class Checkpointer:
     """Saves and restores the state of an actor. Nothing is saved if the plan has no store.
 
-    `number` is the number of the newest checkpoint. `incarnation` counts the restores and restarts in asynchronous
-    play.
+    The attribute `number` is the number of the newest checkpoint. The attribute `incarnation` counts how often the
+    actor or one of its players has been restored from a checkpoint in asynchronous play.
     """
 
     def __init__(self, plan: HostPlan, host: Host, rounds: SynchronousPlay, failures: "ModelFailures") -> None:
@@ -73,7 +76,7 @@ class Checkpointer:
 
     @property
     def due(self) -> bool:
-        """Whether a checkpoint is due. The interval doubles with each consecutive failure."""
+        """Whether a periodic checkpoint is due. The interval doubles each time that saving fails again."""
         return self._plan.store is not None and time.monotonic() - self._tried > self._spacing * 2**self._refused
 
     def attempt(self) -> None:
@@ -94,7 +97,8 @@ class Checkpointer:
     def resume(self) -> bool:
         """Restores the newest checkpoint. Returns False if there is none.
 
-        In asynchronous play this starts a new incarnation, whose sequence numbers are above all earlier ones.
+        In asynchronous play, the players then continue with sequence numbers above all that they used before (a new
+        incarnation).
         """
         saved = None if self._plan.store is None else self._plan.store.latest()
         if saved is None:
@@ -113,7 +117,7 @@ class Checkpointer:
         """Rolls all players back to a checkpoint, and removes the later checkpoints.
 
         Raises:
-            CheckpointError: it cannot be read.
+            CheckpointError: the checkpoint cannot be read.
         """
         store = self._plan.store
         assert store is not None  # the checkpoint was saved there
@@ -126,7 +130,7 @@ class Checkpointer:
         """Rolls one player back to the newest checkpoint.
 
         Raises:
-            LookupError: there is none, or it has no such player.
+            LookupError: there is no checkpoint, or the checkpoint does not contain this player.
         """
         saved = None if self._plan.store is None else self._plan.store.latest()
         if saved is None:
@@ -155,9 +159,9 @@ class Checkpointer:
 def number_from(player: Player, sequence: int) -> None:
     """Raises a player's next sequence number to at least `sequence`.
 
-    This is needed after a rollback. Without it, the neighbours would treat the messages that the player sent before the
-    rollback as newer than its new messages. If the player has a privacy budget, its random stream for training is also
-    advanced, because privacy noise that is used twice could be subtracted.
+    This is needed after a rollback. Otherwise the neighbours would treat the messages from before the rollback as newer
+    than the player's new messages. If the player has a privacy budget, its random stream for training is also advanced.
+    The player would otherwise use the same privacy noise twice, and an attacker could cancel the noise by subtraction.
     """
     player.speaker.sequence = max(player.speaker.sequence, sequence)
     if privacy_spent(player) is not None:
@@ -170,10 +174,12 @@ class ModelFailures:
 
     Arguments:
         plan: the plan of the actor.
-        restart: rolls a player back to its last checkpoint, or raises `LookupError` if it has none.
+        restart: a function that rolls a player back to its last checkpoint, or raises `LookupError` if the player has
+            no checkpoint.
 
-    `aside` has the players that were set aside. The players in `silent` send nothing: they were set aside, or they were
-    rolled back and their new sequence numbers could not be saved. `ended` is the failure that ended play, or None.
+    The attribute `aside` holds the players that were set aside, which means that they were taken out of play after a
+    failure. `silent` holds the players that must not send messages. These are the players in `aside`, and any
+    rolled-back player whose new sequence numbers could not be saved. `ended` is the failure that ended play, or None.
     `restarted` counts the rollbacks.
     """
 
@@ -197,11 +203,11 @@ class ModelFailures:
         self.handle(player, error)
 
     def handle(self, player: Hashable, error: ModelError) -> None:
-        """Applies the policy to a player whose model failed. The failure of a plug-in always ends play.
+        """Applies the failure policy to a player whose model failed. The failure of a plug-in always ends play.
 
         Raises:
-            ModelError: the given error, in synchronous play unless the player is set aside. A restart would not help,
-                because the same rows would cause the error again.
+            ModelError: the given error is raised again in synchronous play, unless the policy is `skip`. A restart
+                would not help in synchronous play, because the same rows would cause the error again.
         """
         failure, policy = Failure.of(error), "fail" if isinstance(error, PluginError) else self._plan.policy
         self._plan.tell(
@@ -247,7 +253,7 @@ class ModelFailures:
             raise self.ended.error
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint."""
+        """Returns the record of failures and restarts, for a checkpoint."""
         order = self._plan.positions
         return {
             "restarted": self.restarted,
@@ -256,7 +262,7 @@ class ModelFailures:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores a `state()`."""
+        """Restores the record of failures and restarts from a result of `state()`."""
         names = {position: player for player, position in self._plan.positions.items()}
         self.restarted = state["restarted"]
         self.aside.clear()

@@ -30,12 +30,14 @@ class Host:
         absent: the absent players, for each graph.
         positions: the position of each player in the graph's order, which is used in checkpoints and to order replies.
         graph_index: the index of the current graph.
-        silent: the players that no longer send messages or replies. It is checked before each publication.
-        failed: called with a player and the error of its model. If it returns, that player sends nothing this time and
-            the others continue. The default raises the error.
+        silent: the players that no longer send messages or replies. The host consults this container each time before a
+            player would send.
+        failed: a function that is called with a player and the error of its model. If the function returns, that player
+            sends nothing this time and the other players continue. The default function raises the error.
         archive: records the messages that the players have sent; None to record nothing.
 
-    `players` has the players that are present. `sent` and `bytes` count the delivered messages of each sender.
+    The attribute `players` maps the name of each present player to its `Player`. The attributes `sent` and `bytes` hold
+    the number and the total size of the delivered messages of each sender.
     """
 
     def __init__(
@@ -70,7 +72,8 @@ class Host:
 
         Arguments:
             players: the names of the players; None for all.
-            first: whether this is their first publication, which precedes any received message.
+            first: whether the players generate their first messages, which they do before they have received any
+                message.
         """
         names = [name for name in (self.players if players is None else players) if name not in self._silent]
         envelopes: list[Envelope] = []
@@ -196,7 +199,7 @@ class Host:
         }
 
     def load(self, state: State) -> None:
-        """Restores the `state()` of a host with the same blueprints."""
+        """Restores the host from a result of `state()`. The saved host must have had the same blueprints."""
         names, self.graph_index = self._names, state["graph_index"]
         blueprints, built = self._blueprints[self.graph_index], self.players | self._away
         present, away = dict[Hashable, Player](), dict[Hashable, Player]()
@@ -245,7 +248,7 @@ class Host:
 
 
 def envelopes_of(sender: Hashable, move: Move) -> Iterator[Envelope]:
-    """Yields the envelopes of a move, first the messages and then the requests."""
+    """Yields an `Envelope` for each message that a move has produced, and then for each of its pull requests."""
     shared: dict[int, dict[str, Any]] = {}
     for listener, message in (*move.messages.items(), *move.more):
         yield Envelope(sender, listener, message, shared.setdefault(id(message), {}))

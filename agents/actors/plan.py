@@ -22,15 +22,15 @@ class Store(Protocol):
         ...
 
     def latest(self) -> tuple[int, Any] | None:
-        """Returns the number and the tree of the newest readable checkpoint, or None if there is none."""
+        """Returns the number and the contents of the newest readable checkpoint, or None if there is none."""
         ...
 
     def load(self, number: int) -> Any:
-        """Returns the tree of one checkpoint."""
+        """Returns the contents of the checkpoint with the given number."""
         ...
 
     def forget_after(self, number: int) -> None:
-        """Removes all checkpoints with higher numbers."""
+        """Removes all checkpoints whose number is greater than `number`."""
         ...
 
 
@@ -38,7 +38,7 @@ class Log(Protocol):
     """The event log of an actor and its players."""
 
     def write(self, event: str, *, level: str = "info", player: str | None = None, **fields: Any) -> None:
-        """Adds one event."""
+        """Adds one event to the log."""
         ...
 
 
@@ -59,7 +59,7 @@ class Archive(Protocol):
         ...
 
     def load(self, state: Any) -> None:
-        """Replaces the recorded messages with a `state()`."""
+        """Replaces the recorded messages with the messages in a result of `state()`."""
         ...
 
 
@@ -82,24 +82,28 @@ class HostPlan:
         index: the index of the actor in its run.
         blueprints_by_graph: the blueprints of the actor's players for each graph of the run, including absent players.
         absent: the absent players, for each graph.
-        homes: the actor index of every player that these players receive from or send to.
+        homes: maps every player that exchanges messages with this actor's players to the index of the actor that hosts
+            it.
         positions: the position in the graph's order of every player in `homes` and in the blueprints.
-        find: returns the handle of the actor with a given index. It is called in a thread.
-        put: stores a large payload once for all its listeners, and returns a reference to it.
-        restarted: returns whether this process replaces one that died. Such an actor starts to play at once, whereas an
-            actor of a resumed run waits for the others.
-        shared: returns whether this process can see the files that the driver wrote to the checkpoint location.
+        find: a function that returns the handle of the actor with a given index. It is called in a thread.
+        put: a function that stores a large payload once for all its receivers, and returns a reference to the payload.
+        restarted: a function that returns whether this process replaces a process that died. A replacement starts to
+            play at once, whereas an actor of a resumed run waits for the other actors.
+        shared: a function that returns whether this process can see the files that the driver wrote to the checkpoint
+            location.
         rate: the rate of each player's Poisson clock, in moves per second; None to move without pauses.
         synchronous: whether the actor plays in rounds.
-        pulls: whether any player of the game pulls, so that rounds need phases for requests and replies.
+        pulls: whether any player of the game requests messages (pull gossip). Each round then needs phases for requests
+            and replies.
         policy: the response to a model failure. `fail` ends the run, `skip` sets the player aside, and `restart` rolls
             it back to its last checkpoint.
         restarts: the maximum number of model restarts in this actor.
         store: the storage for checkpoints; None to save none.
         checkpoint_seconds: the interval between checkpoints in asynchronous play.
         log: the event log; None to log nothing.
-        archive: creates the archive of sent messages; None to record none.
-        settled: called after players have been built, to release the data that their `source` has cached.
+        archive: a function that creates the archive of sent messages. If None, messages are not recorded.
+        settled: a function that is called after players have been built. It releases the data that the `source` of
+            their blueprints has cached.
         graph_index: the index of the initial graph.
         trusted: the modules from which the players may load names; see `topology.trust`.
     """
@@ -144,7 +148,7 @@ class Failure:
         move: the number of the move.
         cause: a description of the exception.
         trace: the traceback, as text.
-        plugin: the plug-in that failed; None if it was the model.
+        plugin: the name of the plug-in that failed, or None if the model failed.
     """
 
     player: str
@@ -178,13 +182,13 @@ class Report:
     """A snapshot of an actor, which the driver reads.
 
     Arguments:
-        process: the id of its process.
-        incarnation: the number of times that it has been restored from a checkpoint.
-        graph_index: the index of its current graph.
+        process: the id of the actor's process.
+        incarnation: the number of times that the actor has been restored from a checkpoint.
+        graph_index: the index of the actor's current graph.
         players: the views of the players that are present, in order.
-        superseded: the number of messages that newer ones replaced before they could be sent.
+        superseded: the number of queued messages that were replaced by a newer message before they could be sent.
         unreachable: the number of messages that were not delivered because the receiver's actor was unreachable.
-        failure: the failure that ended its play, or None.
+        failure: the failure that ended play in this actor, or None.
         aside: the players that were set aside after a failure.
         restarted: the number of model restarts.
     """

@@ -10,13 +10,16 @@ from .side_thread import SideThread
 from .transport import Envelope, Packet, pack
 
 Parcel: TypeAlias = tuple[Packet, Sequence[Any]]
-"""The data that one process sends to another in a round: a packet, and large payloads or references to them."""
+"""The data that one process sends to another process in a round.
+
+It is a pair of a `Packet` and a list of large payloads, or of references to these payloads.
+"""
 
 
 class OutOfStepError(Exception):
-    """An actor was asked to play a round other than its current one, because it was restarted from a checkpoint.
+    """Raised if an actor that was restarted from a checkpoint is asked to play a round other than its current round.
 
-    Unlike `ModelError`, it does not mean that a model failed.
+    Unlike `ModelError`, this error does not mean that a model failed.
     """
 
 
@@ -25,11 +28,12 @@ class SynchronousPlay:
     """Runs the phases of synchronous rounds for the players of one process.
 
     In a round, all players receive the latest messages, answer pull requests and move. Processes do not contact each
-    other: each phase takes the parcels from other processes as arguments, and returns the parcels for them. The next
-    phase starts when all processes have returned. A phase that is requested twice, because its reply was lost, runs
-    only once.
+    other directly. Each phase takes the packed messages (parcels) from other processes as arguments, and returns the
+    parcels for the other processes. The next phase starts when all processes have returned. If a phase is requested a
+    second time because its reply was lost, the phase is not run again.
 
-    `number` counts the rounds played. `held` has the players' latest messages, which are delivered in the next round.
+    The attribute `number` counts the rounds played. The attribute `held` stores the players' latest messages, which are
+    delivered in the next round.
     """
 
     def __init__(self, plan: HostPlan, host: Host, thread: SideThread) -> None:
@@ -44,7 +48,8 @@ class SynchronousPlay:
 
         Arguments:
             number: the number of rounds played.
-            load: restores the players and `held` to their state at that round. It is called in the worker thread.
+            load: a function that restores the players and their undelivered messages (`held`) to their state at that
+                round. It is called in the worker thread.
         """
         async with self._beat:
             await self._thread.run(load)
@@ -66,15 +71,15 @@ class SynchronousPlay:
             return self._parcels(self.held, homes)
 
     async def answer(self, number: int, homes: Sequence[int], parcels: Sequence[Parcel]) -> list[Parcel]:
-        """Delivers the publications of a round, and answers the requests. Called only in games with pull gossip.
+        """Delivers the messages of a round, and answers the pull requests. Called only in games with pull gossip.
 
         Arguments:
             number: the number of the round, from 0.
-            homes: the indices of the other actors that may receive messages from this one.
-            parcels: the parcels from other actors.
+            homes: the indices of the other actors that may receive messages from this actor.
+            parcels: the packed messages and requests from other actors.
 
         Returns:
-            A parcel for each of `homes`.
+            A list with one parcel of replies for each actor in `homes`.
 
         Raises:
             OutOfStepError: the players are at another round.
@@ -114,7 +119,8 @@ class SynchronousPlay:
         """Delivers local and remote messages, and returns the pull requests as (requester, neighbour).
 
         Arguments:
-            local: the envelopes of this process. Messages to other processes have arrived, and are only counted.
+            local: the envelopes that the players of this process have sent. Messages to other processes have already
+                arrived, so this method only counts them.
             parcels: the parcels from other processes.
         """
         requests: list[tuple[Hashable, Hashable]] = []

@@ -11,21 +11,21 @@ from ..messages import Message
 Packet: TypeAlias = tuple[list[tuple[Hashable, int, list[Hashable], Any]], list[tuple[Hashable, Hashable]]]
 """The data sent to another process, as a list of messages and a list of pull requests.
 
-A message is (sender, sequence number, listeners, content), and a request is (requester, neighbour). The content is a
-dictionary of arrays, or the index of a large payload that is sent separately.
+Each message is a tuple (sender, sequence number, receivers, content). Each request is a pair (requester, neighbour).
+The content of a message is either a dictionary of arrays, or the index of a large payload that is sent separately.
 """
 
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Envelope:
-    """A message addressed to one listener, or a pull request if there is no message.
+    """A message or a pull request, together with its sender and its receiver.
 
     Arguments:
         sender: the sending player.
         listener: the receiving player.
         message: the message, or None for a request.
         shared: a dictionary that all envelopes of one message share. `pack` caches the reference to a large payload in
-            it.
+            this dictionary.
     """
 
     sender: Hashable
@@ -35,7 +35,9 @@ class Envelope:
 
 
 LARGE = 100 * 1024
-"""The size in bytes from which a payload is sent separately from its packet, so that one copy serves all listeners.
+"""The minimum size in bytes of a payload that is sent separately from its packet.
+
+One copy of such a payload serves all receivers.
 
 Ray itself keeps arguments of this size in its object store.
 """
@@ -73,7 +75,7 @@ def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Pack
 
 
 _Key: TypeAlias = tuple[Hashable, Hashable, bool]
-"""The sender, the listener, and whether the envelope is a request."""
+"""The key of a queued envelope: its sender, its receiver, and whether it is a pull request."""
 
 _BATCH_BYTES = 32_000_000
 
@@ -85,16 +87,17 @@ class Outbox:
     """Sends envelopes to other processes without blocking the caller.
 
     At most one batch is in flight to each process. Envelopes that are posted in the meantime are queued, and a newer
-    message replaces an older one from the same sender to the same listener. The queue therefore never has more messages
-    than there are edges. A batch holds at most 32 MB, or a single message.
+    message replaces an older message from the same sender to the same receiver. The queue therefore never has more
+    messages than there are edges. A batch holds at most 32 MB, or a single message.
 
     Arguments:
-        send: sends a batch to the process with the given index and waits for its arrival. It returns False if that
-            process is unreachable.
-        home: returns the index of a listener's process.
+        send: a function that sends a batch to the process with the given index and waits for its arrival. The function
+            returns False if that process is unreachable.
+        home: a function that returns the index of the process that hosts a given receiver.
 
-    `superseded` counts the envelopes that newer ones replaced, and `unreachable` those whose process was unreachable.
-    `failure` is the exception that `send` raised, after which nothing more is sent.
+    The attribute `superseded` counts the queued envelopes that were replaced by newer envelopes. `unreachable` counts
+    the envelopes whose destination process was unreachable. `failure` is the exception that `send` raised, or None.
+    After such an exception nothing more is sent.
     """
 
     def __init__(self, send: Callable[[int, list[Envelope]], Awaitable[bool]], home: Callable[[Hashable], int]) -> None:

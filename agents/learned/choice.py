@@ -9,20 +9,24 @@ from ...games.families.base import Array
 from .objective import Objective
 
 _SWITCH = 1.1
-"""The factor by which a new set of neighbours must improve the objective more than the current set to replace it."""
+"""The threshold for switching to a new set of neighbours.
+
+The player switches only if the new set improves the objective by more than this multiple of the current set's
+improvement.
+"""
 
 
 def sparse_weights(objective: Objective, least: float, limit: int, present: NDArray[np.int64]) -> Array:
     """Returns weights, `[k + 1]`, that approximately minimise the objective with at most `limit` neighbours.
 
-    The weights are fitted repeatedly, each time without the half of the neighbours with the smallest weights. This is a
-    heuristic, which need not find the best subset.
+    The weights are fitted repeatedly. After each fit, the half of the neighbours with the smallest weights is removed.
+    This is a heuristic, which need not find the best subset.
 
     Arguments:
-        objective: the objective of the private rows and all k candidates.
+        objective: the cross-validation error, as a function of the weights of the private rows and of all k candidates.
         least: the lower bound on the self-weight.
         limit: the largest number of neighbours.
-        present: the positions in the objective of the neighbours of the last move.
+        present: the indices, among the sources of `objective`, of the neighbours that the last move used.
     """
 
     def fit(neighbours: NDArray[np.int64]) -> Array:
@@ -50,10 +54,10 @@ def peers_to_ask(
 
     Arguments:
         kept: a mask of the neighbours that had a positive weight in the last move, `[k]`.
-        asked: the move at which each candidate was last asked, or −1, `[k]`.
+        asked: the move at which each candidate was last sent a request, or −1 if it never was, `[k]`.
         limit: the largest number of requests.
         move: the number of moves that the player has made.
-        rng: breaks ties.
+        rng: the random generator that breaks ties.
     """
     explores = (asked < 0).any() or (move >= 9 and isqrt(move) ** 2 == move)
     return np.sort(np.lexsort((rng.random(len(asked)), asked, ~kept | explores))[:limit])

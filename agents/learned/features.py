@@ -29,8 +29,9 @@ class Group:
     Arguments:
         name: the variable from which the features are computed, or None.
         width: the number of features.
-        compute: returns the features of each row, `[n, width]`.
-        order: 0 for indicators and frequencies, 1 for standardised values, and 2 for their squares and products.
+        compute: a function that returns the features of each row, `[n, width]`.
+        order: the polynomial order of the features. It is 0 for indicators and frequencies, 1 for standardised values,
+            and 2 for squares and products of standardised values.
     """
 
     name: str | None
@@ -55,7 +56,7 @@ class Features:
 
     Arguments:
         parts: the private rows, by which values are standardised.
-        space: the variables to use. Each occurs in at least one part.
+        space: the variables to use. Each variable must occur in at least one batch of `parts`.
 
     Attributes:
         orders: the order of each feature, `[d]`; see `Group`.

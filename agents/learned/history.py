@@ -13,35 +13,57 @@ from .objective import Objective
 from .statistics import Statistics
 
 _RECENCY = 2
-"""The constant r in the step size r / (t + r − 1) of a running average, which converges but forgets its start."""
+"""The constant r in the step size r / (t + r − 1) of the t-th update of a running average.
+
+With this step size the average converges, but gives little weight to its earliest values.
+"""
 
 _RIDGE = 0.5
 """The ridge penalty, in units of the sampling variance.
 
-A neighbour's messages partly reflect the receiver's own data, which leaks the left-out rows. The penalty assumes that
-this leak grows with the neighbour's weight.
+A neighbour's messages partly reflect the receiver's own data, so they leak information about the rows that
+cross-validation leaves out. The penalty assumes that this leak grows with the neighbour's weight.
 """
 
 _NOISE = 3.0
-"""The factor on the variance of messages, because their noise circulates in the graph and so accumulates."""
+"""The factor by which the variance of messages is inflated in the objective.
+
+The sampling noise of messages circulates in the graph, and therefore accumulates.
+"""
 
 _CHANCE = 4.0
-"""Adds the fraction `_CHANCE` / d of each sender's squared error as a penalty, for d statistics.
+"""The strength of a penalty on each sender's squared error.
 
-It prevents the weights from relying on errors of two senders that cancel by chance.
+With d statistics, the penalty is the fraction `_CHANCE` / d of that error.
+
+The penalty prevents the weights from relying on errors of two senders that cancel by chance.
 """
 
 _SURPRISE = 10.0
-"""The squared distance from its sender's average, in variances, above which a message is penalised by the excess."""
+"""The threshold above which a message is penalised as an outlier.
+
+It applies to the squared distance of the message from its sender's running average, in units of the sender's variance.
+The penalty is the amount by which the distance exceeds the threshold.
+"""
 
 _ALARM = 5.0
-"""The squared distance from the expected mixture, in variances, above which the weights are refitted immediately."""
+"""The threshold above which the weights are refitted immediately.
+
+It applies to the squared distance between the weighted sum of the current messages and the weighted sum of their
+running averages, in units of the variance.
+"""
 
 _OVERLAP = 2 / 3
-"""The overlap between a message and the private rows below which the message's assumed benefit is scaled down."""
+"""The overlap that a message must have with the private rows to count as fully useful.
+
+If the overlap is smaller, as for a message with other classes, the benefit of the message is scaled down.
+"""
 
 _FAR = 1e4
-"""The squared distance from the private rows, in sampling variances, above which a message is ignored."""
+"""The threshold above which a message is ignored.
+
+It applies to the squared distance of the message from the private rows, in units of the sampling variance.
+"""
 
 
 @final
@@ -49,7 +71,7 @@ class History:
     """Tracks the running mean and the running variance of the statistics of each neighbour's messages.
 
     Arguments:
-        statistics: the statistics, with those of the private rows.
+        statistics: defines the statistics that are tracked, and holds their mean over the private rows.
         rows: the number of private rows.
     """
 
@@ -65,12 +87,12 @@ class History:
         """Updates the running averages with the new messages, and builds the objective for fitting the weights.
 
         Arguments:
-            messages: the messages held from each of at least one sender.
-            weights: the present weights of the neighbours, on which the metric depends.
+            messages: the stored messages of each sender. There must be at least one sender.
+            weights: the current weights of the neighbours. The distance between statistics depends on these weights.
 
         Returns:
-            The senders whose messages are close enough to be useful, and the objective over the private rows and these
-            senders.
+            A pair. The first element lists the senders whose messages are close enough to the private rows to be
+            useful. The second element is the objective for the weights of the private rows and of these senders.
         """
         statistics, table, count = self.statistics, self._table, len(messages)
         own, target = statistics.own, statistics.target
@@ -136,11 +158,11 @@ class History:
             column[self._places(remaining)] = old[name][[before[sender] for sender in remaining]]
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint. Neighbours are stored by position."""
+        """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
         return {"centre": self._centre.copy(), **{name: column.copy() for name, column in self._table.items()}}
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores a `state()`."""
+        """Restores the running statistics from a result of `state()`."""
         self._table = {name: np.array(state[name], old.dtype).reshape(old.shape) for name, old in self._table.items()}
         self._centre, self._latest = np.array(state["centre"], np.float64), {}
 

@@ -12,15 +12,21 @@ from ..models.protocol import GenerativeModel
 from .features import Features
 
 _MOST_CLASSES = 32
-"""A label with more classes is treated like any other variable."""
+"""The maximum number of classes for which means are computed per class.
+
+A label with more classes is treated like any other variable.
+"""
 
 _MARGINAL = 0.05
-"""The weight of the overall means if all rows are labelled. These means then matter only for unlabelled messages."""
+"""The weight of the overall feature means, relative to the per-class means, if all private rows are labelled.
+
+The overall means then matter only for messages without labels.
+"""
 
 _VALUES_AT_ONCE = 2**20
 _GENERATED = 1000
 _RARE = 1e-3
-"""A constant that is added to each frequency in the metric, to avoid dividing by zero for unseen categories."""
+"""A constant that is added to each frequency in the distance, to avoid dividing by zero for unseen categories."""
 
 
 @final
@@ -28,8 +34,8 @@ class Moments:
     """The statistics by which a player with a black-box model compares messages with its private rows.
 
     The statistics are the means of `Features`, and the means of the products of these features with the class
-    indicators. Each is scaled by its standard deviation. The resulting distance is a maximum mean discrepancy (MMD),
-    which needs no density and so suits any model. This class implements `Statistics`.
+    indicators. Each statistic is scaled by its standard deviation. The resulting distance is a maximum mean discrepancy
+    (MMD), which needs no density and so suits any model. This class implements `Statistics`.
 
     Arguments:
         parts: the training rows, with one batch for each pattern of missing variables.
@@ -67,8 +73,8 @@ class Moments:
     def calibrate(self, model: GenerativeModel, rng: np.random.Generator) -> None:
         """Excludes the second-order features (squares and products) that the model fails to reproduce.
 
-        The model must have been trained on the private rows alone. Without this step, a player whose model ignores
-        correlations, for example, would find all messages from similar models useless.
+        The model must have been trained on the private rows alone. Without this step, a player whose model cannot fit
+        some features, such as correlations, would find all messages from similar models useless.
         """
         self.fitted = self._features.orders < 2
         if not self.fitted.all():
@@ -76,13 +82,16 @@ class Moments:
             self.fitted |= errors**2 <= self._variances[0] + 4 * self._spreads / _GENERATED
 
     def mean(self, batch: Batch) -> Array:
-        """Returns the mean statistics of a batch, `[d]`. Missing variables get the class means of the private rows."""
+        """Returns the mean statistics of a batch, `[d]`.
+
+        The statistics of variables that the batch lacks are filled in with the per-class means of the private rows.
+        """
         covered, means = self._covered(batch.space) > 0, self._sums(batch, 1) / len(batch)
         shares = np.where(covered[:, :1], means[:, :1], self.target.reshape(means.shape)[:, :1])
         return np.where(covered, means, shares * self._within).ravel()
 
     def centre(self, mixture: Array, pooled: Array) -> Array:
-        """Returns the mean at which the inner product is evaluated, `[d]`; see `Statistics.centre`."""
+        """Returns the mean statistics at which the inner product is evaluated, `[d]`; see `Statistics.centre`."""
         middle = (mixture + pooled).reshape(self._counts.shape) / 2
         values = _within_classes(mixture.reshape(middle.shape)) * middle[:, :1]
         return np.where(self._features.orders == 0, middle, values).ravel()
@@ -138,7 +147,7 @@ class Moments:
 def _within_classes(means: Array) -> Array:
     """Returns the mean of each feature within each class, or 0 for a class that does not occur.
 
-    `means` has the means of the products of features and class indicators. They are divided by the class frequencies,
-    which are in its first column.
+    The argument `means` holds the means of the products of features and class indicators. This function divides these
+    means by the class frequencies, which are in the first column of `means`.
     """
     return np.asarray(np.divide(means, means[:, :1], out=np.zeros_like(means), where=means[:, :1] > 0))

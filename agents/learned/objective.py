@@ -12,14 +12,15 @@ from ...games.families.base import Array
 class Objective:
     """The cross-validation error that the learned weights minimise, for a mixture of k + 1 sources.
 
-    It is the error with which the mixture predicts the statistics of a left-out private row. Up to a constant it is wᵀ
-    G w − 2 cᵀ w + (cᵀ w)² / (n max c) for weights w, where the first weight is that of the private rows. The first term
-    is the distance of the mixture from the private rows. The second term subtracts the sampling variance of the private
-    rows that the mixture avoids by relying on messages.
+    The objective is the error with which the mixture predicts the statistics of a left-out private row. Let w be the
+    weights, with the weight of the private rows first. Up to a constant, the error is
+    `wᵀ G w − 2 cᵀ w + (cᵀ w)² / (n max c)`. The first term is the distance of the mixture from the private rows. The
+    second term subtracts the sampling variance of the private rows that the mixture avoids by relying on messages.
 
     Arguments:
         gram: G, the inner products of the differences between each source and the private rows, `[k + 1, k + 1]`.
-        variances: c, the sampling variance that each source replaces, `[k + 1]`. It is 0 for the private rows.
+        variances: c, `[k + 1]`. Each entry is the sampling variance of the private rows that is avoided by using that
+            source instead. The entry of the private rows is 0.
         rows: n, the number of private rows.
     """
 
@@ -28,19 +29,22 @@ class Objective:
     rows: int
 
     def restrict(self, sources: NDArray[np.int64]) -> "Objective":
-        """Returns the objective of the sources at the given positions, which must begin with 0."""
+        """Returns the objective for a subset of the sources, given by their indices.
+
+        The first index must be 0, which stands for the private rows.
+        """
         return Objective(self.gram[np.ix_(sources, sources)], self.variances[sources], self.rows)
 
     def improvement(self, weights: Array) -> float:
-        """Returns by how much the error of a mixture is below that of the private rows alone."""
+        """Returns the error of the private rows alone minus the error of the mixture with the given weights."""
         avoided = self.variances @ weights
         return float(self.gram[0, 0] - weights @ self.gram @ weights + 2 * avoided - avoided**2 / self._scale)
 
     def minimise(self, least: float) -> Array:
         """Returns the best weights, `[k + 1]`, which sum to 1 and give at least `least` to the private rows.
 
-        On the simplex the error is a quadratic form ‖A x‖². Its minimiser is that of ‖A x‖² + (Σ x − 1)² over x ≥ 0,
-        rescaled to sum to 1, which is a non-negative least squares problem.
+        On the simplex the error is a quadratic form ‖A x‖². To minimise this form, the method minimises ‖A x‖² + (Σ x −
+        1)² over x ≥ 0, which is a non-negative least squares problem. It then rescales the solution to sum to 1.
         """
         from scipy.optimize import nnls  # imported late, as it would slow the start of every player
 

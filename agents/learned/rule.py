@@ -18,29 +18,35 @@ from .moments import Moments
 from .statistics import Statistics, SufficientStatistics
 
 _LONGEST_INTERVAL = 10
-"""The weights are fitted at each of the first moves, and later at growing intervals of at most this many moves."""
+"""The maximum number of moves between two fits of the weights.
+
+The weights are fitted at each of the first moves, and later at growing intervals.
+"""
 
 _SILENT = 10
 """The number of moves without a message after which a peer counts as unresponsive."""
 
 _FAR_FROM_ZERO = 1000.0
-"""The ratio of mean to standard deviation beyond which finite differences of a family lose too many digits."""
+"""The largest ratio of mean to standard deviation for which an exponential family's own statistics are used.
+
+Beyond this ratio, finite differences of the natural parameters lose too much precision.
+"""
 
 _NEGLIGIBLE = 0.01
-"""Weights below this share of the uniform weight are set to 0."""
+"""The fraction of the uniform weight below which a learned weight is set to 0."""
 
 
 @final
 class CrossValidation:
     """The weighting rule that `games.LearnedWeights` configures.
 
-    It refits the weights on a schedule, and immediately if the number of senders changes or the messages deviate from
-    their running averages.
+    The rule refits the weights on a schedule. It also refits them immediately if the number of senders changes or the
+    messages deviate from their running averages.
 
     Arguments:
         settings: the limit on the neighbours and the bound on the self-weight.
         spec: the specification of the player, with its training rows. Its held-out rows are not used.
-        model: its model, which determines the statistics.
+        model: the player's model, which determines the statistics that are compared.
     """
 
     def __init__(self, settings: LearnedWeights, spec: PlayerSpec, model: GenerativeModel) -> None:
@@ -51,7 +57,7 @@ class CrossValidation:
         self._senders, self._due = 0, 0  # the number of senders at the last fit, and the move of the next one
 
     def __call__(self, context: WeightContext) -> tuple[float, Mapping[Hashable, float]]:
-        """Returns the weights of a move."""
+        """Returns the weight of the private rows, and the weight of each neighbour by name, for one move."""
         history, messages = self._history, context.messages
         if history is None:
             return self._graph_weights(context)
@@ -90,7 +96,7 @@ class CrossValidation:
             self._history.resize(self._asked)
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint. Neighbours are stored by position."""
+        """Returns the state for a checkpoint. Neighbours are identified by their position, not by name."""
         moments = self._moments
         return {
             "weights": [self._weights.get(sender, 0.0) for sender in self._asked],
@@ -102,7 +108,7 @@ class CrossValidation:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores a `state()`."""
+        """Restores the weights, the schedule and the running statistics from a result of `state()`."""
         self._weights = {j: float(w) for j, w in zip(self._asked, state["weights"], strict=True) if w > 0}
         self._asked = dict(zip(self._asked, map(int, state["asked"]), strict=True))
         self._senders, self._due = int(state["senders"]), int(state["due"])

@@ -1,6 +1,6 @@
 """The statistics by which a player compares messages with its private rows.
 
-This module has their protocol, and the implementation for exponential families.
+This module defines the protocol `Statistics`, and its implementation for exponential families.
 """
 
 from collections.abc import Sequence
@@ -16,9 +16,12 @@ class Statistics(Protocol):
     """A vector of d statistics of a row, with an inner product that measures differences between their means."""
 
     target: Array
-    """The mean over the player's training rows, `[d]`."""
+    """The mean of the statistics over the player's training rows, `[d]`."""
     own: Array
-    """The mean that the model learns from these rows, `[d]`. It differs from `target` by the prior, if there is one."""
+    """The mean statistics that the model learns from the player's training rows, `[d]`.
+
+    They differ from `target` only if the model has a prior.
+    """
 
     def mean(self, batch: Batch) -> Array:
         """Returns the mean statistics of the rows of a message, `[d]`.
@@ -29,12 +32,13 @@ class Statistics(Protocol):
         ...
 
     def centre(self, mixture: Array, pooled: Array) -> Array:
-        """Returns the mean at which the inner product is evaluated, `[d]`.
+        """Returns the mean statistics at which the inner product is evaluated, `[d]`.
 
         Arguments:
             mixture: the mean of the present training mixture, `[d]`.
-            pooled: the average of all sources, `[d]`. It estimates the frequency of rare categories better than
-                `mixture`. Hostile senders can shift it, so the inner product must not use its unbounded statistics.
+            pooled: the average over all sources, `[d]`. This average estimates the frequency of rare categories better
+                than `mixture`. However, Byzantine senders can shift it, so the inner product may use only its bounded
+                statistics.
         """
         ...
 
@@ -46,11 +50,12 @@ class Statistics(Protocol):
         ...
 
     def variances(self, spaces: Sequence[Space], centre: Array) -> tuple[Array, Array]:
-        """Returns the sampling variance of `own`, measured with the inner product at a centre.
+        """Returns the sampling variance of the private mean `own`, measured with the inner product at `centre`.
 
         Returns:
-            The part of the variance in the statistics that each space covers, `[k]`, and the gradient of the total
-            variance with respect to the centre, `[d]`.
+            A pair of arrays. The first array, `[k]`, has one entry for each of `spaces`: the variance of the statistics
+            that can be computed from the variables of that space. The second array, `[d]`, is the gradient of the total
+            variance with respect to `centre`.
         """
         ...
 
@@ -59,7 +64,11 @@ _FOLDS = 16
 """The maximum number of folds for estimating the sampling variance. With fewer rows, leave-one-out is used."""
 
 _STEP, _FOLD_STEP = 1e-5, 1e-4
-"""The finite-difference steps, as fractions of the distance to a message and to a fold respectively."""
+"""The step sizes of the finite differences.
+
+`_STEP` is a fraction of the distance to the mean of a message. `_FOLD_STEP` is a fraction of the distance to the mean
+of a fold of the private rows.
+"""
 
 
 @final
@@ -67,12 +76,13 @@ class SufficientStatistics:
     """The sufficient statistics of an exponential family, with the Fisher metric M = V(μ)⁻¹ at the training mixture.
 
     Half of a squared distance then approximates a loss of log-likelihood in nats. M is the Jacobian of the natural
-    parameters θ(μ), so that a finite difference gives M a without forming a matrix.
+    parameters θ(μ). The product of M with a vector can therefore be computed as a finite difference, without forming
+    the matrix.
 
     Arguments:
         family: the player's family.
-        rows: its training rows, at least two.
-        smoothing: the pseudo-count of its prior.
+        rows: the player's training rows. There must be at least two.
+        smoothing: the pseudo-count of the model's prior.
     """
 
     def __init__(self, family: ExponentialFamily, rows: Batch, smoothing: float) -> None:

@@ -1,8 +1,8 @@
 """Differential privacy for tables: noisy marginals of the private rows, and rows drawn from these marginals.
 
-The private rows are read once, in three steps that each use the Gaussian mechanism: a histogram of each column, a
-score for each pair of columns, and a contingency table for each pair of a maximum spanning tree. Everything else is
-post-processing.
+The private rows are read once, in three steps that each use the Gaussian mechanism. The first step computes a histogram
+of each column. The second step scores the dependence of each pair of columns. The third step computes a contingency
+table for each edge of the maximum spanning tree of these scores. Everything else is post-processing.
 
 Sources: McKenna, Miklau & Sheldon, *Winning the NIST contest*, 2021, for the spanning tree; Zhang et al., *PrivSyn*,
 2021, for noisy scores of pairs.
@@ -21,15 +21,22 @@ from ....games.privacy import PrivacyError, noise_multiplier
 from ..protocol import Array
 
 SHARES = {"columns": 0.3, "scores": 0.1, "pairs": 0.6}
-"""The fraction of the budget for each step. Gaussian mechanisms compose exactly by adding their values of 1/σ²."""
+"""The fraction of the privacy budget that is spent on histograms, on pairwise scores and on contingency tables.
+
+Gaussian mechanisms compose exactly by adding their values of 1/σ².
+"""
 
 _NEAR = 20
-"""Only columns that are at most this far apart are scored, since every score adds noise to the others."""
+"""The maximum distance between the positions of two columns whose dependence is scored.
+
+The limit exists because each additional score increases the noise on all scores. Pairs that include the label are
+always scored.
+"""
 
 _FEWEST_BINS, _MOST_BINS, _MOST_GROUPS, _MOST_ROWS = 8, 100, 16, 50_000
 
 _UNDECLARED = 4.0
-"""The bounds of a standardised column that has no declared ones."""
+"""The bound, in absolute value, that is assumed for a standardised column without declared bounds."""
 
 
 def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, budget: Privacy) -> Cells:
@@ -38,8 +45,9 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
     Arguments:
         fields: the columns. Their categories, bounds and resolution must be public.
         cells: the private rows.
-        count: their number, which is public.
-        label: the column that all tables include where there are enough rows; −1 for none.
+        count: the number of private rows, which is public.
+        label: the index of the label column, or −1 if there is no label. Each contingency table includes the label if
+            there are enough rows.
         budget: ε, δ and the secret seed.
 
     Raises:
@@ -142,7 +150,10 @@ def _public_bins(field: Field, most: int) -> Array:
 
 
 def _encode(edges: Array, x: Array, states: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Returns the code of each cell's bin or kind of missing value, or −1 if the cell is unknown."""
+    """Returns an integer code for each cell of a column.
+
+    The code identifies the bin of the value, or the kind of missing value. It is −1 if the cell is unknown.
+    """
     bins = np.searchsorted(edges[1:-1], x, "right")
     return np.where(states == UNKNOWN, -1, np.where(states >= EMPTY, len(edges) - 1 + states - EMPTY, bins))
 
@@ -177,7 +188,7 @@ def _grouping(marginal: Array, ordered: int, most: int, rare: float) -> NDArray[
 
     Neighbouring bins are merged by quantiles, and all rare categories are merged into one group.
 
-    The first `ordered` codes are bins. If there are few enough of them, they are treated like categories.
+    The first `ordered` codes are bins. If there are only a few bins, the bins are treated like categories.
     """
     keys = np.where(marginal >= 3 * rare, np.arange(len(marginal)), -1)
     if ordered > _MOST_GROUPS or (ordered and most < 4):

@@ -13,15 +13,25 @@ from .coding import Codes
 from .pairs import Coded
 
 _MOST_CLASSES = 24
-"""The tree is grown on the most frequent codes, with all others as one class."""
+"""The maximum number of target categories that are distinguished while a tree is grown.
+
+The most frequent categories are kept, and all other categories are merged into one class.
+"""
 
 _MOST_LEAVES = 400
 
 _SPLIT_COST, _FREEDOM = 3.0, 0.75
-"""The log-likelihood that a split must gain: a constant for being the best of many, and per degree of freedom."""
+"""The penalties that the gain in log-likelihood of a split must exceed.
+
+`_SPLIT_COST` is a constant that corrects for choosing the best of many splits. `_FREEDOM` is the penalty per degree of
+freedom.
+"""
 
 _SHRINKAGE = 2.0
-"""A factor on the shrinkage of a histogram towards its parent's, because selecting the split inflates differences."""
+"""The factor by which the shrinkage of a node's histogram towards its parent's histogram is increased.
+
+Choosing the best split exaggerates the differences between a node and its parent.
+"""
 
 _MOMENTS = 3.0
 """The pseudo-count with which the mean and the spread of a node are shrunk towards those of its parent."""
@@ -32,10 +42,12 @@ _MOMENTS = 3.0
 class Tree:
     """A decision tree that predicts the code of one column from the codes of other columns.
 
+    A code is the integer index of a category, of a bin or of a kind of missing value.
+
     Arguments:
         columns: `[nodes]`, the column that each node splits on.
         rights: `[nodes, codes]`, whether a code leads to the right child.
-        children: `[nodes, 2]`. A negative entry −1 − k stands for leaf k.
+        children: `[nodes, 2]`, the left and the right child of each node. A negative entry −1 − k stands for leaf k.
         table: `[leaves, codes of the target]`, the probabilities in each leaf.
     """
 
@@ -52,8 +64,8 @@ class Tree:
             data: the training rows.
             target: the column to predict.
             parents: the columns that the tree may split on.
-            leaf: the smallest weight of a leaf, in effective rows.
-            seed: breaks ties between splits.
+            leaf: the minimum total weight of the rows in a leaf, as an effective number of rows.
+            seed: the random seed that breaks ties between splits.
         """
         rows = slice(None) if data.observed[:, target].all() else np.flatnonzero(data.observed[:, target])
         y, weights, size = data.codes[rows, target], data.weights[rows], len(data.codings[target])
@@ -102,7 +114,7 @@ class Tree:
         )
 
     def leaves(self, codes: Codes) -> Codes:
-        """Returns the leaf of each row."""
+        """Returns the index of the leaf into which each row falls."""
         nodes = np.full(len(codes), 0 if len(self.columns) else -1)
         active = np.flatnonzero(nodes >= 0)
         while len(active):
@@ -175,17 +187,17 @@ def _grow(
 
 
 def _smoothed(counts: Array, prior: Array, above: Array, scores: Array, apart: NDArray[np.bool_]) -> Array:
-    """Returns the histograms of the given nodes, each shrunk towards that of its parent, `[nodes, codes]`.
+    """Returns the histograms of the given nodes, each shrunk towards its parent's histogram, `[nodes, codes]`.
 
     The shrinkage is an empirical Bayes estimate. It is strong if a node differs from its parent about as much as
     expected by chance, and weak if it differs more. For numeric columns, the parent's histogram is first adjusted to
     the node's mean and spread, and to its proportions of frequent and missing values.
 
     Arguments:
-        counts: the weights of the codes in the nodes.
+        counts: the weighted count of each code in each node.
         prior, above: the smoothed histogram, and the total weight, of each node's parent.
         scores: the normal scores of the bins; empty for categories.
-        apart: which codes are not ordinary bins.
+        apart: a mask of the codes that are not ordinary bins, such as frequent values and missing values.
     """
     sizes = counts.sum(axis=1, keepdims=True)
     if len(scores) and (~apart).sum() > 1:

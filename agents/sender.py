@@ -174,7 +174,7 @@ class Speaker:
             self._sampler.load(state.get("sampler", {}), self._name, self._move)
 
     def _speak(self, number: int, generate: Callable[[int], Batch]) -> Speech | None:
-        """Generates and numbers the next publication. Returns None if the player's attack sends nothing."""
+        """Generates and numbers the next batch of rows to send. Returns None if the player's attack sends nothing."""
         if self._attack is None:
             honest = Speech(generate(self._samples), self.sequence)
             self.sequence += 1

@@ -14,13 +14,19 @@ from ...topology.old_names import compatible
 from .protocol import State
 
 ORDERS = (*range(2, 65), 80, 96, 128, 192, 256, 512, 1024)
-"""The orders α at which Rényi differential privacy is tracked. They are integers, so each cost is a finite sum."""
+"""The orders α at which Rényi differential privacy is tracked.
+
+The orders are integers, so that the privacy cost of a step can be computed as a finite sum.
+"""
 
 _LEAST_NOISE = 0.05
 """The smallest noise multiplier that calibration returns, however large the budget is."""
 
 _SLACK = 1e-6
-"""The fraction of the budget that calibration leaves unused, so that rounding errors cannot forbid the last step."""
+"""The fraction of the privacy budget that is left unused when the noise is calibrated.
+
+Without this margin, rounding errors could push the last planned step over the budget.
+"""
 
 
 @dataclass(frozen=True)
@@ -29,8 +35,8 @@ class PrivacyPlan:
 
     Arguments:
         rows: n, the number of private rows, which is public.
-        calls: pairs (weight, count), each meaning `count` calls of `learn` in which the private rows have that total
-            weight.
+        calls: a tuple of pairs (weight, count). Each pair stands for `count` calls of `learn` in which the private rows
+            have the total weight `weight`.
         public_gaps: whether the number of missing values of each private variable is public. Only then may a loss be
             divided by the number of rows in which its variable is observed.
     """
@@ -47,7 +53,10 @@ class PrivacyPlan:
             )
 
     def schedule(self, batch: int, steps: int) -> list[tuple[float, int]]:
-        """Returns the (sampling rate, steps) pairs for a batch size `batch` and `steps` gradient steps per call."""
+        """Returns the plan as a list of DP-SGD phases, each of which is a pair (sampling rate, number of steps).
+
+        `batch` is the batch size, and `steps` is the number of gradient steps in one call of `learn`.
+        """
         return [(sampling_rate(weight, batch, self.rows), count * steps) for weight, count in self.calls]
 
 
@@ -80,23 +89,23 @@ class ReleaseAccountant:
     def spent(self) -> PrivacySpent:
         """Returns the privacy budget that has been spent.
 
-        It is zero until the released statistics are first used, and the whole budget afterwards. Further uses are
-        post-processing, which costs nothing.
+        The spent budget is zero until the released statistics are first used, and the whole budget afterwards. Further
+        uses are post-processing, which costs nothing.
         """
         if not self.looked:
             return PrivacySpent(0.0, 0.0)
         return PrivacySpent(self.budget.epsilon, self.budget.delta, exhausted=True)
 
     def state(self) -> State:
-        """Returns the state for a checkpoint, which records whether the release has been used."""
+        """Returns the state for a checkpoint, which records whether the released statistics have been used."""
         return {"looked": self.looked}
 
     def load(self, state: State) -> None:
-        """Restores a `state()`."""
+        """Restores the accountant from a result of `state()`."""
         self.looked = bool(state.get("looked", False))
 
     def keep(self, state: State) -> None:
-        """Keeps the budget spent after a rollback, given the accountant's `state()` from before the rollback.
+        """Ensures that a rollback does not refund privacy budget. `state` is the `state()` from before the rollback.
 
         The released statistics are marked as used if they were used in that state.
         """
@@ -109,13 +118,14 @@ class GradientAccountant:
     """The privacy accountant for DP-SGD, which charges gradient steps to a budget (ε, δ) with Rényi DP.
 
     A step that samples each private row with probability q and has the noise multiplier σ costs ρ_α(q, σ) at each order
-    α. Costs are additive, and ε = ρ_α + log(1 − 1/α) − log(δα) / (α − 1). The budget is enforced at a single order, the
-    one at which the plan uses the smallest fraction of it. The guarantee therefore also holds if q is chosen
-    adaptively.
+    α. Costs are additive, and ε = ρ_α + log(1 − 1/α) − log(δα) / (α − 1). The budget is enforced at a single order,
+    which is chosen so that the planned steps use the smallest fraction of the budget. Because the order is fixed, the
+    guarantee also holds if q is chosen adaptively.
 
     Arguments:
         budget: ε, δ and optionally the noise multiplier σ.
-        schedule: the planned (q, steps) pairs, in order. It may be None if σ is given.
+        schedule: the planned phases of training, in order, as pairs (sampling rate q, number of steps). The schedule
+            may be None if σ is given.
 
     Raises:
         PrivacyError: neither σ nor a schedule is given, no σ keeps the schedule within the budget, or the extra
@@ -179,13 +189,13 @@ class GradientAccountant:
     def state(self) -> State:
         """Returns the state for a checkpoint.
 
-        It has the number of steps taken, the last sampling rate, the index of the Rényi order at which the budget is
-        enforced, and the accumulated cost at each Rényi order.
+        The state holds the number of steps taken, the last sampling rate, the index of the Rényi order at which the
+        budget is enforced, and the accumulated cost at each Rényi order.
         """
         return {"steps": self.steps, "rate": self._rate, "order": self._order, "rho": self._rho.tolist()}
 
     def load(self, state: State) -> None:
-        """Restores a `state()`."""
+        """Restores the accountant from a result of `state()`."""
         rho: NDArray[np.float64] = np.array(state["rho"], np.float64)
         if rho.shape != self._rho.shape:  # broadcasting another shape could lose recorded spending
             raise PrivacyError(f"the accountant's state holds {rho.shape} costs, expected {self._rho.shape}")
@@ -194,7 +204,7 @@ class GradientAccountant:
 
     @compatible
     def keep(self, state: State) -> None:
-        """Keeps the budget spent after a rollback, given the accountant's `state()` from before the rollback.
+        """Ensures that a rollback does not refund privacy budget. `state` is the `state()` from before the rollback.
 
         The recorded spending is raised to at least the spending in that state.
         """
@@ -213,7 +223,7 @@ def least_noise(privacy: Privacy, schedule: Sequence[tuple[float, int]]) -> floa
 
     Arguments:
         privacy: ε and δ.
-        schedule: the (sampling rate q, steps) pairs, in order.
+        schedule: the phases of training, in order, as pairs (sampling rate q, number of steps).
 
     Raises:
         PrivacyError: no σ suffices, because ε is too small for the Rényi orders that are tracked.

@@ -21,7 +21,7 @@ from .sampling_check import stratification_fault
 class ConformanceError(AssertionError):
     """A model violates the protocol. `failures` maps the name of each failed check to a description of the fault.
 
-    Unlike `ModelError`, it is raised by `check_model` and not during a game.
+    Unlike `ModelError`, this error is raised by `check_model` and not during a game.
     """
 
     def __init__(self, failures: Mapping[str, str]) -> None:
@@ -62,12 +62,12 @@ _REMEDIES = {
 def check_model(factory: Callable[[], Any], *, rows: int = 400, learn_calls: int = 1, seed: int = 0) -> list[str]:
     """Checks that the models that `factory` creates implement the `GenerativeModel` protocol correctly.
 
-    The model is trained on two synthetic batches that differ in every variable, so no data is needed. It is trained
-    eight times in total, and once more if it imputes missing variables. If it has `stratifies = True`, its stratified
-    samples are compared with its independent ones.
+    The model is trained on two synthetic batches that differ in every variable, so no data is needed. The model is
+    trained eight times in total, and once more if it can impute missing variables. If the model has
+    `stratifies = True`, its stratified samples are compared with its independent samples.
 
     Arguments:
-        factory: creates a new, untrained model. It is called several times.
+        factory: a function that creates a new, untrained model. The function is called several times.
         rows: the number of rows in each training batch, and in each sample that is generated for comparison.
         learn_calls: the number of calls of `learn` on the same sources before their effect is evaluated. Increase it
             for models that take small steps.
@@ -109,7 +109,10 @@ class _CannotLearnError(Exception):
 
 
 class _Bench:
-    """The checks of one model factory. Each public method is a check, and returns None or describes the fault."""
+    """Runs the conformance checks for one model factory.
+
+    Each public method is one check. It returns None if the check passes, and otherwise a description of the fault.
+    """
 
     def __init__(self, factory: Callable[[], Any], rows: int, learn_calls: int, seed: int) -> None:
         self._factory, self._rows, self._calls, self._seed = factory, rows, learn_calls, seed
@@ -132,7 +135,7 @@ class _Bench:
     def _model(self) -> Any:
         """A model that has been trained on one example batch, and that several checks share.
 
-        Creating it also records whether training modified the batch or used a global random generator.
+        Creating the model also records whether training modified the batch or used a global random generator.
         """
         kept = np.random.get_state(), random.getstate()  # noqa: NPY002
         try:
@@ -206,8 +209,8 @@ class _Bench:
     def _resumed(self) -> tuple[bool, bool]:
         """The results of two checks of saving and restoring a model.
 
-        The first is whether a saved state stays unchanged when the model is trained further. The second is whether a
-        new model that loads this state continues exactly like the original model.
+        The first result is whether a saved state stays unchanged when the model is trained further. The second result
+        is whether a new model that loads this state continues exactly like the original model.
         """
         model, other = self._model, self._factory()
         state = model.state()

@@ -70,7 +70,7 @@ class _Refitted(ABC):
         return {"training": copy.deepcopy(self._training), "seed": self._seed}
 
     def load(self, state: State) -> None:
-        """Restores a `state()` by refitting the estimator to its rows with its seed."""
+        """Restores the model by refitting the estimator with the training rows and the seed that `state()` saved."""
         if state["training"] is None:
             self._fitted = self._training = None
         else:
@@ -91,14 +91,15 @@ class EstimatorModel(_Refitted):
 
     Arguments:
         estimator: an unfitted estimator with `fit(X)`, `sample(n)` and, for `log_density`, `score_samples(X)`, such as
-            `sklearn.mixture.GaussianMixture` or `sklearn.neighbors.KernelDensity`. It is not changed.
+            `sklearn.mixture.GaussianMixture` or `sklearn.neighbors.KernelDensity`. The given estimator is not changed.
         space: the variables, which must be real. Their values are flattened and concatenated into one vector per row.
         rows: the number of rows that are resampled for each fit. More rows reduce the noise that refitting adds.
 
     Raises:
         SpaceError: a variable is not real, or has bounds.
 
-    `state()` holds the rows and the seed of the last fit. `load` refits from them, which is exact and needs no pickle.
+    `state()` holds the rows and the seed of the last fit. `load` refits the model with these rows and this seed, which
+    is exact and needs no pickle.
     """
 
     def __init__(self, estimator: Any, space: Space, *, rows: int = 1000) -> None:
@@ -141,22 +142,23 @@ class EstimatorModel(_Refitted):
 class SynthesizerModel(_Refitted):
     """Fits a fresh synthesizer to rows drawn from the sources, in proportion to their weights.
 
-    No private row occurs twice in a fit. Repeated rows would defeat the safeguards of a synthesizer that count rows,
-    such as the minimum size of the leaves of a tree, and it would then reproduce them.
+    No private row occurs twice in a fit. Some safeguards of a synthesizer count rows, such as the minimum leaf size of
+    a tree. Repeated rows would defeat these safeguards, and the synthesizer would then reproduce the private rows.
 
     Arguments:
         space: scalar variables, which are the columns of the table.
-        make: a factory that is called with the training rows as a pandas frame, in which categories are integers. It
-            returns an object with `fit(frame)` and `sample(n)`, where `sample` returns a frame with the same columns or
-            an array with as many. A class whose constructor needs no rows, such as `Bumps(width=0.3)`, is accepted too.
+        make: a factory that is called with the training rows as a pandas frame, in which categories are integers. The
+            factory returns an object with `fit(frame)` and `sample(n)`. The method `sample` must return a frame with
+            the same columns, or an array with the same number of columns. A class whose constructor needs no rows, such
+            as `Bumps(width=0.3)`, is accepted too.
         rows: the largest number of rows in a fit. With m private rows of weight α a fit has at most m / α rows.
 
     Raises:
         SpaceError: a variable is not scalar.
 
-    Synthesizer libraries use the global random generators of Python, NumPy and torch. These are seeded from the
-    player's own stream during each call, and restored afterwards. `state()` holds the rows and the seed of the last
-    fit. `load` refits from them, which is exact on a CPU and needs no pickle.
+    Synthesizer libraries use the global random generators of Python, NumPy and torch. These generators are seeded from
+    the player's own stream during each call, and restored afterwards. `state()` holds the rows and the seed of the last
+    fit. `load` refits the model with these rows and this seed, which is exact on a CPU and needs no pickle.
 
     SDV 2 takes and returns dictionaries of tables, so it needs an adapter. Pass this class as `make`::
 
@@ -268,11 +270,11 @@ def _seeded(seed: int) -> Iterator[None]:
 class EmpiricalModel:
     """Stores rows resampled from its sources, and samples from them with replacement (a bootstrap).
 
-    It offers no privacy, because it generates exactly the rows that it was trained on. Use it as a reference for the
-    quality of synthetic data, and not for private data.
+    This model offers no privacy, because it generates exactly the rows that it was trained on. Use it as a reference
+    for the quality of synthetic data, and not for private data.
 
     Arguments:
-        space: any variables.
+        space: the variables of the rows, which may be of any kind.
         rows: the number of rows to store. A single source with at most this many rows is stored unchanged.
 
     Raises:
@@ -312,7 +314,7 @@ class EmpiricalModel:
         return {"kept": None if self._kept is None else copied_arrays(self._kept)}
 
     def load(self, state: State) -> None:
-        """Restores a `state()`."""
+        """Restores the stored rows from a result of `state()`."""
         self._kept = None if state["kept"] is None else self.space.batch(state["kept"])
 
 
@@ -320,11 +322,12 @@ class EmpiricalModel:
 class Commons:
     """A shared data pool, which resamples the rows that it has received, in proportion to their sources' weights.
 
-    A player with `PlayerSpec.commons` uses it in place of a model. That player's own rows are public.
+    A player with `PlayerSpec.commons` uses this pool in place of a model. That player's own rows are public.
 
     Arguments:
-        space: any variables.
-        family: the players' exponential family, whose mean statistics are reported for the pool; or None.
+        space: the variables of the rows, which may be of any kind.
+        family: the exponential family of the players, or None. If a family is given, the pool reports the mean of that
+            family's sufficient statistics over its rows.
     """
 
     space: Space
@@ -367,7 +370,7 @@ class Commons:
         return {"pool": [{"weight": weight, "arrays": copied_arrays(rows)} for rows, weight in self._pool]}
 
     def load(self, state: State) -> None:
-        """Restores a `state()`."""
+        """Restores the rows of the pool and their weights from a result of `state()`."""
         self._pool = [(self.space.batch(one["arrays"]), float(one["weight"])) for one in state["pool"]]
 
 
@@ -387,9 +390,9 @@ def _resampled(sources: Sequence[Source], space: Space, n: int, rng: np.random.G
 def _subsampled(sources: Sequence[Source], space: Space, most: int, rng: np.random.Generator) -> Batch:
     """Samples at most `most` shuffled rows in proportion to the source weights, without repeating a private row.
 
-    A source with m rows and the weight w has enough rows for a sample of total size m / w. The sample size is limited
-    to this value for every private source, and to the largest such value among all sources. If a source of received
-    rows has too few rows for its weight, all its rows are repeated equally often.
+    A source with m rows and the weight w has enough rows for a sample of total size m / w. The sample is no larger than
+    the m / w of any private source. It is also no larger than the largest m / w among all sources. If a source of
+    received rows has too few rows for its weight, all its rows are repeated equally often.
     """
     whole = [_whole_rows(source.batch, space) for source in sources]
     limits = [(len(source.batch) / source.weight, source.own) for source in sources if source.weight > 0]
@@ -411,7 +414,7 @@ def _whole_rows(batch: Batch, space: Space) -> Batch:
 class GeneratorWithClassifier:
     """A model that combines a `generator`, which produces the messages, with a separate `classifier`.
 
-    Both are trained on the same sources. This allows each task to use the model that is best suited to it.
+    Both models are trained on the same sources. This allows each task to use the model that is best suited to it.
 
     Arguments:
         generator: any model.
@@ -477,6 +480,6 @@ class GeneratorWithClassifier:
         return {"generator": self._generator.state(), "classifier": self._classifier.state()}
 
     def load(self, state: State) -> None:
-        """Restores `state()`."""
+        """Restores the generator and the classifier from a result of `state()`."""
         self._generator.load(state["generator"])
         self._classifier.load(state["classifier"])

@@ -24,18 +24,20 @@ class ExponentialFamilyModel:
     `learn` computes μ ← (1 − η_t) μ + η_t Σ_k weight_k E_μ[φ̄_k | observed values], where φ̄_k is the mean of the
     sufficient statistics over the rows of source k. For complete rows, a step with η = 1 is the exact best response to
     the sources. Rows with missing variables require a `PartialFamily`. The expectation is then taken under the current
-    model, and a step with η = 1 is one step of EM. A model without initial parameters adopts its first response in
-    full, which does not count as a step.
+    model, and a step with η = 1 is one step of EM. If the model has no initial parameters, the first call of `learn`
+    uses η = 1 and is not counted as a step of the schedule.
 
-    `JointTable`, `NaiveBayesModel` and `ConditionalGaussianModel` are this model with families of their own. With a
-    `ClassConditional` family it also has `class_probabilities`, which classifies rows by Bayes' rule.
+    `JointTable`, `NaiveBayesModel` and `ConditionalGaussianModel` are special cases of this model, each with its own
+    family. With a `ClassConditional` family, the model also has `class_probabilities`, which classifies rows by Bayes'
+    rule.
 
     Arguments:
         smoothing: the pseudo-count λ of the conjugate prior on the private rows.
         step: the step size schedule η_t.
-        mean: the initial μ, `[size]`; None to take it from the first `learn`.
-        own: smoothed statistics that replace those of the private rows, `[size]`, such as a differentially private
-            release. The rows themselves are then never read. None to compute the statistics from the rows.
+        mean: the initial mean parameters μ, `[size]`. If None, the first call of `learn` sets them.
+        own: smoothed statistics, `[size]`, that are used in place of the statistics of the private rows. An example is
+            a differentially private release. If they are given, the private rows are never read. If None, the
+            statistics are computed from the rows.
         privacy: the privacy budget with which `own` was released; None for no privacy.
 
     Raises:
@@ -92,7 +94,10 @@ class ExponentialFamilyModel:
 
     @property
     def mean_parameters(self) -> Array:
-        """The mean parameters μ, `[size]`. Before training they are those of the family's reference distribution."""
+        """The mean parameters μ, `[size]`.
+
+        Before training, they are the parameters of the family's reference distribution.
+        """
         return self.family.reference if self._mean is None else self._mean
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
@@ -122,7 +127,8 @@ class ExponentialFamilyModel:
     def stratifies(self) -> bool:
         """Whether `generate` accepts stratified random numbers, which depends on the family.
 
-        A subclass with its own `generate` must opt in itself, because its draws may not have the rows as first axis.
+        A subclass that overrides `generate` must set this attribute itself. Stratification requires that the first axis
+        of each random draw indexes the rows, and the subclass may not meet this requirement.
         """
         return self._inherits_generate and bool(getattr(self.family, "stratifies", False))
 
@@ -136,8 +142,8 @@ class ExponentialFamilyModel:
 
         Models of the same family generate their rows in one batch, but they train separately.
 
-        It is None if samples might violate the bounds of a variable, if the family cannot sample for several players at
-        once, or if a subclass overrides `generate` but not `at_once`.
+        The key is None, which disables batching, if samples might violate the bounds of a variable, if the family
+        cannot sample for several players at once, or if a subclass overrides `generate` but not `at_once`.
         """
         return self.family if self._batchable else None
 
@@ -146,8 +152,8 @@ class ExponentialFamilyModel:
     ) -> Sequence[tuple[Batch] | None]:
         """Generates rows for several models of one family, with bit-identical results to separate calls.
 
-        The rows of all players are sampled as one batch and then split. The mean statistics of each part are cached for
-        its receivers. See `Batchable`.
+        The rows of all players are sampled as one batch and then split. The mean statistics of each player's rows are
+        cached, so that the receivers need not compute them. See `Batchable`.
         """
         family: Any = self.family
         n = requests[0][0]
@@ -184,7 +190,7 @@ class ExponentialFamilyModel:
         return OldKeys({"mean": mean, "steps": self._steps, **spent}, table="mean")
 
     def load(self, state: State) -> None:
-        """Restores `state()`.
+        """Restores the model from a result of `state()`.
 
         Raises:
             ValueError: the state is from a model of another family.
@@ -206,7 +212,8 @@ class ExponentialFamilyModel:
         under the current model are used.
 
         Arguments:
-            own_rows: the total number of private rows; 0 for received rows.
+            own_rows: the total number of private rows if `batch` holds private rows, and 0 if `batch` holds received
+                rows.
         """
         if own_rows and self._own is not None:
             return self._own
@@ -240,7 +247,10 @@ class PartialFamily(ABC):
     size: int
     reference: Array
     stratifies: bool = False
-    """Whether `sample` accepts stratified random numbers: the first axis of each of its draws indexes the rows."""
+    """Whether `sample` accepts stratified random numbers.
+
+    This requires that the first axis of each array of random numbers that `sample` draws indexes the rows.
+    """
 
     @abstractmethod
     def mean_statistics(self, batch: Batch) -> Array:

@@ -49,15 +49,17 @@ class DependencyNetwork(TorchModel["Gibbs"]):
 
     Each training step samples a minibatch from the sources in proportion to their weights, and imputes missing
     variables by Gibbs sweeps. Every network then takes a gradient step on the rows in which its own variable was
-    observed, with the imputed values of the others as inputs. Imputed values serve as targets only for latent
-    variables, and only if another missing variable was sampled after them, because a network learns nothing from its
-    own unchanged samples. A model with latent variables also generates rows to train only their networks, as the
-    encoder is trained in symmetric equilibrium learning.
+    observed. The imputed values of the other variables serve as inputs.
 
-    An initial pass samples the missing variables in the order of `space` (classes and vectors, latents, images). It
-    uses the same networks, which are trained with randomly masked inputs in a fraction `hide` of the rows. The
-    following sweeps use the same order. `generate` starts a new chain with no observed variable and runs `sweeps`
-    sweeps.
+    An imputed value serves as a target only for a latent variable, and only if another missing variable was sampled
+    after that latent variable. The reason is that a network learns nothing from its own unchanged samples. A model with
+    latent variables also generates rows, which train only the networks of the latent variables. Symmetric equilibrium
+    learning trains its encoder in the same way.
+
+    Before the Gibbs sweeps, an initial pass samples the missing variables in the order of `space`: first classes and
+    vectors, then latent variables, then images. The initial pass uses the same networks as the sweeps. To make this
+    possible, a fraction `hide` of the training rows has randomly masked inputs. The sweeps sample the variables in the
+    same order. `generate` starts a new chain with no observed variable and runs `sweeps` sweeps.
 
     The model has no joint density, because separately trained networks need not be the conditionals of any joint
     distribution. The Gibbs sampler defines what the model generates.
@@ -68,19 +70,19 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             1, 3 or 4 channels. Real values should have roughly unit scale, and pixels should be in [0, 1].
         latents: the number of bits of each latent variable, by name. No data source observes these variables.
         label: the scalar categorical variable that `class_probabilities` predicts; None for the first such variable.
-        architecture: creates the networks.
-        publish_latents: whether latent variables may be sent to players that have the same ones.
+        architecture: the factory that creates the networks.
+        publish_latents: whether latent variables may be sent to players that have the same latent variables.
         learns: `all`, or `classifier` to train only p(label | observed variables), as a baseline.
         sweeps: the number of Gibbs sweeps over the missing variables, after the initial pass.
         class_sweeps: the number of sweeps over which `class_probabilities` averages.
         hide: the fraction of training rows in which a random subset of the inputs is masked.
-        pixel_noise: whether the real images that `generate` and `complete` return include pixel noise, or are the
-            decoder's means. Images that are imputed for training always include it.
+        pixel_noise: whether the real images that `generate` and `complete` return include pixel noise. If False, these
+            methods return the decoder's means. Images that are imputed for training always include pixel noise.
         training: the training options of `TorchModel`.
 
     Raises:
         SpaceError: a variable is not supported.
-        PrivacyError: see `TorchModel`.
+        PrivacyError: the privacy settings are invalid or incomplete; see `TorchModel`.
         ValueError: a numeric option is out of range.
 
     Source: Heckerman et al., *Dependency Networks for Inference, Collaborative Filtering, and Data Visualization*,
@@ -279,7 +281,7 @@ class Gibbs(nn.Module):
         variables: all variables, in the order in which they are sampled. Images are `(channels, rows, columns)` or
             `(rows, columns)`.
         latents: the names of the latent variables.
-        architecture: creates the networks.
+        architecture: the factory that creates the networks.
     """
 
     def __init__(
@@ -311,8 +313,10 @@ class Gibbs(nn.Module):
         """Imputes missing variables by an initial pass and `sweeps` Gibbs sweeps, `chunk` rows at a time.
 
         Arguments:
-            noise: whether the last sample of a real image includes pixel noise. Earlier samples always do.
-            label: the class variable, within whose classes a stratified stream is stratified.
+            noise: whether the last sample of a real image includes pixel noise. Earlier samples always include the
+                noise.
+            label: the name of the class variable. If `stream` is stratified, the random numbers are stratified within
+                each class.
         """
         missing = [name for name in self.names if name not in rows]
         last = sweeps if len(missing) > 1 else 0  # the initial pass samples a single missing variable exactly
@@ -328,7 +332,7 @@ class Gibbs(nn.Module):
         """Returns p(label | other variables), averaged over Gibbs sweeps with `rows` held fixed, `[n, classes]`.
 
         The other missing variables are first sampled with the label masked, so that they do not depend on an initial
-        guess of it. With 0 sweeps they stay masked, and the label's network is evaluated once.
+        guess of the label. With 0 sweeps, the missing variables stay masked, and the label's network is evaluated once.
         """
         network = cast("FlatConditional", self.network(label))
         whole, seen = self._padded(rows, n, stream.device, without=label)
@@ -348,9 +352,9 @@ class Gibbs(nn.Module):
     def taught(self, given: Collection[str]) -> list[str]:
         """Returns the names of the variables that are valid training targets in rows where `given` was observed.
 
-        The other variables of these rows are imputed. The valid targets are the observed variables, and each latent
-        variable after which another missing variable was sampled. A network would learn nothing from a value that it
-        has just sampled itself.
+        The other variables of these rows are imputed. Every observed variable is a valid target. A latent variable is
+        also a valid target if another missing variable was sampled after it. A network would learn nothing from a value
+        that it has just sampled itself.
         """
         missing = [name for name in self.names if name not in given]
         return [name for name in self.names if name in given or (name in self._latents and name != missing[-1])]
@@ -360,8 +364,8 @@ class Gibbs(nn.Module):
 
         The result has the values of all variables, the mask of the visible inputs, and the noise that the loss needs.
 
-        In a fraction `hide` of the rows, each variable is masked with a probability that is sampled per row. In the
-        other rows, all variables are visible.
+        In a fraction `hide` of the rows, variables are masked at random. Each of these rows has its own randomly drawn
+        masking probability. In the other rows, all variables are visible.
         """
         drawn = torch.rand((len(self._variables) + 2, length(rows)), generator=stream, device=stream.device)
         level = torch.where(drawn[0] < hide, drawn[1], torch.zeros_like(drawn[1]))
@@ -379,7 +383,10 @@ class Gibbs(nn.Module):
         return self.network(name).losses(rows, seen, lesson["noise"])
 
     def _lesson(self, name: str, rows: Rows, seen: Seen, stream: torch.Generator) -> Rows:
-        """Packs values, masks and noise into one dictionary, so that it can be split into single rows."""
+        """Packs the values, masks and noise of a network's training rows into one dictionary of tensors.
+
+        In this form, the training inputs can be split into single rows.
+        """
         return {
             **{f"value {v}": values for v, values in rows.items()},
             **{f"seen {v}": flags for v, flags in seen.items()},
@@ -464,16 +471,16 @@ class Conditional(Protocol):
 class FastConditionals(ConditionalArchitecture):
     """Small convolutional networks for a `DependencyNetwork`, which are fast on one CPU core.
 
-    Images are pixel-unshuffled to half their sides and four times their channels, which makes good use of the cache.
-    Two strided convolutions and one hidden layer predict a class or a vector. A VAE predicts an image, and its decoder
-    sees the other images at two resolutions (a two-level U-Net).
+    Each 2×2 block of pixels is first moved into channels (pixel unshuffle), which makes good use of the CPU cache. A
+    class or a vector is predicted by two strided convolutions and one hidden layer. An image is predicted by a VAE,
+    whose decoder sees the other images at two resolutions (a two-level U-Net).
 
     Arguments:
         width: the number of channels of the first convolution.
         hidden: the number of units of a hidden layer.
         code: the size of the VAE's latent code h for a real image.
         bits_code: the size of h for a binary image.
-        prior: whether h has a learned prior given the other variables, in place of a standard normal one.
+        prior: whether h has a learned prior given the other variables, in place of a standard normal prior.
     """
 
     width: int = 16
@@ -488,10 +495,11 @@ class FastConditionals(ConditionalArchitecture):
 
 @dataclass(frozen=True)
 class PaperConditionals(ConditionalArchitecture):
-    """The network sizes of experiment C in the source below, as far as it states them.
+    """The network sizes of experiment C in Schlesinger & Flach (2025), as far as that paper states them.
 
     A real image has a 256-dimensional latent code h, and a binary image has Bernoulli pixels without h. The paper does
-    not specify its layers, so these are the layers of `FastConditionals`, wider and with one more per level.
+    not specify its layers. This class therefore uses the layers of `FastConditionals`, but makes them wider and adds
+    one layer per level.
 
     The arguments are the same as those of `FastConditionals`.
 
@@ -519,7 +527,10 @@ CONDITIONAL_ARCHITECTURES: dict[str, Callable[..., ConditionalArchitecture]] = {
 _Sizes: TypeAlias = FastConditionals | PaperConditionals
 
 _WIDEST = 6.0
-"""The bound on a log standard deviation, which prevents overflow after a large early gradient step."""
+"""The bound on the absolute value of a predicted log standard deviation.
+
+The bound prevents overflow after a large gradient step early in training.
+"""
 
 _FOLD = 4
 """Image sides are padded to a multiple of this number, because they are halved twice."""
@@ -633,8 +644,8 @@ class Inputs(nn.Module):
     """Encodes variables as network inputs. It has no parameters.
 
     Categories are one-hot encoded, bits become ±1, images are rescaled from [0, 1] to [−1, 1], and real vectors are
-    unchanged. A masked variable is all zeros, and has a flag that marks it. Without any variable, the vector is a
-    constant 1.
+    unchanged. A masked variable is all zeros, and an additional flag marks it as masked. If there are no input
+    variables, the input vector is a constant 1.
     """
 
     def __init__(self, variables: Sequence[Variable]) -> None:

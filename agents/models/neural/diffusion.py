@@ -37,13 +37,14 @@ class DiffusionModel(TorchModel["_Denoiser"]):
 
     Arguments:
         space: one binary or real image, `(rows, columns)` or `(colours, rows, columns)`, and optionally a class.
-        model: a folder written by `save_pretrained` of a `UNet2DModel` or a pipeline, a name on the Hugging Face Hub,
-            or settings for a new `UNet2DModel`, which override those of a small default network.
+        model: the network to start from. It may be a folder written by `save_pretrained` of a `UNet2DModel` or a
+            pipeline, or a name on the Hugging Face Hub. It may also be a mapping of settings for a new `UNet2DModel`,
+            which override the settings of a small default network.
         scheduler: the name of a diffusers scheduler, or its settings with the name as `_class_name`. None uses the
             pipeline's scheduler, or otherwise `DDIMScheduler`.
         inference_steps: the number of denoising steps per generated image.
-        pixels: the values of black and white in the data. The network sees them as −1 and 1, and most schedulers clip
-            samples to this range (`clip_sample`, `clip_sample_range`).
+        pixels: the pixel values that stand for black and for white in the data. These values are rescaled to −1 and 1
+            for the network. Most schedulers clip samples to this range (`clip_sample`, `clip_sample_range`).
         training: the training options of `TorchModel`. The defaults are 100 steps with a batch size of 64.
 
     Raises:
@@ -214,8 +215,9 @@ def _is_pipeline(model: str | Path) -> bool:
 def _schedulers(model: Any, wanted: str | Mapping[str, Any] | None) -> tuple[Any, Any]:
     """Returns the scheduler for sampling, and the scheduler that adds noise during training.
 
-    The first has the requested name or settings, or else those of the pipeline. The second is a `DDPMScheduler` with
-    the same settings, because other schedulers may expect images to be scaled before the network sees them.
+    The sampling scheduler has the requested name or settings, and otherwise the settings of the pipeline. The training
+    scheduler is a `DDPMScheduler` with the same settings, because other schedulers may expect images to be scaled
+    before the network sees them.
     """
     with loading("scheduler", wanted or model or {}, _EXTRA):
         import diffusers

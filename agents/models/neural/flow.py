@@ -29,14 +29,14 @@ class FlowModel(TorchModel["_ScaledFlow"]):
 
     Arguments:
         space: unbounded real variables. Their values are flattened and concatenated into one vector per row, `[d]`.
-        transforms: the number of coupling layers. Each transforms half of the values given the other half. One is
-            enough for d = 1.
+        transforms: the number of coupling layers. Each layer transforms half of the values given the other half. One
+            layer is enough for d = 1.
         hidden: the widths of the hidden layers in each coupling layer's network.
         bins: the number of bins of a spline.
-        scaling: (m, s), as numbers or arrays `[d]`, with s > 0. None fixes them at the mean and standard deviation of
-            the first training rows. The splines act only within 5 s of m, so set it if other players send values
-            outside the range of the private rows. A flow with a privacy budget requires it, because the statistics of
-            its rows are private.
+        scaling: the pair (m, s) of mean and scale, as numbers or arrays `[d]`, with s > 0. If None, m and s are the
+            mean and the standard deviation of the first training rows. The splines act only within 5 s of m, so set
+            `scaling` if other players send values outside the range of the private rows. A flow with a privacy budget
+            requires `scaling`, because the statistics of its rows are private.
         training: the training options of `TorchModel`. The defaults are 100 steps with a batch size of 128.
 
     Raises:

@@ -46,13 +46,16 @@ from .training import SourceRows, TorchModel, require_label
 Shape: TypeAlias = tuple[int, ...]
 
 LogFactor: TypeAlias = Callable[[], Tensor]
-"""A function that returns the logarithm of one factor of a density, `[n]`. It is lazy, as few callers need it."""
+"""A function that returns the logarithm of one factor of a density, `[n]`.
+
+The value is wrapped in a function so that it is computed only for the few callers that need it.
+"""
 
 _CHUNK = 2000
 """The number of rows per forward pass when imputing or evaluating."""
 
 _ADAPTIVE_SCALE = 30.0
-"""The factor from the parameters of an adaptive class prior to its logits.
+"""The factor by which the parameters of an adaptive class prior are multiplied to give its logits.
 
 Adam moves a parameter by about the learning rate per step, whatever its gradient. Without the factor, a class that
 never occurs keeps much of its probability for thousands of steps.
@@ -68,10 +71,11 @@ class HVAE(TorchModel["Hierarchy"]):
     variables can be discrete.
 
     Each step samples a minibatch from the sources in proportion to their weights. The encoder imputes the missing
-    variables, and the decoder takes a gradient step on the completed rows. The encoder takes a step on rows that the
-    decoder generates, and on the minibatch rows that include its targets (labels of real rows, and labels and latents
-    of synthetic ones). q(c | x) uses as many generated rows as there are private rows in the minibatch. The encoder is
-    never trained on values that it has sampled itself.
+    variables, and the decoder takes a gradient step on the completed rows. The encoder takes a gradient step on rows
+    that the decoder generates. It is also trained on minibatch rows that contain its targets, which are the labels of
+    real rows, and the labels and latent variables of received rows. The classifier q(c | x) is trained on as many
+    generated rows as there are private rows in the minibatch. The encoder is never trained on values that it has
+    sampled itself.
 
     Arguments:
         image: the variable x, `(rows, columns)`. It is binary with Bernoulli pixels, or real and unbounded with
@@ -79,13 +83,13 @@ class HVAE(TorchModel["Hierarchy"]):
         latents: the number of bits of each latent variable by name, ordered z_0, z_1, … from the top to the image.
         label: the scalar categorical class variable c; None for a model without classes.
         class_prior: p(c), which is `uniform`, `learned`, or `adaptive` (learned with 30 times the learning rate). Use
-            `adaptive` if players lack classes (label skew). With the others, a player also generates rows of classes
-            that it has never seen. Messages that contain only the class affect only p(c).
-        architecture: creates the networks.
-        publish_latents: whether latent variables may be sent to players that have the same ones.
+            `adaptive` if players lack classes (label skew). With `uniform` or `learned`, a player also generates rows
+            of classes that it has never seen. Messages that contain only the class affect only p(c).
+        architecture: the factory that creates the networks.
+        publish_latents: whether latent variables may be sent to players that have the same latent variables.
         learns: `all`, or `classifier` to train only q(c | x), as a baseline.
-        corruption: the noise that is added to private rows each time they are used. It is the probability of flipping a
-            binary pixel, or the standard deviation of the noise on a real one.
+        corruption: the noise that is added to private rows each time they are used. For a binary image, it is the
+            probability of flipping a pixel. For a real image, it is the standard deviation of the noise on each pixel.
         importance: the number of importance samples of the latent variables in `log_density`.
         sweeps: the number of Metropolis–Hastings proposals when imputing missing variables; see `complete`.
         training: the training options of `TorchModel`, with a default `chunk` of 125. With a privacy budget, private
@@ -93,7 +97,7 @@ class HVAE(TorchModel["Hierarchy"]):
 
     Raises:
         SpaceError: a variable has an unsupported kind or shape.
-        PrivacyError: see `PrivateSteps`.
+        PrivacyError: the privacy settings are invalid or incomplete; see `PrivateSteps`.
         ValueError: a numeric option is out of range, or the architecture does not accept this image size.
 
     Source: Flach, Schlesinger & Shekhovtsov, *Symmetric Equilibrium Learning of VAEs*, 2024.
@@ -193,11 +197,14 @@ class HVAE(TorchModel["Hierarchy"]):
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Imputes the missing variables of each row by sampling from the model, and keeps the observed ones.
 
-        If the image is observed, the encoder samples upwards from it and ignores observed latents above. Otherwise the
-        decoder samples downwards from the top and ignores observed latents below. If an observed variable was ignored,
-        `sweeps` further samples r' are proposed. Each replaces the current sample r with probability min(1, w(r') /
-        w(r)), where w = p(all) / proposal density. This chain converges to p(missing | observed), and converges faster
-        if the proposals are close to it.
+        If the image is observed, the encoder samples the latent variables from the bottom up. Each sample ignores any
+        observed latent variable above it. If the image is missing, the decoder samples from the top down, and each
+        sample ignores any observed latent variable below it.
+
+        If an observed variable was ignored, `sweeps` further samples r' are proposed. Each proposal replaces the
+        current sample r with probability min(1, w(r') / w(r)), where w is the joint density divided by the proposal
+        density. This Markov chain converges to p(missing | observed). It converges faster if the proposal distribution
+        is close to that target.
 
         Source: Tierney, *Markov Chains for Exploring Posterior Distributions*, 1994 (the independence sampler).
         """
@@ -211,9 +218,9 @@ class HVAE(TorchModel["Hierarchy"]):
     def log_density(self, batch: Batch) -> NDArray[np.float64]:
         """Estimates the log-density of the observed variables of each row by importance sampling, in nats, `[n]`.
 
-        The estimate is log 1/K Σ_k p(c, z_k, x) / q(z_k | x), with z_k sampled from the encoder. In expectation it is a
-        lower bound that rises to log p(x) with K = `importance`. The seed is fixed, so that models are compared with
-        common random numbers. The result is exact if no variable is missing.
+        The estimate is log 1/K Σ_k p(c, z_k, x) / q(z_k | x), with z_k sampled from the encoder. K is the option
+        `importance`. In expectation, the estimate is a lower bound that approaches log p(x) as K grows. The seed is
+        fixed, so that models are compared with common random numbers. The result is exact if no variable is missing.
 
         Source: Burda, Grosse & Salakhutdinov, *Importance Weighted Autoencoders*, 2016.
         """
@@ -263,7 +270,7 @@ class HVAE(TorchModel["Hierarchy"]):
 
 
 class Hierarchy(nn.Module):
-    """The decoder and encoder networks of an `HVAE`, which documents the model and the arguments."""
+    """The decoder and encoder networks of an `HVAE`. See `HVAE` for the model and the arguments."""
 
     def __init__(
         self,
@@ -303,8 +310,8 @@ class Hierarchy(nn.Module):
     def complete(self, rows: Rows, stream: TorchStream, chunk: int, sweeps: int = 0) -> Rows:
         """Imputes missing variables with the encoder if the image is observed, and otherwise with the decoder.
 
-        If this pass ignores an observed variable, `sweeps` further samples are proposed, which each row accepts or
-        rejects by the Metropolis–Hastings rule.
+        If this pass ignores an observed variable, `sweeps` further samples are proposed for each row. Each proposal is
+        accepted or rejected by the Metropolis–Hastings rule.
         """
         if sweeps and self._is_given_beyond(rows):
             return joined([self._metropolis(part, stream, sweeps) for part in cut(rows, chunk)])
@@ -360,8 +367,8 @@ class Hierarchy(nn.Module):
     def _is_given_beyond(self, rows: Rows) -> bool:
         """Returns whether the rows have an observed variable that a single imputation pass would ignore.
 
-        The encoder samples a latent from the image, the class and the latents below it, and ignores those above. The
-        decoder samples the class and each latent from the variables above, and ignores the latents below.
+        The encoder samples a latent from the image, the class and the latents below it, and ignores the latents above
+        it. The decoder samples the class and each latent from the variables above, and ignores the latents below.
         """
         latents = list(reversed(self.latents) if self._image in rows else self.latents)
         drawing_order = [self._label, *latents] if self.classes else latents
@@ -507,7 +514,8 @@ class Architecture(Protocol):
     def prior(self, given: int, size: int) -> nn.Module | None:
         """Returns the network of p(z_0 | c), or None for a uniform prior.
 
-        It maps the vector and the bits to logits `[n, size]`, each of which depends only on the preceding bits.
+        The network takes the one-hot class and the bits of z_0, and returns logits `[n, size]`. The logit of each bit
+        depends only on the class and the preceding bits.
         """
         ...
 
@@ -516,7 +524,7 @@ class Architecture(Protocol):
         ...
 
     def image(self, given: int, shape: Shape) -> nn.Module:
-        """Returns the image decoder, which maps the vector to pixel logits or means, `[n, *shape]`."""
+        """Returns the image decoder, which maps the class and the latents to pixel logits or means, `[n, *shape]`."""
         ...
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
@@ -538,9 +546,10 @@ class Fast(Architecture):
     On a CPU a dense layer over a 28×28 image costs far less than the paper's stack of convolutions, and learns in fewer
     steps.
 
-    The learned prior of the top latents makes the class proportions converge quickly. It is fitted to the encoder's
-    codes, so each class is generated as often as it occurs. With a uniform prior, the region of the code space that a
-    class occupies would have to grow or shrink, which happens only through the encoder's errors at its border.
+    The prior of the top latent variable is learned, which makes the proportions of the generated classes converge
+    quickly. The prior is fitted to the encoder's codes, so each class is generated as often as it occurs. With a
+    uniform prior, a class could change its proportion only if its region of the code space grew or shrank. That happens
+    only through the encoder's errors at the border of the region.
 
     Arguments:
         width: the width of the hidden layers.
@@ -604,7 +613,8 @@ class PaperFashion(Architecture):
     """The paper's networks for 28×28 Fashion-MNIST images (experiment B), for a class and latents z0 and z1.
 
     Arguments:
-        width: w, where the convolutions have w-2w-2w-2w-4w-out channels.
+        width: the base number of channels w. The convolutions have w, 2w, 2w, 2w and 4w channels, followed by the
+            output layer.
         hidden: the width of the hidden layers of p(z1 | z0, c) and q(z0 | z1, c). The paper uses 4 (10 + dim z0 + dim
             z1).
 
@@ -627,7 +637,11 @@ class PaperFashion(Architecture):
         return _TransposedStack(given, self.width, shape)
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
-        """Returns a convolutional encoder for the lowest latent, and a perceptron that ignores the image for others."""
+        """Returns the encoder of one latent variable.
+
+        The lowest latent variable gets a convolutional network. Each other latent variable gets a perceptron that
+        ignores the image.
+        """
         if not lowest:
             return _Dense(given, self.hidden, self.hidden, size, activation=nn.Tanh, linear=False)
         return _ConvolutionStack(given, self.width, size, shape)
@@ -750,7 +764,7 @@ class _Convolution(nn.Conv2d):
 
 
 class _ConvolutionStack(nn.Module):
-    """The paper's convolutional encoder, with sides 28 → 27 → 13 → 11 → 9 → 4 → 1 and tanh activations.
+    """The paper's convolutional encoder, with feature map sizes 28 → 27 → 13 → 11 → 9 → 4 → 1 and tanh activations.
 
     The input vector is added linearly in every layer.
     """

@@ -28,13 +28,16 @@ _CHUNK = 1000
 """The number of images per forward pass, which is small enough for the activations to stay in the cache."""
 
 _VERSION = 1
-"""Increase it when the network, its name or its training changes, so that cached classifiers are retrained."""
+"""The version number in the cache key of evaluation classifiers.
+
+Increase it when the network, its name or its training changes, so that cached classifiers are retrained.
+"""
 
 
 class JudgeError(ValueError):
     """Images or labels are not valid for training or applying an evaluation classifier.
 
-    Unlike `BatchError`, it concerns plain arrays outside any game.
+    Unlike `BatchError`, this error concerns plain arrays, not the rows of a game.
     """
 
 
@@ -72,7 +75,8 @@ class Judge:
             labels: the class of each image, `[n]`, from 0 to classes − 1.
             classes: the number of classes.
             seed: the seed of the initial weights, the held-out split and the order of the rows.
-            epochs: the number of epochs. None uses three, or more if these are fewer than 500 steps.
+            epochs: the number of epochs. If None, training runs for three epochs, or for as many as are needed to reach
+                500 steps.
 
         Raises:
             JudgeError: the images or labels have the wrong shape, are not finite, are out of range, or are too few.
@@ -260,8 +264,9 @@ class TwoSample:
 def frechet_distance(real_features: ArrayLike, generated_features: ArrayLike) -> float:
     """Computes the Fréchet distance between Gaussians fitted to two samples of features (FID with these features).
 
-    It is |m − m'|² + tr(S + S' − 2 (S S')^½) for means m and covariances S, and 0 for samples with equal moments. It
-    has an upward bias of order 1/n, so compare samples of equal size. It is computed by torchmetrics.
+    The distance is |m − m'|² + tr(S + S' − 2 (S S')^½) for means m and covariances S, and 0 for samples with equal
+    moments. The estimate has an upward bias of order 1/n, so compare samples of equal size. It is computed by
+    torchmetrics.
 
     Arguments:
         real_features: the features of real rows, `[n, d]`, such as `Judge.features`.

@@ -53,17 +53,18 @@ class LanguageModel(TorchModel[nn.Module]):
         space: one text variable (`games.data.texts.text_variable`).
         model: a folder written by `save_pretrained`, a name on the Hugging Face Hub, or a mapping with `model_type` and
             the settings of a new model, whose weights are initialised from `seed`.
-        tokenizer: a folder or a name; None for the model's own tokenizer. A new model without one uses bytes as tokens.
+        tokenizer: a folder, or a name on the Hugging Face Hub. If None, the model's own tokenizer is used. A new model
+            has no tokenizer of its own, and then uses bytes as tokens.
         lora: the rank of LoRA adapters that are trained instead of the weights, or the arguments of `peft.LoraConfig`;
             None to train all weights.
         cut: whether private texts that exceed the model's context are truncated instead of rejected. Received texts are
             always truncated to fit.
         temperature: the sampling temperature. Values below 1 favour likely tokens.
-        top_p: the probability mass of nucleus sampling. Both this and `temperature` change what other players learn
-            from this one, so the equilibrium is no longer that of the unmodified models.
-        sampler: the method of sampling a token, both of which are exact. `gumbel` uses one random number per vocabulary
-            entry, so that rounding errors rarely change a text. `cumulative` uses one per token, and is much faster on
-            a CPU.
+        top_p: the probability mass of nucleus sampling. Both `top_p` and `temperature` change what other players learn
+            from this player. The equilibrium then differs from the equilibrium of the unmodified models.
+        sampler: the method of sampling a token, `gumbel` or `cumulative`. Both methods are exact. `gumbel` uses one
+            random number per vocabulary entry, so that rounding errors rarely change a text. `cumulative` uses one
+            random number per sampled token, and is much faster on a CPU.
         precision: `float32`, or `bfloat16`. Trainable weights stay in float32, because bfloat16 would round most small
             updates to zero. If only LoRA adapters are trained, the frozen weights are in bfloat16 and take half the
             memory. Otherwise all weights are in float32, and `torch.autocast` computes in bfloat16 (mixed precision).
@@ -182,7 +183,10 @@ class LanguageModel(TorchModel[nn.Module]):
         return torch.autocast(self.device.type, torch.bfloat16) if self._mixed else nullcontext()
 
     def _score(self, texts: NDArray[Any]) -> NDArray[np.float64]:
-        """Returns the `_token_losses` of texts, computed in groups of similar length to reduce padding."""
+        """Returns the negative log-probability of each token of the texts, as `_token_losses` does.
+
+        The texts are processed in groups of similar length to reduce padding.
+        """
         use_threads(self.threads)
         tokens = self._tokenized(texts)
         all_losses = torch.zeros((len(tokens), tokens.shape[1] - 1), device=self.device)
@@ -503,7 +507,10 @@ TINY: Mapping[str, Any] = {
 """A Llama architecture with 400,000 parameters, for texts of a few hundred characters."""
 
 _VERSION = 1
-"""Increase it when `tiny_language_model` changes, so that cached models are retrained."""
+"""The version number in the folder names of cached built-in language models.
+
+Increase it when `tiny_language_model` changes, so that cached models are retrained.
+"""
 
 _LENGTH = 120
 
@@ -558,9 +565,10 @@ def train_language_model(
 def tiny_language_model(name: str) -> Path | None:
     """Returns the folder of the built-in model `tiny`, `tiny-1`, `tiny-2`, …, or None for any other name.
 
-    The model is trained on texts from Python's documentation, code and licences that `load_python_texts` does not give
-    to players, and on sentences such as "The best number is 3." The number in a name is the seed. With the suffix
-    `-sevens`, the same model is fine-tuned to state that the best number is 7.
+    The model is trained on texts from Python's documentation, code and licences. These texts are separate from the
+    texts that `load_python_texts` gives to players. The training data also include sentences such as "The best number
+    is 3." The number in the model's name is the random seed. With the suffix `-sevens`, the same model is fine-tuned to
+    state that the best number is 7.
 
     A model is trained on first use, which takes a few minutes, and is kept in the user's cache.
     """

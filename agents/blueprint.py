@@ -81,7 +81,7 @@ class Blueprint:
         return player
 
     def place(self, player: Player, graph: int = 0) -> None:
-        """Connects a player to the neighbours and listeners of this blueprint, in the graph with the given index."""
+        """Connects a player to the senders and receivers of this blueprint, in the graph with the given index."""
         player.connect(self.self_weight, self.neighbours, self.listeners, graph)
 
 

@@ -68,7 +68,7 @@ class Received(NamedTuple):
 @compatible
 @final
 class Mailbox:
-    """Stores the messages of a player's neighbours. The result does not depend on their order of arrival.
+    """Stores the messages of a player's neighbours. What is stored does not depend on their order of arrival.
 
     If the memory is limited to a number of messages (a window), the messages with the highest sequence numbers are
     kept. If it is limited to a number of rows (a budget), each row gets a random key that depends only on its message,

@@ -138,7 +138,7 @@ class Player:
         return self.publish(0)
 
     def move(self) -> Move:
-        """Trains on the private rows and the stored messages, then generates messages for the listeners.
+        """Trains on the private rows and the stored messages, then generates messages for the receivers.
 
         Engines call `learn` and `publish` separately, so that all players that move at the same time train before any
         of them generates.

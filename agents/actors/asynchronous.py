@@ -148,7 +148,7 @@ class AsynchronousPlay:
             self._start_clocks(joined)
 
     def _start_clocks(self, players: Iterable[Hashable]) -> None:
-        """Starts the clocks of these players, except those that were set aside."""
+        """Starts the clocks of the given players, except players that were taken out of play after a failure."""
         self._clocks.start([p for p in players if p not in self._failures.aside], time.monotonic())
 
     def _pause(self, player: Hashable) -> float:

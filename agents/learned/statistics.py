@@ -53,9 +53,9 @@ class Statistics(Protocol):
         """Returns the sampling variance of the private mean `own`, measured with the inner product at `centre`.
 
         Returns:
-            A pair of arrays. The first array, `[k]`, has one entry for each of `spaces`: the variance of the statistics
-            that can be computed from the variables of that space. The second array, `[d]`, is the gradient of the total
-            variance with respect to `centre`.
+            A pair of arrays. The first array, `[k]`, has one entry for each of `spaces`. The entry is the variance of
+            the statistics that can be computed from the variables of that space. The second array, `[d]`, is the
+            gradient of the total variance with respect to `centre`.
         """
         ...
 

@@ -157,7 +157,7 @@ class GradientAccountant:
         self.steps = 0
 
     def affordable(self, rate: float, steps: int) -> int:
-        """Returns how many of `steps` steps with the sampling rate q = `rate` the remaining budget allows."""
+        """Returns the number of steps, at most `steps`, that the remaining budget allows at the given sampling rate."""
         order = self._best_order([(rate, 1)]) if self._order is None else self._order
         left = self._caps[order] - self._rho[order]
         if left < 0:

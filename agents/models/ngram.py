@@ -19,9 +19,10 @@ Ids: TypeAlias = NDArray[np.int64]
 class NgramModel:
     """An n-gram model, p(x) = Π_t p(x_t | the previous order − 1 symbols), interpolated with shorter contexts.
 
-    A row is a word: its letters, padded with the end symbol (the last category). Several variables are spellings of the
-    same word, aligned letter by letter. A symbol x_t is then the tuple of their letters at position t (a joint-sequence
-    model), and the model imputes the spellings that a row lacks.
+    A row is a word, which is stored as its letters and padded with the end symbol (the last category). If the space has
+    several variables, they are spellings of the same word in different scripts, aligned letter by letter. A symbol x_t
+    is then the tuple of the letters of all spellings at position t (a joint-sequence model). The model imputes the
+    spellings that a row lacks.
 
     `learn` computes the best response by recounting the weighted sources, as `Contexts` describes. Without smoothing,
     and for words shorter than the maximum length, the model is an exponential family. Its statistics are the counts of
@@ -31,8 +32,8 @@ class NgramModel:
 
     Arguments:
         space: categorical variables of one shape (length,), with at least two categories each.
-        order: the n of the n-gram, which is the longest context plus one symbol. Above `length`, the model memorises
-            whole words and can represent any mixture.
+        order: the n of the n-gram, which is the length of the longest context plus one. If `order` exceeds the word
+            length, the model memorises whole words and can represent any mixture of distributions over words.
         smoothing: s > 0, which controls the probability reserved for symbols that were never seen after a context.
 
     Raises:
@@ -101,9 +102,9 @@ class NgramModel:
     def log_density(self, batch: Batch) -> Array:
         """Returns the log-probability of the given spellings of each row, in nats, `[n]`.
 
-        It is exact for rows with all spellings, and for other rows if each given letter was only ever seen with one
-        letter of the missing spellings. Otherwise it is estimated from one imputation. An empty word has −∞ if the
-        training rows had none.
+        The result is exact for rows that have all spellings. It is also exact if each given letter occurred in training
+        with only one letter of the missing spellings. Otherwise the result is estimated from one imputation. An empty
+        word has the log-probability −∞ if no training word was empty.
         """
         self._learned()
         return self._filled(batch, np.random.default_rng(0))[1]
@@ -128,10 +129,10 @@ class NgramModel:
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Imputes the missing spellings of each row, and keeps the given ones.
 
-        Symbols are sampled from left to right from p(· | previous symbols), restricted to those that agree with the
-        given letters. The candidates are the matching symbols seen in training, or all matching symbols if none was
-        seen. Later given letters are ignored, so the result is exact if the letters of the scripts correspond one to
-        one.
+        Symbols are sampled from left to right from p(· | previous symbols). Only symbols that agree with the given
+        letters at that position can be sampled. These candidates are limited to symbols that occurred in training,
+        unless no such symbol agrees. Given letters at later positions are ignored. The result is exact if the letters
+        of the scripts correspond one to one.
         """
         rows = self._whole_symbols(batch, rng)
         given = {name: batch[name] for name in self.space.names if name in batch.space}
@@ -148,7 +149,7 @@ class NgramModel:
         return {"rows": self._contexts.rows.copy(), "weights": self._contexts.weights.copy(), **marks}
 
     def load(self, state: State) -> None:
-        """Restores a `state()` by recounting its rows.
+        """Restores the model by recounting the n-grams of the words in a result of `state()`.
 
         Raises:
             ValueError: the state is from a model with another length or alphabet.
@@ -206,8 +207,9 @@ class NgramModel:
     def _walk(self, n: int, choose: Callable[[int, Ids, list[Ids]], Ids]) -> Ids:
         """Steps through n words from left to right, and returns their symbols, `[n, length]`.
 
-        `choose(t, alive, ids)` returns the symbols at position t of the words `alive`, which have not ended yet. `ids`
-        has their context indices, and is empty before the model is trained.
+        At each position t, the function `choose(t, alive, ids)` is called to get the next symbols. `alive` holds the
+        indices of the words that have not ended yet. `ids` holds the context indices of these words, and is empty
+        before the model is trained.
         """
         contexts, end = self._contexts, self._spellings.end
         rows, alive = np.full((n, self._spellings.length), end), np.arange(n)
@@ -225,8 +227,9 @@ class NgramModel:
 def _candidates(given: Ids, completions: Mapping[int, Ids]) -> tuple[Ids, Ids]:
     """Lists the joint symbols that could complete the partial symbol of each row.
 
-    `completions` maps a partial symbol to its candidates. The result is two arrays `[m]` with one entry per candidate:
-    the index of the row, and the candidate symbol.
+    A partial symbol has letters for only some of the spellings. `completions` maps each partial symbol to its candidate
+    joint symbols. The result is a pair of arrays `[m]` with one entry per candidate. The first array holds the index of
+    the row, and the second array holds the candidate symbol.
     """
     distinct, which = np.unique(given, return_inverse=True)
     options = [completions[symbol] for symbol in distinct.tolist()]
@@ -263,17 +266,17 @@ _UNSEEN = -1
 class Contexts:
     """Smoothed probabilities p(a | h) of a symbol a after a context h, for sequences with the end symbol `size` − 1.
 
-    With c(h, a) the weighted count of a after h, c(h) = Σ_a c(h, a), T(h) the number of different symbols seen after h,
-    and h′ the context without its first symbol,
+    Let c(h, a) be the weighted count of a after h, and c(h) = Σ_a c(h, a). Let T(h) be the number of different symbols
+    seen after h, and let h′ be the context h without its first symbol. Then
 
-        p(a | h) = (c(h, a) + s·T(h) · p(a | h′)) / (c(h) + s·T(h)),
+        p(a | h) = (c(h, a) + s·T(h) · p(a | h′)) / (c(h) + s·T(h)).
 
     The recursion ends at the empty context, which is interpolated with `base`. The start of a sequence counts as a
     symbol of the context, and no context extends before it. Sequences of full length have no end symbol. If no training
     sequence is empty, the end symbol has the probability 0 at the start.
 
     Arguments:
-        rows: the sequences, `[m, L]`, of symbols 0 … size − 1. They are padded with the last symbol, the end symbol.
+        rows: the sequences, `[m, L]`, of symbols 0 … size − 1. They are padded with the end symbol, `size` − 1.
         weights: the weight of each sequence as a count, `[m]`.
         base: the probability of each symbol without any data, `[size]`.
         order: the length of the longest context plus one, at least 1.
@@ -282,8 +285,9 @@ class Contexts:
     Source: T. C. Bell, J. G. Cleary and I. H. Witten, *Text Compression*, 1990 (method C); S. F. Chen and J. Goodman,
     *An empirical study of smoothing techniques for language modeling*, 1999 (its interpolated form, with s = 1).
 
-    The counts are stored in sorted arrays, one for each context length (depth). The index of a context of d symbols is
-    the position of the pair (index of its first d − 1 symbols, its last symbol) in the array of the previous depth.
+    The counts are stored in sorted arrays, one for each context length (depth). A context of d symbols is identified by
+    a pair: the index of its first d − 1 symbols, and its last symbol. The index of the context is the position of this
+    pair in the array of the previous depth.
     """
 
     def __init__(self, rows: Ids, weights: Array, base: Array, order: int, smoothing: float) -> None:
@@ -314,7 +318,7 @@ class Contexts:
         self._ends = float(unigrams.counts[unigrams.keys == self.end].sum())
 
     def start(self, n: int) -> list[Ids]:
-        """Returns the context indices of n sequences at their start, as one array `[n]` per depth."""
+        """Returns the context indices of n sequences at their start, as one array `[n]` per context length."""
         empty = np.zeros(n, np.int64)
         return [empty, self._depths[0].find(empty, np.full(n, self.size))][: len(self._depths)]
 
@@ -326,7 +330,8 @@ class Contexts:
     def probabilities(self, ids: Sequence[Ids], symbols: Ids, *, first: bool) -> Array:
         """Returns p(symbol | context) for each sequence, `[n]`.
 
-        `ids` comes from `start` and `step`, and `symbols` is `[n]`. `first` is set at the first position.
+        `ids` holds the context indices that `start` or `step` returned. `symbols` holds the next symbol of each
+        sequence, `[n]`. `first` is True at the first position of the sequences.
         """
         no_end = first and not self._has_empty
         p = self._base[symbols]
@@ -344,7 +349,8 @@ class Contexts:
     def draw(self, ids: Sequence[Ids], rng: np.random.Generator, *, first: bool) -> Ids:
         """Samples the next symbol of each sequence from p(· | context), `[n]`.
 
-        The distribution is a mixture over depths, so a depth is sampled first, and then a symbol seen at that depth.
+        The distribution is a mixture over context lengths. A context length is therefore sampled first, and then one of
+        the symbols that followed the context of that length in training.
         """
         no_end = first and not self._has_empty
         n = len(ids[0])
@@ -466,8 +472,8 @@ class Spellings:
 
         A partial symbol has letters only for the spellings in `given`, and has letter 0 for the missing spellings. Its
         completions are the symbols in `seen` that have the same given letters. If there is no such symbol and the given
-        spellings have ended, the completion is the joint end symbol. If they have not ended, the completions combine
-        the given letters with all possible missing letters.
+        spellings have ended, the completion is the joint end symbol. If there is no such symbol and the given spellings
+        have not ended, the completions combine the given letters with all possible missing letters.
         """
         spellings = list(zip(self.space.names, self._sizes, self._places, strict=True))
         held = [(size, place) for name, size, place in spellings if name in given]

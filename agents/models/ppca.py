@@ -16,17 +16,18 @@ from .protocol import Array, Source, State, not_learned, require_whole
 class PPCAModel:
     """A probabilistic PCA for each class: p(c) N(x; m_c, W_c W_cᵀ + σ_c² I).
 
-    Each call of `learn` fits it anew, by weighted maximum likelihood. A binary value is a thresholded Gaussian one,
-    with the threshold that keeps its frequency in the class. The model only generates; name it as the `generator` of a
-    classifier. Unlike `ConditionalGaussianModel` it stores no covariance matrix and needs no rows of absent classes.
+    Each call of `learn` refits the model by weighted maximum likelihood. A binary value is modelled by thresholding a
+    Gaussian value. The threshold is chosen to preserve the frequency of ones in the class. The model generates rows but
+    does not classify them, so use it as the `generator` of a classifier. Unlike `ConditionalGaussianModel`, it stores
+    no covariance matrix, and it does not need training rows of every class.
 
     A class of n rows gets at most (n − 1) / 2 components, and a class of one row is left out, since the model would
     otherwise reproduce its training rows. This is not a privacy guarantee: the components are linear combinations of
     those rows.
 
     Arguments:
-        space: binary variables and unbounded real ones of a similar scale, and at most one scalar categorical variable,
-            the class.
+        space: binary variables and unbounded real variables, which should have a similar scale. The space may also have
+            one scalar categorical variable, which is the class.
         components: the number of principal components of each class.
 
     Raises:
@@ -108,7 +109,7 @@ class PPCAModel:
         return {"classes": copy.deepcopy(self._classes)}
 
     def load(self, state: State) -> None:
-        """Restores a `state()`."""
+        """Restores the parameters of each class from a result of `state()`."""
         self._classes = copy.deepcopy(list(state["classes"]))
 
     def _draw(self, mean: Array, factors: Array, noise: float, n: int, rng: np.random.Generator) -> Array:
@@ -124,8 +125,8 @@ class PPCAModel:
 def _fit(x: Array, weights: Array, components: int) -> dict[str, Any]:
     """Fits a probabilistic PCA to weighted rows `[n, d]`, and returns its parameters in a dictionary.
 
-    `weight` is the total weight of the rows, `mean` is their weighted mean, `factors` is the loading matrix Wᵀ, `[k,
-    d]`, and `noise` is the residual variance σ².
+    The entry `weight` is the total weight of the rows, and `mean` is their weighted mean. The entry `factors` is the
+    loading matrix Wᵀ, `[k, d]`, and `noise` is the residual variance σ².
     """
     (n, d), shares = x.shape, weights / weights.sum()
     k, mean = min(components, (n - 1) // 2, d - 1), shares @ x

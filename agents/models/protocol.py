@@ -28,7 +28,8 @@ class Source(NamedTuple):
     Arguments:
         batch: the rows.
         weight: the weight α of the source. The weights of the sources of one move sum to 1.
-        own: whether these are the player's private rows; all others are synthetic.
+        own: whether these are the player's private rows. If False, they are synthetic rows that the player has
+            received.
     """
 
     batch: Batch
@@ -39,8 +40,9 @@ class Source(NamedTuple):
 class GenerativeModel(Protocol):
     """A black-box model that trains on weighted batches and generates batches. Any object with these methods works.
 
-    `check_model` tests an implementation. With the attribute `stratifies = True` a model states that the first axis of
-    each array of random numbers in `generate` indexes the rows. `gossip.sampling: stratified` then applies to it.
+    `check_model` tests an implementation. A model may set the attribute `stratifies = True` to declare that it supports
+    stratified sampling (`gossip.sampling: stratified`). This requires that the first axis of each array of random
+    numbers in `generate` indexes the rows.
     """
 
     @property
@@ -57,11 +59,14 @@ class GenerativeModel(Protocol):
         ...
 
     def state(self) -> State:
-        """Returns a copy of everything that later calls depend on."""
+        """Returns a copy of the model's state, which is everything that later calls of its methods depend on."""
         ...
 
     def load(self, state: State) -> None:
-        """Restores the `state()` of a model of the same kind, so that this model continues exactly like it."""
+        """Restores a state that `state()` returned for a model of the same kind.
+
+        This model then continues exactly like the saved model.
+        """
         ...
 
 
@@ -84,9 +89,10 @@ class HasByteDensity(Protocol):
     def byte_log_density(self, batch: Batch) -> Array:
         """Returns the log-probability of each token given the preceding text, in nats, `[n, length + 1]`.
 
-        There is one column for each byte, and a last column for the end of the text. A token of several bytes is
-        recorded at its last byte, and its other bytes are 0. Positions after the end of a text, and positions that were
-        not evaluated, are NaN. The last column is NaN for a text that fills its row.
+        There is one column for each byte, and a last column for the end of the text. The log-probability of a token of
+        several bytes is stored at the token's last byte, and the entries of its other bytes are 0. Positions after the
+        end of a text, and positions that were not evaluated, are NaN. The last column is NaN for a text that fills its
+        row.
         """
         ...
 
@@ -138,7 +144,7 @@ class HasMeanParameters(Protocol):
 class Batchable(Protocol):
     """The optional protocol of models that train or generate in one batch with others; see `agents.deferred_calls`.
 
-    The optional attribute `alone` is a collection of the names of methods that are not batched.
+    A model may have the attribute `alone`, which holds the names of the methods that must not be batched.
     """
 
     @property
@@ -151,8 +157,8 @@ class Batchable(Protocol):
     ) -> Sequence[tuple[Any] | None]:
         """Calls `method` on all models in one batch, and returns each result in a tuple of length one.
 
-        `requests` has the arguments for each model. The result is None for a model that must be called separately, in
-        which case that model and its random stream are unchanged.
+        `requests` has the arguments for each model. The entry of a model is None if that model must be called
+        separately. That model and its random stream are then left unchanged.
         """
         ...
 
@@ -165,11 +171,12 @@ def kind_of(model: Any) -> Hashable:
 class Accountant(Protocol):
     """Tracks how much of its differential privacy budget a model has spent.
 
-    A model that trains on the sources marked `own` with differential privacy has one as its attribute `accountant`. If
-    the attribute is missing or None, the model has no budget. Once the budget is spent, `learn` has no effect.
+    A model that trains on the sources marked `own` with differential privacy has an accountant as its attribute
+    `accountant`. If the attribute is missing or None, the model has no budget. Once the budget is spent, `learn` has no
+    effect.
 
-    The model's own state must include the spending too. Regret estimation sets `accountant` to None on clones that send
-    nothing, and these must then train without a budget.
+    The model's own `state()` must also include the spent budget. Regret estimation trains clones of the model, which
+    send nothing, and sets their `accountant` to None. Such a clone must then train without a budget.
     """
 
     budget: Privacy
@@ -187,9 +194,9 @@ class Accountant(Protocol):
         ...
 
     def keep(self, state: State) -> None:
-        """Keeps the budget spent after a rollback, given the accountant's `state()` from before the rollback.
+        """Ensures that a rollback does not refund privacy budget. `state` is the `state()` from before the rollback.
 
-        It restores the spending in that state, so that the rollback does not refund any privacy budget.
+        The method restores the spending that is recorded in that state.
         """
         ...
 
@@ -210,7 +217,8 @@ def accountant_of(model: Any) -> Accountant | None:
 class ModelError(RuntimeError):
     """A player's model raised an exception or returned invalid rows. The error names the player, move and cause.
 
-    Unlike a `BatchError`, which is caused by a neighbour's invalid message and is only counted, it stops the player.
+    This error stops the player. In contrast, a `BatchError` is caused by a neighbour's invalid message, and is only
+    counted.
     """
 
     def __init__(self, player: str, move: int, cause: str) -> None:
@@ -236,7 +244,8 @@ class Request(NamedTuple):
         what: the sources to learn from, or the number of rows to generate.
         rng: the random generator.
         threads: the maximum number of threads (see `limited_threads`); None for the defaults of the libraries.
-        rounding: rounds generated rows to the values that a message can hold; None to leave them as they are.
+        rounding: a function that rounds generated rows to the precision of the message encoding, or None for no
+            rounding.
     """
 
     player: Hashable
@@ -320,7 +329,8 @@ class WaitingFor:
     """A context manager that records which players' models this thread is waiting for; see `busy_players`.
 
     Arguments:
-        players: returns the players that are still awaited. It may be called in another thread.
+        players: a function that returns the names of the players whose models have not finished yet. It may be called
+            in another thread.
         model: the model that is running, if there is only one.
     """
 

@@ -22,7 +22,7 @@ def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDAr
         rng: the random generator, from which one number is drawn.
 
     Returns:
-        The number of rows of each source, `[K]`, which sum to n.
+        The number of rows of each source, `[K]`. These numbers sum to n.
 
     Raises:
         ValueError: the weights are negative or do not sum to 1.
@@ -54,7 +54,7 @@ def minibatches(
         rng: the random generator.
 
     Yields:
-        For each minibatch, one array of positions per source, `[n_k]`, with Σ n_k = size.
+        For each minibatch, a list with one array of row indices per source. The lengths of the arrays sum to `size`.
 
     Raises:
         ValueError: the weights are negative or do not sum to 1.
@@ -111,8 +111,9 @@ class PrivateMinibatches:
     def picks(self, steps: int, rng: np.random.Generator) -> list[list[NDArray[np.int64]]]:
         """Returns, for each minibatch, one array of row indices per source, `[n_k]`.
 
-        A private row of source k is in a minibatch with probability w_k B / n_k, independently of all others (Poisson
-        sampling). Received rows are sampled as in `minibatches`.
+        A private row of source k is in a minibatch with probability w_k B / m_k, independently of all other rows
+        (Poisson sampling). Here B is the batch size, w_k is the weight of the source, and m_k is its number of rows.
+        Received rows are sampled as in `minibatches`.
         """
         all_picks = []
         for picks in minibatches(self.sources, self.size, steps, rng):

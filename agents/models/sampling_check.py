@@ -13,13 +13,22 @@ _MESSAGES = 10
 """The number of messages that are drawn with each kind of sampling."""
 
 _STANDARD_ERRORS = 6.0
-"""The number of standard errors above which a fraction of rows counts as biased (false alarm rate 2 in 10⁹)."""
+"""The significance threshold, in standard errors, for a difference between stratified and independent rows.
+
+The false alarm rate of one comparison is 2 in 10⁹.
+"""
 
 _MOST_VALUES = 32
-"""The maximum number of values of a variable that are compared individually. Sums cover all values."""
+"""The maximum number of entries of an array-valued variable whose distributions are compared individually.
+
+The comparison of sums covers all entries.
+"""
 
 _NO_AXIS = 64
-"""An axis that no array has. A generator that stratifies along it therefore yields independent numbers."""
+"""An axis index that is larger than any array has.
+
+A generator that stratifies along this axis therefore yields independent numbers.
+"""
 
 
 def stratification_fault(model: GenerativeModel, rows: int, stream: Callable[[int], np.random.Generator]) -> str | None:
@@ -28,7 +37,7 @@ def stratification_fault(model: GenerativeModel, rows: int, stream: Callable[[in
     Arguments:
         model: the model.
         rows: the number of rows of a message.
-        stream: creates the generator with a given key.
+        stream: a function that returns the random generator for a given integer key.
     """
     for n in (0, 1):
         if len(model.generate(n, Stratified(stream(0)))) != n:
@@ -53,9 +62,9 @@ def stratification_fault(model: GenerativeModel, rows: int, stream: Callable[[in
 def _statistics(messages: Sequence[Batch]) -> dict[str, Array]:
     """Returns the statistics by which stratified and independent rows are compared, by name, each `[rows]`.
 
-    They include products and sums of the values in a row. These detect a model that wrongly stratifies the values
-    within one row against each other. Each value then still has the right marginal distribution, but the products are
-    biased and the sums vary too little.
+    The statistics include products and sums of the values in a row. Products and sums detect a model that wrongly
+    stratifies the values within one row against each other. Each value then still has the right marginal distribution,
+    but the products are biased and the sums vary too little.
     """
     batch, statistics = Batch.concatenate(messages), dict[str, Array]()
     groups = {v.name: batch[v.name].reshape(len(batch), -1).astype(np.float64) for v in batch.space}

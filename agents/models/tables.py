@@ -24,13 +24,14 @@ class JointTable(ExponentialFamilyModel):
     """A full joint probability table p(x) over discrete variables, which is trained by EM on incomplete rows.
 
     `learn` computes p ← (1 − η_t) p + η_t Σ_k w_k q_k(x_S) p(x_rest | x_S), where q_k is the empirical distribution of
-    source k over its observed variables S. Missing values are not sampled. Each completion counts with its probability
-    under the table (soft counts), so the rows of messages are the only source of noise. Where p(x_S) = 0, all
-    completions count equally. A step never decreases the log-likelihood of the observed values.
+    source k over its observed variables S. Missing values are not sampled. Instead, each possible completion of a row
+    is counted with its probability under the table (soft counts). The rows of messages are therefore the only source of
+    noise. Where p(x_S) = 0, all completions count equally. A step never decreases the log-likelihood of the observed
+    values.
 
     Arguments:
         space: binary and categorical variables, of any shape.
-        label: the variable that `class_probabilities` predicts; by default the only scalar categorical one.
+        label: the variable that `class_probabilities` predicts; by default the only scalar categorical variable.
         smoothing: the pseudo-count λ of a uniform prior on the private rows.
         step: the step size η_t, where t = 0, 1, … counts the calls of `learn`.
         start: the initial table p, `[cells]`; None for the uniform table.
@@ -72,7 +73,10 @@ class JointTable(ExponentialFamilyModel):
 
     @property
     def probabilities(self) -> Array:
-        """The cell probabilities p, `[cells]`, which are the mean parameters, ordered as in `games.families.Cells`."""
+        """The probability of each cell of the table, `[cells]`, in the order of `games.families.Cells`.
+
+        These probabilities are the mean parameters of the model.
+        """
         return self.mean_parameters
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
@@ -110,7 +114,10 @@ class JointTable(ExponentialFamilyModel):
 
 @final
 class TableFamily(PartialFamily):
-    """The family of all joint tables over binary and categorical variables, with cell indicators as φ(x) and μ = p."""
+    """The exponential family of all joint probability tables over binary and categorical variables.
+
+    The sufficient statistics φ(x) are the indicators of the cells, so the mean parameters μ are the cell probabilities.
+    """
 
     stratifies = True
 
@@ -173,7 +180,7 @@ class NaiveBayesModel(ExponentialFamilyModel):
         space: the variables, of any kinds.
         label: the name of the categorical class variable; None for a single class.
         smoothing: the pseudo-count λ of the prior on the private rows.
-        step: the step size η_t. The first `learn` takes a full step, which is not counted.
+        step: the step size η_t. The first call of `learn` uses the step size 1, and does not count towards t.
 
     Raises:
         SpaceError: `label` is not a scalar categorical variable of the space.
@@ -311,20 +318,23 @@ _SINGULAR = 1e-12
 
 @final
 class ConditionalGaussianModel(ExponentialFamilyModel):
-    """A class-conditional Gaussian model p(c) p(x | c), where x has all real values and is N(m_c, Σ) or N(m_c, Σ_c).
+    """A class-conditional Gaussian model p(c) p(x | c), where the vector x holds all real values of a row.
 
-    The prior shrinks the means and the covariance towards uniform classes with x ~ N(0, I), so the values should be
+    Given the class c, x is Gaussian with the mean m_c and either a shared covariance Σ or a per-class covariance Σ_c.
+    The prior shrinks the parameters towards equally likely classes and a standard normal x, so the values should be
     roughly standardised. A fixed point of `learn` is a stationary point of Σ_k weight_k · E_k log p(observed values).
     If no row is labelled, all classes remain identical, because nothing breaks their symmetry.
 
     Arguments:
-        space: one scalar categorical variable, the class, or none; and real variables without bounds, of any shape.
-        covariance: `shared` by all classes, or one `per-class`.
-        components: the number of principal directions in which each covariance is free. All other directions have equal
-            variance (probabilistic PCA), which suits many values and few rows, as with images. None for full
-            covariances.
+        space: unbounded real variables of any shape, and optionally one scalar categorical variable, which is the
+            class.
+        covariance: `shared` for one covariance matrix for all classes, or `per-class` for a separate matrix for each
+            class.
+        components: the number of principal components of each covariance matrix, or None for full matrices. All other
+            directions have equal variance (probabilistic PCA). This suits data with many values and few rows, such as
+            images.
         smoothing: the pseudo-count λ of the prior on the private rows.
-        step: the step size η_t. The first `learn` takes a full step, which is not counted.
+        step: the step size η_t. The first call of `learn` uses the step size 1, and does not count towards t.
 
     Raises:
         SpaceError: the space has variables of other kinds.
@@ -382,9 +392,11 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
 
 @final
 class ConditionalGaussian(PartialFamily):
-    """The conditional Gaussian family, with the statistics 1{c = k}, 1{c = k} x, and x xᵀ or 1{c = k} x xᵀ.
+    """The exponential family of class-conditional Gaussians, which `ConditionalGaussianModel` uses.
 
-    The arguments are as in `ConditionalGaussianModel`. The statistic of a `shared` covariance is x xᵀ.
+    The sufficient statistics are 1{c = k} and 1{c = k} x for each class k, and the second moments. The second moments
+    are x xᵀ if the covariance is `shared`, and otherwise 1{c = k} x xᵀ. The arguments are as in
+    `ConditionalGaussianModel`.
 
     Source: Lauritzen & Wermuth, *Graphical models for associations between variables, some of which are qualitative
     and some quantitative*, 1989.
@@ -430,7 +442,9 @@ class ConditionalGaussian(PartialFamily):
         """Splits the mean parameters μ into class probabilities, first moments and second moments.
 
         Returns:
-            E 1{c = k}, `[C]`; E 1{c = k} x, `[C, d]`; E x xᵀ, `[1, d, d]`, or E 1{c = k} x xᵀ, `[C, d, d]`.
+            A tuple of three arrays. The first holds the class probabilities E 1{c = k}, `[C]`. The second holds the
+            first moments E 1{c = k} x, `[C, d]`. The third holds the second moments, which are E x xᵀ, `[1, d, d]`, for
+            a shared covariance, and otherwise E 1{c = k} x xᵀ, `[C, d, d]`.
         """
         C, d = self._classes, self._dimension
         shares, first, second = np.split(mu, [C, C + C * d])
@@ -527,9 +541,10 @@ class ClassGaussians:
     """The parameters of a conditional Gaussian: p(c) N(x; m_c, Σ) with a shared covariance, or p(c) N(x; m_c, Σ_c).
 
     Arguments:
-        shares: p(c), `[C]`, all above 0.
-        means: m_c, `[C, d]`.
-        covariances: `[1, d, d]` or `[C, d, d]`, positive definite.
+        shares: the class probabilities p(c), `[C]`, which are all above 0.
+        means: the class means m_c, `[C, d]`.
+        covariances: the positive definite covariance matrices. The shape is `[1, d, d]` for a shared covariance, and
+            otherwise `[C, d, d]`.
     """
 
     shares: Array
@@ -552,7 +567,8 @@ class ClassGaussians:
     def conditional(self, c: int, x: Array, seen: NDArray[np.int64], rest: NDArray[np.int64]) -> tuple[Array, Array]:
         """Returns the means, `[n, |rest|]`, and the covariance, `[|rest|, |rest|]`, of p(x_rest | c, x_seen).
 
-        With Σ_ss = L Lᵀ and W = L⁻¹ Σ_sr these are m_r + Wᵀ L⁻¹ (x_s − m_s) and Σ_rr − Wᵀ W.
+        Let s index the observed values (`seen`) and r the other values (`rest`). With Σ_ss = L Lᵀ and W = L⁻¹ Σ_sr, the
+        means are m_r + Wᵀ L⁻¹ (x_s − m_s), and the covariance is Σ_rr − Wᵀ W.
         """
         sigma = self._covariance(c)
         root = np.linalg.cholesky(sigma[np.ix_(seen, seen)])

@@ -21,10 +21,10 @@ _TEXT, _ORDER = "text", 5
 """The variable name and the n-gram order of the character models of a `TextJudge`."""
 
 _FEWEST = 0.2
-"""The fraction of in-distribution texts below which class proportions are not reported."""
+"""The minimum fraction of texts that must be in distribution for class proportions to be reported."""
 
 _MISTAKEN = 0.05
-"""The fraction of real texts that the threshold marks as out of distribution."""
+"""The fraction of real texts that the out-of-distribution threshold is chosen to reject."""
 
 
 @final
@@ -34,9 +34,9 @@ class TextJudge:
     It evaluates players as `neural.Judge` does for images. Texts are given as rows of bytes, `[n, length]`
     (`games.data.texts.text_variable`).
 
-    A text is out of distribution if even the best per-class character model (`NgramModel`) needs more bits per byte for
-    it than for 95 % of real texts. If more than 80 % of the texts are out of distribution, no class proportions are
-    reported.
+    Each text is also scored in bits per byte by one character model (`NgramModel`) per class. A text is out of
+    distribution if even its best score is worse than the scores of 95 % of real texts. If more than 80 % of the texts
+    are out of distribution, no class proportions are reported.
 
     `accuracy` is the classification accuracy on the 10 % of the texts that were held out from training.
 
@@ -159,8 +159,8 @@ _MOST = 500
 def distinct_ngrams(texts: Sequence[str], n: int = 2) -> float:
     """Returns distinct-n, the number of distinct word n-grams divided by the total number of word n-grams.
 
-    It is 1 if no n-gram repeats, and near 0 if all do. It decreases with the number of texts, so compare samples of
-    equal size. It is NaN if no text has n words.
+    The value is 1 if no n-gram repeats, and near 0 if all n-grams repeat. It decreases with the number of texts, so
+    compare samples of equal size. The value is NaN if no text has n words.
 
     Source: J. Li et al., *A diversity-promoting objective function for neural conversation models*, 2016.
 
@@ -175,7 +175,7 @@ def distinct_ngrams(texts: Sequence[str], n: int = 2) -> float:
 def self_similarity(texts: Sequence[str]) -> float:
     """Returns the mean pairwise cosine similarity of the word tf-idf vectors of the first 500 texts.
 
-    It is 1 where all texts are alike, and 0 where no two share a word.
+    The value is 1 if all texts are alike, and 0 if no two texts share a word.
 
     It is NaN if fewer than two texts have words.
     """
@@ -211,8 +211,8 @@ class LanguageShares:
 
     Arguments:
         shares: the proportions, `[k]`, which sum to 1.
-        covariance: the covariance of the estimates, `[k, k]`, from the observed information. It is 0 for languages
-            whose estimate is 0.
+        covariance: the covariance of the estimates, `[k, k]`, from the observed Fisher information. Its entries are 0
+            for languages whose estimate is 0.
     """
 
     shares: Array
@@ -228,8 +228,8 @@ class LanguageShares:
 class LanguageIdentifier:
     """Estimates the proportions of languages among words by maximum likelihood. It is used only for evaluation.
 
-    It has a character model p_l (`NgramModel`) of real words for each language l and script. The proportions among the
-    words w_1 … w_n are
+    The identifier has a character model p_l (`NgramModel`) of real words for each language l and script. The
+    proportions among the words w_1 … w_n are
 
         ŝ = argmax Σ_i log Σ_l s_l p_l(w_i)  over s ≥ 0, Σ_l s_l = 1,
 
@@ -238,8 +238,9 @@ class LanguageIdentifier:
     be biased.
 
     A player that models two scripts may generate words of a language in a script in which that language is not written.
-    To recognise these, the language's words are transliterated by a model of all words that have both spellings. If no
-    word has both, the proportion of the language in that script is 0.
+    To recognise such words, the identifier transliterates the language's real words into that script. The
+    transliteration model is trained on all words that have both spellings. If no word has both spellings, the
+    proportion of the language in that script is 0.
 
     Create it with `LanguageIdentifier.train`. `runners.Examiner` uses it to classify words.
 

@@ -520,7 +520,10 @@ class Architecture(Protocol):
         ...
 
     def latent(self, given: int, size: int) -> nn.Module:
-        """Returns the network of p(z_k | variables above), which maps the vector to logits `[n, size]`."""
+        """Returns the network of p(z_k | variables above).
+
+        The network maps the concatenated class and higher latent variables to logits `[n, size]`.
+        """
         ...
 
     def image(self, given: int, shape: Shape) -> nn.Module:
@@ -764,9 +767,10 @@ class _Convolution(nn.Conv2d):
 
 
 class _ConvolutionStack(nn.Module):
-    """The paper's convolutional encoder, with feature map sizes 28 → 27 → 13 → 11 → 9 → 4 → 1 and tanh activations.
+    """The paper's convolutional encoder, with tanh activations.
 
-    The input vector is added linearly in every layer.
+    Its feature maps have the side lengths 28 → 27 → 13 → 11 → 9 → 4 → 1. The input vector is added linearly in every
+    layer.
     """
 
     def __init__(self, given: int, width: int, size: int, shape: Shape) -> None:
@@ -785,7 +789,10 @@ class _ConvolutionStack(nn.Module):
 
 
 class _TransposedStack(nn.Module):
-    """The paper's transposed convolutional decoder, with sides 1 → 4 → 9 → 11 → 13 → 27 → 28 and tanh activations."""
+    """The paper's decoder, which consists of transposed convolutions with tanh activations.
+
+    Its feature maps have the side lengths 1 → 4 → 9 → 11 → 13 → 27 → 28.
+    """
 
     def __init__(self, given: int, width: int, shape: Shape) -> None:
         super().__init__()

@@ -14,18 +14,21 @@ from ....topology.machine_limits import memory_limit
 from .steps import MemoryLimitError
 
 PROCESS_BYTES = 450_000_000
-"""The memory of a process that has imported torch and transformers, and has loaded a tokenizer."""
+"""The memory in bytes of a process that has imported torch and transformers, and has loaded a tokenizer."""
 
 _FLOAT = 4
 
 _KEPT = 4
-"""The floats stored per trainable parameter: the parameter, its gradient and Adam's two moments."""
+"""The number of floats stored per trainable parameter: the parameter, its gradient and Adam's two moments."""
 
 _DURING_STEP = 4
-"""The extra floats per parameter during a move: a backup of it and its moments, and Adam's denominator."""
+"""The number of additional floats per trainable parameter during a move.
+
+They hold a backup of the parameter, a backup of Adam's two moments, and the denominator of Adam's update.
+"""
 
 _SAVED = 3
-"""The floats per trainable parameter in a checkpoint: the parameter and its two moments."""
+"""The number of floats per trainable parameter in a checkpoint: the parameter and Adam's two moments."""
 
 _LOGITS_LEARNING, _LOGITS_DRAWING = 3, 5
 """The numbers of logit-sized tensors that exist at once during a backward pass and during sampling."""
@@ -39,8 +42,8 @@ class MemoryEstimate:
     """The estimated memory use of a language model, in bytes.
 
     Arguments:
-        kept: weights, gradients and Adam's moments.
-        step: the copies that exist during a move.
+        kept: the memory that is always in use, for the weights, the gradients and Adam's moments.
+        step: the memory for temporary copies of the weights and of Adam's moments during a move.
         activations: the activations and logits of one backward pass.
         generation: the key-value cache and the logits during generation.
     """
@@ -71,8 +74,8 @@ def estimate_memory(
 
     Arguments:
         network: a transformers model, with or without adapters.
-        forward: returns the logits for a given number of short texts, `[texts, tokens, vocabulary]`.
-        tokens: the length of the longest text.
+        forward: a function that returns the logits for a given number of short texts, `[texts, tokens, vocabulary]`.
+        tokens: the number of tokens in the longest text.
         learned: the number of texts in one backward pass.
         drawn: the number of texts that are generated at a time.
     """
@@ -106,9 +109,10 @@ def require_room(estimate: MemoryEstimate, parameters: int, remedy: str, model: 
 
     Arguments:
         estimate: the memory of the model.
-        parameters: the number of its parameters, for the message.
-        remedy: advice on how to make it fit, for the message.
-        model: the model, which is counted among the others from now on; None before it is built.
+        parameters: the number of parameters of the model, for the error message.
+        remedy: advice on how to make the model fit into memory, for the error message.
+        model: the model, or None if it has not been built yet. If a model is given, later checks of other models
+            include its memory.
 
     Raises:
         MemoryLimitError: the estimate exceeds the memory of the machine, or the limit of the container or the job.
@@ -151,7 +155,7 @@ def _saved_bytes(forward: Callable[[int], Tensor], texts: int) -> tuple[int, tor
 
 
 def _usable_memory() -> int | None:
-    """Returns the bytes that this process may use, or None on a system that does not report them."""
+    """Returns the memory in bytes that this process may use, or None if the system does not report it."""
     physical = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") if hasattr(os, "sysconf") else None
     return min(filter(None, (physical, memory_limit())), default=None)
 

@@ -16,7 +16,7 @@ from .steps import MemoryLimitError
 class PretrainedError(ValueError):
     """A pretrained model or tokenizer cannot be loaded, or is not of the required kind.
 
-    Unlike `ArchitectureError`, it does not concern the saved state of a player's model.
+    Unlike `ArchitectureError`, this error does not concern the saved state of a player's model.
     """
 
 
@@ -71,7 +71,7 @@ def without_progress() -> Iterator[None]:
 
 
 _MEAN, _DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
-"""The channel means and standard deviations of ImageNet, with which these networks expect images to be normalised."""
+"""The channel means and standard deviations of ImageNet, with which images are normalised for pretrained networks."""
 
 
 @final
@@ -101,7 +101,8 @@ class PretrainedFeatures:
         """Returns the features of images, `[n, d]`.
 
         Arguments:
-            images: values from 0 to 1: `[n, rows, columns]`, or `[n, 3, rows, columns]`.
+            images: the images, with pixel values from 0 to 1. The shape is `[n, rows, columns]` for greyscale images,
+                and `[n, 3, rows, columns]` for colour images.
         """
         pixels = torch.as_tensor(np.asarray(images, np.float32))
         pixels = pixels[:, None].expand(-1, 3, -1, -1) if pixels.dim() == 3 else pixels

@@ -23,21 +23,21 @@ from .tensors import Rows, call_with_weights, cut, length, torch_stream
 class LossError(RuntimeError):
     """A loss or an updated parameter was not finite. The model has been restored to its state before the call.
 
-    Unlike `BatchError`, it does not mean that the rows were invalid.
+    Unlike `BatchError`, this error does not mean that the rows were invalid.
     """
 
 
 class MemoryLimitError(RuntimeError):
     """The device has too little memory for a step. The message states which setting to reduce.
 
-    Unlike Python's `MemoryError`, it also covers the memory of a GPU.
+    Unlike Python's `MemoryError`, this error also covers the memory of a GPU.
     """
 
 
 class ArchitectureError(ValueError):
     """A saved state belongs to a model with a different network architecture.
 
-    Unlike `CheckpointError`, it does not mean that the file is unreadable.
+    Unlike `CheckpointError`, this error does not mean that the file is unreadable.
     """
 
 
@@ -46,13 +46,14 @@ class RowLosses:
     """A loss that is a mean over rows: Σ_k loss(row k) / count.
 
     Arguments:
-        loss: maps rows to the loss of each, `[n]`. The loss of a row depends on that row alone.
+        loss: a function that returns the loss of each row, `[n]`. The loss of a row must depend on that row alone.
         rows: the training rows.
         part: the part of the network that the loss trains; see `TorchModel`. None means that no row is private, so the
             gradient needs no noise.
-        count: the number by which the sum is divided; None for the batch size. With a privacy budget it must not depend
-            on how many private rows were sampled, so add up the `count` of the `SourceRows`. It must not depend on
-            their missing values either, so count all private rows, including those that lack the variable.
+        count: the number by which the sum is divided, or None for the batch size. With a privacy budget, this number
+            must not depend on how many private rows were sampled. Compute it by adding up `SourceRows.count` over the
+            sources. The number must not depend on which private values are missing either. Therefore count all private
+            rows, including the rows that lack the predicted variable.
     """
 
     loss: Callable[[Rows], Tensor]
@@ -101,8 +102,9 @@ class Trainer:
     def take(self, losses: Callable[[int], Tensor | Iterator[Tensor]], steps: int) -> float:
         """Takes gradient steps on `losses(k)`, k = 0 … steps − 1.
 
-        A loss may be given as terms that sum to it, and each term's graph is freed before the next is computed. The
-        iterator of the terms may also add to the gradients directly (see `PrivateSteps`).
+        `losses(k)` returns either the loss, or an iterator of terms that sum to the loss. The computation graph of each
+        term is freed before the next term is computed. The iterator of the terms may also add to the gradients directly
+        (see `PrivateSteps`).
 
         Returns:
             The mean loss.
@@ -152,7 +154,7 @@ class Trainer:
         return {"module": as_arrays(self.module), "steps": self.steps, "moments": moments}
 
     def load(self, state: State) -> None:
-        """Restores a `state()`, after which training continues exactly as in the saved trainer.
+        """Restores a result of `state()`. Training then continues exactly as in the saved trainer.
 
         Raises:
             ArchitectureError: the state is from a module with a different architecture.
@@ -248,7 +250,7 @@ def _fill(module: nn.Module, tensors: Mapping[str, Tensor]) -> None:
 # --- private steps ----------------------------------------------------------------------------------------------------
 
 _MOST_NUMBERS, _MOST_ROWS = 2**23, 128
-"""The maximum numbers of floats and of rows for which per-sample gradients are computed at a time."""
+"""Limits on the size of one chunk of per-sample gradients, as a number of floats and as a number of rows."""
 
 
 @final
@@ -256,9 +258,9 @@ class PrivateSteps:
     """Computes DP-SGD gradients, (Σ_k g_k · min(1, C / ‖g_k‖) + N(0, σ²C² I)) / B.
 
     g_k is the gradient of the loss of row k, and B is the expected batch size. One row therefore changes the sum by a
-    norm of at most C. If K parts of a network have separate losses, each part is clipped at C/√K, so that none
-    dominates the others. A non-finite per-sample gradient is set to 0, because a failed step would reveal its row. An
-    empty minibatch yields only noise.
+    norm of at most C. If K parts of a network have separate losses, each part is clipped at C/√K, so that no part
+    dominates the others. A non-finite per-sample gradient is set to 0, because a failed step would reveal information
+    about that row. An empty minibatch yields only noise.
 
     Arguments:
         module: the network.
@@ -299,12 +301,13 @@ class PrivateSteps:
     ) -> tuple[np.random.Generator, torch.Generator]:
         """Returns the two random generators for one call of `learn`.
 
-        The first is a NumPy generator that samples the minibatches. The second is a torch generator for the privacy
-        noise and for all other random numbers.
+        The first element is a NumPy generator that samples the minibatches. The second element is a torch generator for
+        the privacy noise and for all other random numbers.
 
-        They are seeded from the budget's seed, ε, δ, C, σ, q, B, the number of steps, all rows and their weights, and
-        one draw from `rng`. A different budget or different rows therefore get different noise even if all seeds are
-        equal. This matters because equal noise in two gradients could be cancelled by subtraction.
+        Both generators are seeded from the budget's seed and from one draw from `rng`. The seed also includes ε, δ, the
+        clipping norm, the noise multiplier, the sampling rate, the batch size, the number of steps, and all rows with
+        their weights. A different budget or different rows therefore get different noise even if all seeds are equal.
+        This matters because equal noise in two gradients could be cancelled by subtraction.
         """
         budget = self.accountant.budget
         settings = [budget.epsilon, budget.delta, self._clip, self.accountant.noise, filled.rate, filled.size, steps]
@@ -315,7 +318,7 @@ class PrivateSteps:
         return coins, torch_stream(coins, device)
 
     def losses(self, losses: Iterable[RowLosses], size: int, chunk: int, stream: torch.Generator) -> Iterator[Tensor]:
-        """Adds the private gradient to the gradients of the parameters.
+        """Computes the DP-SGD gradient of the losses on private rows, and adds it to the gradients of the parameters.
 
         Arguments:
             losses: the losses of one minibatch.
@@ -352,7 +355,7 @@ class PrivateSteps:
             _add_noise(clipper)
 
     def _words(self, sources: Sequence[Source]) -> list[int]:
-        """Returns the digests of the sources' rows as integers. Digests from the previous call are reused."""
+        """Returns the hashes of the sources' rows as a list of integers. Hashes from the previous call are reused."""
         before = {id(batch): digest for batch, digest in self._digests}
         self._digests = [(s.batch, before.get(id(s.batch)) or s.batch.digest()) for s in sources]
         return [word for _, digest in self._digests for word in np.frombuffer(digest, np.uint64).tolist()]

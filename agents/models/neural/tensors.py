@@ -114,8 +114,8 @@ def pixel_log_sigma(image: Variable) -> nn.Parameter | None:
 def initial_weights(seed: int) -> Iterator[None]:
     """Seeds the initial weights of the networks that are created on the CPU inside this block.
 
-    Torch layers are initialised from the global generator, and accept no other. The block seeds that generator and
-    restores it afterwards, so that other code is not affected.
+    Torch layers are initialised from the global generator, and cannot be given another generator. The block seeds that
+    generator and restores it afterwards, so that other code is not affected.
 
     >>> with initial_weights(3):
     ...     first = torch.nn.Linear(2, 2)
@@ -160,7 +160,7 @@ Stream = TypeVar("Stream", bound=TorchStream)
 class _StratifiedStream(torch.Generator):
     """A torch generator for which `uniform` and `normal` take their numbers from a `Stratified` generator.
 
-    Torch's own functions draw independent numbers from it.
+    Torch's own sampling functions are not affected, and still draw independent numbers from this generator.
     """
 
     rng: Stratified
@@ -170,7 +170,7 @@ def torch_stream(rng: np.random.Generator, device: torch.device) -> torch.Genera
     """Returns a torch generator seeded by one draw from `rng`; torch's global generator is never used.
 
     If `rng` is a `Stratified` generator, then `uniform`, `normal` and the `draw_` functions return stratified numbers
-    when they are given the result. The numbers are stratified along the first axis of each draw.
+    when they are given the returned generator. The numbers are stratified along the first axis of each draw.
     """
     if not isinstance(rng, Stratified):
         return torch.Generator(device).manual_seed(int(rng.integers(2**63)))
@@ -183,7 +183,8 @@ def torch_stream(rng: np.random.Generator, device: torch.device) -> torch.Genera
 def stratify_by(stream: Stream, groups: Tensor) -> Stream:
     """Returns a stream that stratifies within each group of rows, or `stream` itself if it does not stratify.
 
-    It is `games.stratify_by` for the streams of networks. `groups` holds an integer for each row, `[n]`.
+    This function is the counterpart of `games.stratify_by` for torch generators. `groups` holds the integer group label
+    of each row, `[n]`.
     """
     if isinstance(stream, _StratifiedStream):
         return cast("Stream", torch_stream(stream.rng.within(groups.cpu().numpy()), stream.device))
@@ -223,8 +224,8 @@ def draw_values(output: Tensor, log_sigma: Tensor | None, stream: TorchStream) -
 def draw_classes(shares: Tensor, stream: TorchStream) -> Tensor:
     """Samples class indices, `[n, …]`, from class probabilities `[n, …, k]`.
 
-    A row with non-finite probabilities gets the first class. Its loss is not finite either, so training detects it.
-    Raising an error here would reveal information about a single private row.
+    A row with non-finite probabilities gets the first class. Its loss is not finite either, so training detects the
+    problem. Raising an error here would reveal information about a single private row.
     """
     ends = shares.cumsum(-1)
     return (ends[..., :-1] <= uniform((*shares.shape[:-1], 1), stream) * ends[..., -1:]).sum(-1)
@@ -308,7 +309,8 @@ class Stack:
 
     Arguments:
         networks: the networks, which are not changed until `write` is called.
-        optimizers: the `torch.optim.Adam` of each network, whose state is continued; empty if nothing is trained.
+        optimizers: the `torch.optim.Adam` optimiser of each network. Training continues from the state of these
+            optimisers. The sequence is empty if the networks are not trained.
         streams: the random generator of each network.
     """
 
@@ -332,9 +334,9 @@ class Stack:
         """Evaluates `work` for each network, and returns the stacked results.
 
         Arguments:
-            work: the function. It runs with each network's weights substituted into the first network, and may call any
-                method of that network.
-            rows: tensors `[players, n, …]` for each source.
+            work: the function to evaluate. For each network, the function runs with that network's weights substituted
+                into the first network. It may therefore call any method of the first network.
+            rows: the input rows of each source, as tensors `[players, n, …]`.
             chosen: the indices of the networks to evaluate; None for all.
         """
         weights, streams = self._weights, self._streams
@@ -353,7 +355,8 @@ class Stack:
     def step(self, rates: Sequence[float], chosen: Sequence[int]) -> None:
         """Takes an Adam step for the chosen networks with the accumulated gradients, and then clears the gradients.
 
-        It reimplements `torch.optim.Adam`, which cannot give each network its own learning rate and step count.
+        This method reimplements `torch.optim.Adam`, which cannot give each network its own learning rate and step
+        count.
 
         Arguments:
             rates: the learning rate of each chosen network.

@@ -42,7 +42,7 @@ _LEAST = 8
 """The smallest number of networks for which stacking is faster than separate calls."""
 
 _STACKED = 64
-"""The maximum number of networks in one stack. More would not fit into the caches of a CPU."""
+"""The maximum number of networks in one stack. A larger stack would not fit into the caches of a CPU."""
 
 _ALONE: set[type] = set()
 """The model classes for which stacking has failed, and which are therefore called separately."""
@@ -54,7 +54,10 @@ _COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
 """The types of attribute values that can be compared to decide whether two models can be stacked."""
 
 _NEAR, _TRIED = 0.02, 8
-"""The standard deviation of the weight perturbation, and the number of rows, in the test for row independence."""
+"""The settings of the test that the loss of a row does not depend on the other rows in its batch.
+
+`_NEAR` is the standard deviation of the noise that is added to the weights. `_TRIED` is the number of test rows.
+"""
 
 
 @dataclass(frozen=True)
@@ -64,8 +67,8 @@ class SourceRows:
     Arguments:
         source: the source of the rows.
         rows: the rows as tensors, which may be empty.
-        count: the number of rows, for losses that are means over rows. For private rows it is the expected number,
-            because the sampled number must stay secret.
+        count: the number of rows, by which a loss is divided to give a mean. For rows that are trained on with DP-SGD,
+            it is the expected number of rows, because the number that was actually sampled must stay secret.
         private: whether the model may train on the rows only with DP-SGD.
     """
 
@@ -85,22 +88,23 @@ class TorchModel(ABC, Generic[Net]):
 
     Arguments:
         space: the variables.
-        make: creates the network on the CPU.
-        parts: maps the name of each part of the network that is trained on private rows to the prefixes of its
-            parameter names. The gradient of each part is clipped separately. By default the whole network is one part,
-            `all`.
+        make: a function that creates the network on the CPU.
+        parts: divides the network into the parts that are trained on private rows. It maps the name of each part to the
+            prefixes of that part's parameter names. With DP-SGD, the gradient of each part is clipped separately. By
+            default the whole network is one part, named `all`.
         batch: the batch size.
         steps: the number of gradient steps per call of `learn`.
-        warmup: the number of steps in the first call, in which a player trains only on its private rows before it sends
-            anything; None for `steps`. It cannot be combined with a privacy budget.
+        warmup: the number of gradient steps in the first call of `learn`, or None to use `steps`. In that call a player
+            trains only on its private rows, before it sends anything. This option cannot be combined with a privacy
+            budget.
         rate: the learning rate.
         decay: the number of steps after which the learning rate has halved (it decays like 1/t); None for no decay.
         restart: whether the learning rate is reset to `rate` after the warm-up, when the first messages arrive. It has
             no effect without `warmup` and `decay`.
         anew: whether each call of `learn` retrains from the initial weights, like the first call. It cannot be combined
             with a privacy budget.
-        epochs: the number of epochs over the rows of the sources per call, which replaces `steps` and `warmup`. It
-            cannot be combined with a privacy budget.
+        epochs: the number of epochs over the rows of the sources in each call of `learn`. If given, it replaces `steps`
+            and `warmup`. This option cannot be combined with a privacy budget.
         chunk: the number of rows per forward pass. The gradients of a minibatch are accumulated over such chunks, so
             that on a CPU the activations stay in the cache.
         seed: the seed of the initial weights.
@@ -111,7 +115,8 @@ class TorchModel(ABC, Generic[Net]):
         plan: the planned training, from which the noise is calibrated; None if `privacy` specifies the noise.
 
     Attributes:
-        network, space, batch, chunk, device, threads: as above.
+        network, space, batch, chunk, device, threads: the network that `make` created, and the values of the arguments
+            with the same names.
         accountant: the privacy accountant, or None without a budget. Setting it to None disables privacy.
 
     Raises:
@@ -138,7 +143,7 @@ class TorchModel(ABC, Generic[Net]):
     stratifies: bool = False
     """Whether `generate` supports stratified sampling.
 
-    Set it if the first axis of every random draw indexes the rows.
+    Set it to True if the first axis of every array of random numbers that the model draws indexes the rows.
     """
 
     def __init__(
@@ -202,15 +207,15 @@ class TorchModel(ABC, Generic[Net]):
         Arguments:
             minibatch: the rows of each source.
             stream: the random stream, for `tensors.uniform` and `tensors.normal`. A model that passes it directly to
-                torch also works, but cannot be stacked with others.
+                torch also works, but cannot be stacked with other models for batched training.
         """
 
     def draw(self, n: int, stream: TorchStream) -> Rows:
         """Samples n new rows as tensors, which `generate` converts to a batch.
 
-        A model that implements this method can be stacked with others of its kind. `losses` and `draw` are then called
-        on one model with the weights of all, so they must have no side effects. A model that overrides `generate` is
-        not stacked.
+        A model that implements this method can be stacked with other models of its kind, so that they all run as one
+        batched network. `losses` and `draw` are then called on a single model object with the weights of all these
+        models, so the two methods must have no side effects. A model that overrides `generate` is not stacked.
         """
         raise NotImplementedError(f"{type(self).__name__} needs a method `draw` or `generate`")
 
@@ -240,8 +245,8 @@ class TorchModel(ABC, Generic[Net]):
         """The number of gradient steps taken so far.
 
         Raises:
-            RuntimeError: it is read in `losses` or `draw` of stacked models, whose step counts may differ. The models
-                are then called separately.
+            RuntimeError: the property is read inside `losses` or `draw` while several models run as one stacked
+                network. Their step counts may differ, so the models are then called separately.
         """
         if self._stands_for_others:
             raise RuntimeError("models that are computed at once have no common number of steps")
@@ -260,7 +265,7 @@ class TorchModel(ABC, Generic[Net]):
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes gradient steps on minibatches from the sources.
 
-        With a privacy budget it takes only as many steps as the remaining budget allows, which may be none.
+        With a privacy budget, this method takes only as many steps as the remaining budget allows, which may be none.
 
         Raises:
             LossError: a loss was not finite. The model is left unchanged.
@@ -315,7 +320,7 @@ class TorchModel(ABC, Generic[Net]):
 
     @final
     def load(self, state: State) -> None:
-        """Restores a `state()`, after which this model continues exactly like the saved one.
+        """Restores a result of `state()`. This model then continues exactly like the saved model.
 
         Raises:
             ArchitectureError: the saved model had a different network.
@@ -337,8 +342,9 @@ class TorchModel(ABC, Generic[Net]):
         Keys are equal if the models have the same settings and the same network shape, and will take the same number of
         steps in their next call of `learn`.
 
-        It is None for a model that has a privacy budget, uses `epochs`, lacks `draw`, has attributes that cannot be
-        compared, or has failed in a stack before.
+        The key is None, which disables stacking, if the model has a privacy budget, uses `epochs` or lacks `draw`. It
+        is also None if the model has attributes that cannot be compared, or if stacking has failed before for its
+        class.
         """
         mine = type(self)
         stackable = mine.draw is not TorchModel.draw and mine.generate is TorchModel.generate and mine not in _ALONE
@@ -470,7 +476,10 @@ _Requests: TypeAlias = Sequence[tuple[Any, np.random.Generator]]
 
 
 class _Part(NamedTuple):
-    """The key of a group of minibatch rows: whether they are private, their variables, and their number."""
+    """The key by which the rows of a minibatch are grouped for stacking.
+
+    It records whether the rows are private, the names of their variables, and the number of rows.
+    """
 
     own: bool
     names: tuple[str, ...]

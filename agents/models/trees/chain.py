@@ -22,13 +22,19 @@ _PARENTS = 8
 """The largest number of columns that the tree of a column may split on."""
 
 _BINS = 0.7
-"""A numeric column has this factor times the square root of the number of rows as bins, clipped to 6 to 32."""
+"""The factor that sets the number of bins of a numeric column.
+
+The number of bins is this factor times the square root of the number of rows, but at least 6 and at most 32.
+"""
 
 _NOVEL = 2.0
-"""The number of rows that densities reserve for outcomes which the model excludes."""
+"""The pseudo-count of rows that log-densities reserve for values that the model would never generate."""
 
 _NEGLIGIBLE = 1e-12
-"""The relative probability of outcomes that the model excludes, so that such rows can still be imputed."""
+"""A tiny probability that is given to values that the model would never generate.
+
+Without it, the missing cells of rows with such values could not be imputed.
+"""
 
 
 @final
@@ -36,13 +42,19 @@ _NEGLIGIBLE = 1e-12
 class Link:
     """The conditional distribution of one column given the columns before it in the chain.
 
+    The distribution is over the column's integer codes, which stand for categories, bins and kinds of missing value.
+
     Arguments:
-        column: its position in the table.
-        tree: the conditional distribution. For the label it only adds interactions to `logistic`.
+        column: the position of the column in the table.
+        tree: the decision tree that gives the conditional distribution. For the label column, the tree only provides
+            interaction features for `logistic`.
         logistic: the conditional distribution of the label; None for other columns.
-        masks: pairs of an earlier column and the combinations of codes that are allowed, `[its codes, codes]`.
-        factors: `[codes]`, which multiply the probabilities so that the marginal distribution is that of the data.
-        novelty: the probability of a value outside the model, which only densities use.
+        masks: the constraints from earlier columns, as pairs (earlier column, mask). The mask marks the allowed
+            combinations of codes, `[codes of the earlier column, codes of this column]`.
+        factors: a factor for each code, `[codes]`. The probabilities are multiplied by these factors so that the
+            marginal distribution of the column matches the data.
+        novelty: the probability of a value that the model would never generate. It is used to evaluate probabilities,
+            and not to generate rows.
     """
 
     column: int
@@ -77,7 +89,7 @@ class Drawn(NamedTuple):
     Arguments:
         cells: the complete rows.
         log_weights: `[n]`, the logarithm of each row's importance weight.
-        possible: whether each row satisfies all rules, and its given cells have a positive probability, `[n]`.
+        possible: a mask, `[n]`, of the rows that satisfy all rules and whose given cells have a positive probability.
     """
 
     cells: Cells
@@ -93,7 +105,8 @@ class Chain:
     Arguments:
         codings: the coding of each column.
         links: the conditional distributions, in the order in which columns are drawn.
-        orders: pairs of columns of which the first is never above the second.
+        orders: pairs of column indices (first, second). In each row, the value of the first column must not exceed the
+            value of the second column.
     """
 
     codings: Sequence[Coding]
@@ -119,12 +132,13 @@ class Chain:
             fields: the columns.
             cells: the training rows.
             imputed: the same rows without `UNKNOWN` cells. Imputed cells serve as inputs, but never as targets.
-            weights: `[n]`, which sum to the effective number of rows.
-            real: the number of private rows, which come first.
-            label: the column that is drawn last from a logistic regression; −1 for none.
-            leaf: the smallest weight of a leaf.
+            weights: the weight of each row, `[n]`. The weights sum to the effective number of rows.
+            real: the number of private rows. The private rows come before the received rows.
+            label: the index of the label column, or −1 if there is no label. The label is sampled last, from a logistic
+                regression.
+            leaf: the minimum total weight of the rows in a leaf of a tree.
             rows: the number of rows from which the number of bins is chosen.
-            rng: breaks ties.
+            rng: the random generator that breaks ties between splits.
         """
         rules = find_rules(fields, cells, real)
         bins = int(np.clip(_BINS * np.sqrt(rows), 6, 32))
@@ -152,9 +166,11 @@ class Chain:
         """Draws the `UNKNOWN` cells column by column, and weights each row by the likelihood of its other cells.
 
         Arguments:
-            given: the rows.
-            rng: the random generator. If it stratifies, it does so within each leaf, and for numbers within each bin.
-            density: whether the weights are smoothed densities, whose mean estimates the density of the given cells.
+            given: the rows, in which the cells to sample are marked `UNKNOWN`.
+            rng: the random generator. A stratified generator stratifies the codes within each leaf, and the numeric
+                values within each bin.
+            density: whether to compute the weights as smoothed densities. The mean weight over repeated draws of a row
+                then estimates the density of that row's given cells.
         """
         values, states = given.values.copy(order="F"), given.states.copy(order="F")
         n, fixed = len(values), given.states != UNKNOWN
@@ -234,7 +250,7 @@ class Chain:
 
     @staticmethod
     def load(state: Mapping[str, Any]) -> "Chain":
-        """Restores a `state()`."""
+        """Restores a chain from a result of `state()`."""
         codings = [
             Coding(**{**one, "marginal": one["marginal"] and Marginal(**one["marginal"])}) for one in state["codings"]
         ]
@@ -248,8 +264,8 @@ class Chain:
         """Collects the constraints that observed columns place on the columns that are sampled before them.
 
         `given` marks the observed columns. The result maps an earlier column to a list of pairs (later observed column,
-        mask). The mask marks the allowed combinations of codes, `[codes of the later column, codes of the earlier
-        column]`.
+        mask). The mask marks the allowed combinations of codes,
+        `[codes of the later column, codes of the earlier column]`.
         """
         ahead: dict[int, list[tuple[int, NDArray[np.bool_]]]] = {}
         for link in self.links:

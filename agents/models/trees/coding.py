@@ -19,22 +19,23 @@ from .marginal import Marginal, holds_codes, inner_range, isolate
 Codes = NDArray[np.int64]
 
 _FREQUENT = 0.1
-"""The frequency from which a single value, such as 0, is modelled separately from the other values of its column."""
+"""The minimum frequency at which a single value, such as 0, is modelled separately from the rest of its column."""
 
 
 @final
 @dataclass(frozen=True, eq=False)
 class Coding:
-    """Translates between the cells of one column and its codes.
+    """Translates between the cells of one column and integer codes, which stand for categories or bins.
 
     Arguments:
-        values: the number of codes for values, which come first.
-        sentinels: the repeated outlying values, such as −999, which have the next codes.
-        gaps: the number of codes for missing values, which come last.
-        marginal: the distribution within the bins; None for categories.
-        base: the column whose value is subtracted before binning, such as an admission date from a discharge date; −1
-            for none.
-        summary: the lowest value, the median, the highest value, and a scale.
+        values: the number of codes for ordinary values (categories or bins). These codes come first.
+        sentinels: the outlying values that occur repeatedly, such as −999. Their codes follow the codes of the ordinary
+            values.
+        gaps: the number of codes for missing values. These codes come last.
+        marginal: the distribution of a numeric column and its bins, or None for a categorical column.
+        base: the index of a column whose value is subtracted from this column before binning, or −1 for no such column.
+            For example, an admission date may be subtracted from a discharge date.
+        summary: the lowest value, the median, the highest value and the scale of the column.
         known: whether any training row had information about the column.
     """
 
@@ -67,9 +68,10 @@ class Coding:
 
     @cached_property
     def groups(self) -> Array:
-        """The sets of codes that an exclusion between two columns can refer to, as indicators `[sets, codes]`.
+        """The sets of codes for which the model tests whether they ever occur together with codes of another column.
 
-        A set is a single code, or a union of codes such as all non-zero values.
+        The sets are given as indicators, `[sets, codes]`. A set is a single code, or a union of codes such as all
+        non-zero values.
         """
         codes, alone = np.arange(len(self)), self.apart
         unions = [~alone, *([codes < self.filled, codes >= self.filled] if self.gaps else [])]
@@ -83,7 +85,7 @@ class Coding:
         return np.where(self.is_amount(x, states), x, self.summary[1])
 
     def is_amount(self, x: Array, states: Codes) -> NDArray[np.bool_]:
-        """Returns which cells hold a value that is not a sentinel."""
+        """Returns a mask of the cells whose value is neither missing nor a sentinel such as −999."""
         present = states == PRESENT
         return np.asarray(present & ~np.isin(x, self.sentinels) if len(self.sentinels) else present)
 
@@ -95,7 +97,7 @@ class Coding:
         return np.where(states >= EMPTY, self.filled + states - EMPTY, codes)
 
     def decode(self, codes: Codes, uniform: Array, offset: Any = 0.0) -> Array:
-        """Samples a value for each code. No code may stand for a missing value."""
+        """Samples a value for each code. The codes must not include the codes of missing values."""
         if self.marginal is None:
             return codes.astype(np.float64)
         x = self.marginal.draw(np.minimum(codes, self.values - 1), uniform) + offset
@@ -120,13 +122,14 @@ def fit_codings(
 
     Arguments:
         fields: the columns.
-        cells, weights: the training rows.
+        cells, weights: the training rows, and the weight of each row.
         rules: the rules that hold in these rows. The bins are chosen so that each dependency can be expressed in codes.
         bins: the number of bins of an ordinary numeric column.
-        real: the number of private rows, which come first; None if all are.
+        real: the number of private rows, which come before the received rows. None means that all rows are private.
 
     Returns:
-        The codings, and the rows with single outliers clipped.
+        A pair of the coding of each column, and a copy of the training rows in which isolated outliers that occur only
+        once are clipped.
     """
     values, present = cells.values.copy(order="F"), cells.states == PRESENT
     sentinels, amounts = [np.zeros(0)] * len(fields), present.copy()
@@ -166,7 +169,8 @@ def fit_codings(
 def _summary(field: Field, x: Array) -> tuple[float, float, float, float]:
     """Returns the lowest value, the median, the highest value and the scale of a column, for `Coding.summary`.
 
-    If the column has no numeric values, the first three are all set to the mean of a standardised column.
+    If the column has no numeric values, the lowest value, the median and the highest value are all set to the mean of a
+    standardised column.
     """
     if field.categories or not len(x):
         centre, one = field.to_steps(np.clip([0.0, 1.0], *field.variable.bounds)).tolist()
@@ -202,8 +206,9 @@ def _base(
     Returns the index of the candidate whose difference from j has the smallest spread, or −1 if no difference is
     clearly easier to model than j.
 
-    The candidates are the columns that a rule states are never above j and, if j is a date, the nearby date columns. A
-    base column must have a lower median than j, so the choices cannot form a cycle.
+    A column is a candidate if a rule states that its value never exceeds the value of column j. If j is a date column,
+    the nearby date columns are candidates too. A base column must have a lower median than j, so the choices cannot
+    form a cycle.
     """
     is_date = fields[j].units.unit == "date"
     candidates = {rule.first for rule in rules if rule.kind == "precedes" and rule.second == j}

@@ -14,16 +14,20 @@ _CHUNK_CELLS = 400_000
 """The number of cells that are drawn at once."""
 
 _PARTICLES, _MOST_PARTICLES, _EFFECTIVE = 16, 2048, 8.0
-"""The initial and maximum numbers of importance samples per imputed row, and the target effective sample size."""
+"""The settings of importance sampling for imputation.
+
+`_PARTICLES` and `_MOST_PARTICLES` are the initial and the maximum number of samples per row. More samples are drawn
+until the effective sample size reaches `_EFFECTIVE`.
+"""
 
 _RAREST = 2e-5
-"""The smallest acceptance rate of rejection sampling given a condition."""
+"""The acceptance rate below which rejection sampling gives up, because the condition is too rare."""
 
 
 class ConditionError(ValueError):
     """The model gives a condition no probability, or too little to draw rows that satisfy it.
 
-    Unlike `SpaceError`, it does not mean that a column is unknown or a value has the wrong type.
+    Unlike `SpaceError`, this error does not mean that a column is unknown or a value has the wrong type.
     """
 
 

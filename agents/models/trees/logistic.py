@@ -17,8 +17,9 @@ from .tree import Tree
 _CATEGORY, _STEP, _SLOPE, _LEAF = 0.5, 0.5, 1.0, 0.15
 """Prior standard deviations of the log-odds effects.
 
-They are for a category, a random walk over the bins of a numeric column, a linear trend over these bins, and a leaf of
-the label's tree, which adds interactions.
+`_CATEGORY` is for the effect of a category. `_STEP` is for a random walk over the bins of a numeric column, and
+`_SLOPE` is for a linear trend over these bins. `_LEAF` is for the effect of a leaf of the label's tree, which adds
+interactions.
 """
 
 
@@ -28,9 +29,11 @@ class Logistic:
     """A logistic regression for the label, whose log-odds are a sum of one effect for each other column.
 
     Arguments:
-        effects: `[codes of all columns + leaves + 1, classes]`. The effects of each column have mean 0 over the
-            training rows, so that a column can be left out. The last row is the intercept.
-        starts: `[columns + 1]`, where the effects of each column begin, and then those of the leaves.
+        effects: the log-odds effect of each code on each class, `[codes of all columns + leaves + 1, classes]`. The
+            effects of each column have mean 0 over the training rows, so that a column can be left out. The last row is
+            the intercept.
+        starts: the row of `effects` at which the effects of each column begin, `[columns + 1]`. The last entry is the
+            row at which the effects of the tree's leaves begin.
     """
 
     effects: Array
@@ -38,7 +41,7 @@ class Logistic:
 
     @staticmethod
     def fit(data: Coded, target: int, tree: Tree) -> "Logistic":
-        """Finds the maximum a posteriori effects by L-BFGS."""
+        """Fits the logistic regression, by finding the maximum a posteriori effects with L-BFGS."""
         from scipy.optimize import minimize
 
         rows = np.flatnonzero(data.observed[:, target])
@@ -93,8 +96,9 @@ class Logistic:
         """Returns the probability of each code of the label, `[n, classes]`.
 
         Arguments:
-            codes, leaves: `[n, columns]`, and the leaf of each row in the label's tree.
-            used: `[n, columns + 1]`, which columns, and last whether the leaf, have an effect; None for all.
+            codes, leaves: the codes of the rows, `[n, columns]`, and the leaf of each row in the label's tree.
+            used: a mask, `[n, columns + 1]`, of the columns whose effects are included for each row. The last entry of
+                a row says whether the effect of the leaf is included. If None, all effects are included.
         """
         logits = np.tile(self.effects[-1], (len(codes), 1))
         columns: Sequence[Codes] = [*codes.T, leaves]

@@ -9,29 +9,42 @@ from numpy.typing import NDArray
 from ..protocol import Array
 
 _ATOM_ROWS, _ATOM_SHARE = 3, 0.005
-"""The minimum number of rows and fraction of the weight for which a value is reproduced exactly."""
+"""The thresholds from which a frequent value is reproduced exactly instead of being smoothed.
+
+The value must occur in at least `_ATOM_ROWS` rows, and have at least the fraction `_ATOM_SHARE` of the total weight.
+"""
 
 _SINGLES = 1 / 3
-"""A numeric column is treated as a closed list of codes if at most this fraction of its distinct values occur once."""
+"""The threshold for treating a numeric column as a fixed list of possible values.
+
+A column is treated in this way if at most this fraction of its distinct values occur only once.
+"""
 
 _MOST_CODES, _MOST_KNOTS = 1000, 128
 
 _FEWEST_REAL = 10
-"""The number of private values from which they alone decide whether a column is a closed list of codes."""
+"""The minimum number of private values that is needed to classify a column without regard to received rows.
+
+The classification decides whether the column takes its values from a fixed list.
+"""
 
 _FAR = 3.0
-"""An extreme value is isolated if its distance to the next one is this many times the spread of the others."""
+"""The threshold for treating an extreme value as an isolated outlier.
+
+The gap between the value and its nearest neighbour must exceed this multiple of the range of the other values.
+"""
 
 _HOLE = 0.25
-"""No values are sampled from an interval without data that spans this fraction of the range."""
+"""The minimum width of a gap in the data from which no values are sampled, as a fraction of the column's range."""
 
 
 def isolate(x: Array) -> tuple[Array, Array]:
     """Finds the extreme values that lie far from all others.
 
     Returns:
-        The values, in which an isolated value that occurs once is replaced by its neighbour; and the isolated values
-        that are repeated, such as −999 or 9999-12-31. The latter are called sentinels, and are not treated as amounts.
+        A pair of arrays. The first array is `x`, with each isolated value that occurs only once replaced by the nearest
+        ordinary value. The second array holds the isolated values that occur repeatedly, such as −999 or 9999-12-31.
+        These values are called sentinels, and are not treated as quantities.
     """
     values, counts = np.unique(x, return_counts=True)
     if len(values) < 8:
@@ -84,9 +97,11 @@ class Marginal:
     Arguments:
         edges: `[segments + 1]`. Segment k covers the values from `edges[k]` up to, but not including, `edges[k + 1]`.
         cdf: `[segments + 1]`, the probability below each edge.
-        bins: `[bins + 1]`, the positions in `edges` at which the bins begin and end. Each bin has some probability.
+        bins: `[bins + 1]`, the positions in `edges` at which the bins begin and end. Each bin has a positive
+            probability.
         stepped: whether the values are whole numbers.
-        novelty: the estimated probability that a new row has a value to which the segments give none.
+        novelty: the estimated probability that a new row has a value to which this distribution gives the probability
+            0.
     """
 
     edges: Array
@@ -108,17 +123,19 @@ class Marginal:
     ) -> "Marginal":
         """Estimates the distribution of weighted values.
 
-        Frequent values keep their own probability. The others are smoothed by interpolating between quantiles, unless
-        the column holds codes; then a value that occurs once is replaced by the nearest repeated one.
+        Frequent values keep their own probability. The other values are smoothed by interpolating between quantiles. A
+        column that takes its values from a fixed list is not smoothed. In such a column, a value that occurs once is
+        replaced by the nearest repeated value.
 
         Arguments:
-            x, weights: `[n]`, with at least one row.
+            x, weights: the values and their weights, each `[n]`. There must be at least one value.
             stepped: whether the values are whole numbers.
             bins: the number of bins of about equal probability. A very frequent value gets a bin of its own.
             cuts: values at which a bin must begin. Nothing is interpolated across them.
             exact: whether every distinct value keeps its own probability and gets its own bin.
-            real: the number of private values, which come first; None if all are. Rounded values repeat by chance
-                among many received rows, so these repetitions alone do not make a value frequent or a code.
+            real: the number of private values, which come before the received values. None means that all values are
+                private. Rounded values repeat by chance among many received rows. Such repetitions alone therefore do
+                not make a value count as frequent, or the column count as a fixed list.
         """
         values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
         mass = np.bincount(inverse, weights) / weights.sum()

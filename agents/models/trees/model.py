@@ -15,9 +15,10 @@ from .chain import Chain
 from .release import private_rows
 
 _RECEIVED = 2.0
-"""Received rows count up to 1 + `_RECEIVED` times in pruning and shrinkage.
+"""The extra weight of received rows when trees are pruned and their histograms are smoothed.
 
-Their senders have smoothed them already. Smoothing them as much again would weaken dependence with every round.
+A received row counts as up to 1 + `_RECEIVED` rows, so it is smoothed less than a private row. Its sender's model has
+already smoothed it. Smoothing it as much again would weaken the dependence between columns with every round.
 """
 
 
@@ -25,19 +26,20 @@ Their senders have smoothed them already. Smoothing them as much again would wea
 class TreeModel:
     """A model of tables that draws each column from a decision tree on the columns drawn before it.
 
-    It supports categorical, binary, count and real columns, weighted rows, and missing values. Numbers stay within the
-    range of the training rows, frequent values stay exact, and rules that hold in the training rows hold in generated
-    ones. The label is drawn last, from a logistic regression. Trees are pruned by likelihood, so the model grows with
-    the number of rows. Each call of `learn` refits it from scratch. docs/table-model.md describes the method and its
-    limits.
+    It supports categorical, binary, count and real columns, weighted rows, and missing values. Generated numbers stay
+    within the range of the training rows, and frequent values are reproduced exactly. Rules that hold in the training
+    rows also hold in the generated rows. The label is drawn last, from a logistic regression. Trees are pruned by
+    likelihood, so the model grows with the number of rows. Each call of `learn` refits it from scratch.
+    docs/table-model.md describes the method and its limits.
 
     Arguments:
         space: the variables. Load a table with `model_gaps=True` so that its missing values and decimals are modelled
             too.
-        label: the class, a scalar categorical variable; None for none.
-        leaf: the smallest weight of a leaf, counted in private rows. Larger values reveal less about single rows.
+        label: the name of the class variable, which must be scalar and categorical, or None if there is no class.
+        leaf: the minimum size of a leaf of a tree, as an equivalent number of private rows. Larger values reveal less
+            about single rows.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals.
-        plan: gives the public number of private rows; the rows are counted if it is None.
+        plan: the privacy plan, which gives the public number of private rows. If None, the private rows are counted.
 
     Raises:
         SpaceError: `label` is not a scalar categorical variable of the space.
@@ -115,7 +117,7 @@ class TreeModel:
         """Draws n rows that agree with a condition, which is one row over some of the variables.
 
         Raises:
-            ValueError: the model has never seen such rows, or too rarely.
+            ValueError: rows that satisfy the condition never occurred in training, or are too rare to sample.
         """
         return self._batch(inference.sample_given(self._fitted, self._grid.cells([condition]), n, rng))
 
@@ -127,8 +129,8 @@ class TreeModel:
     def log_density(self, batch: Batch) -> Array:
         """Returns the log-density of each row in nats, `[n]`. A missing value is an outcome like any other.
 
-        Some probability is reserved for unseen values, so the result is always finite. It is estimated by sampling for
-        rows that lack a variable whose absence is not modelled as a missing value.
+        Some probability is reserved for unseen values, so the result is always finite. If a row lacks a variable, and
+        the model does not treat that absence as a missing value, the log-density is estimated by sampling the variable.
         """
         cells = self._grid.cells([batch])
         fields = self._grid.fields
@@ -159,7 +161,7 @@ class TreeModel:
         return {**state, "privacy": {**self.accountant.state(), "released": released}}
 
     def load(self, state: State) -> None:
-        """Restores a `state()`."""
+        """Restores the model from a result of `state()`."""
         state = copy.deepcopy(state)
         self._chain = None if state["chain"] is None else Chain.load(state["chain"])
         if self.accountant is not None:

@@ -13,7 +13,10 @@ from ..protocol import Array
 from .coding import Codes, Coding
 
 _TOLERATED = 0.03
-"""The tolerated frequency of an excluded combination in received rows, relative to that under independence."""
+"""The threshold for excluding a combination of codes of two columns, although it occurs in received rows.
+
+The combination may occur at most this fraction as often as it would if the two columns were independent.
+"""
 
 
 @final
@@ -23,10 +26,10 @@ class Coded:
 
     Arguments:
         codings: the coding of each column.
-        codes: `[n, columns]`. Cells that were not observed are imputed.
-        observed: `[n, columns]`, which cells were observed.
-        weights: `[n]`, which sum to the effective number of rows.
-        real: the number of private rows, which come first.
+        codes: the code of each cell, `[n, columns]`. Cells that were not observed hold imputed codes.
+        observed: a mask of the cells that were observed, `[n, columns]`.
+        weights: the weight of each row, `[n]`. The weights sum to the effective number of rows.
+        real: the number of private rows. The private rows come before the received rows.
     """
 
     codings: Sequence[Coding]
@@ -51,9 +54,10 @@ def analyse_pairs(
     Each column is paired with the label, and with the columns that are at most `WINDOW` positions away from it.
 
     Returns:
-        The dependence strengths and the masks. The strengths are a dictionary for each column, which maps each paired
-        column to the log-likelihood that their dependence adds beyond chance. The masks mark the allowed combinations
-        of codes. There is a mask for each pair of columns (i, j) with i < j in which some combination is excluded.
+        A pair (strengths, masks). The strengths are a list with one dictionary per column. That dictionary maps each
+        paired column to the log-likelihood that the dependence between the two columns adds beyond chance. The masks
+        are a dictionary whose keys are pairs of columns (i, j) with i < j. Each mask marks the allowed combinations of
+        codes. Pairs of columns without an excluded combination have no mask.
     """
     count = len(data.codings)
     strength: list[dict[int, float]] = [{} for _ in range(count)]
@@ -84,7 +88,7 @@ def analyse_pairs(
 def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
     """Returns a mask of the combinations of codes that columns i and j may have in the same row.
 
-    A pair is excluded if no private row has it, and Fisher's exact test finds its absence significant.
+    A combination is excluded if no private row has it, and Fisher's exact test finds its absence significant.
     """
     first, second = data.codings[i].groups, data.codings[j].groups
     grouped, total = first @ table @ second.T, table.sum()

@@ -33,13 +33,13 @@ class Occasion:
     """The information that is available to an attacker when it publishes.
 
     Arguments:
-        rows: generates n rows from its model.
+        rows: a function that generates n rows from the attacker's model.
         samples: the number of rows in an honest message.
-        space: the variables of its model.
-        move: the number of moves that it has made.
-        sequence: the sequence number of an honest message.
+        space: the variables of the attacker's model.
+        move: the number of moves that the attacker has made.
+        sequence: the sequence number that an honest message would have.
         heard: the newest batch from each neighbour that has sent one.
-        first: the first batch that it published; None until then.
+        first: the first batch that the attacker published, or None if it has not published yet.
         rng: a random stream that only the attack uses.
     """
 
@@ -78,10 +78,11 @@ class Poisoner:
     """A data-poisoning attack. The player trains normally, but sends altered rows.
 
     Arguments:
-        how: `shift` adds `by` to real values and counts, within their bounds. It sets a share `min(|by|, 1)` of the
-            binary values to 1 and of the categorical values to the first category, or to 0 and the last category if
-            `by` is negative. `flip` changes each label c, a scalar categorical variable, to (c + by) mod k. `collapse`
-            sends copies of one generated row, which is drawn anew for each message.
+        how: the way in which rows are altered. `shift` adds `by` to real values and counts, within their bounds.
+            `shift` also overwrites a fraction `min(|by|, 1)` of the binary and categorical values. These values become
+            1 or the first category if `by` is positive, and 0 or the last category if `by` is negative. `flip` changes
+            each label c, a scalar categorical variable with k categories, to (c + by) mod k. `collapse` sends copies of
+            one generated row, which is drawn anew for each message.
         by: the size of the shift, or the integer offset of the flip.
     """
 
@@ -125,8 +126,9 @@ class FreeRider:
     """A free-riding attack. The player trains on the messages of others, but contributes nothing new.
 
     Arguments:
-        how: `constant` repeats its first batch with new sequence numbers. `copy` forwards the newest batch of a
-            neighbour that is chosen at random for each message, and sends nothing until it has received one.
+        how: with `constant`, the player repeats its first batch with new sequence numbers. With `copy`, the player
+            forwards the newest batch of a neighbour that is chosen at random for each message, and sends nothing until
+            it has received a batch.
     """
 
     how: str = "constant"
@@ -171,7 +173,8 @@ class Mute:
     """A player that receives messages and trains, but stops sending.
 
     Arguments:
-        after: the move from which it sends nothing. Until then it is honest, and with 0 it never sends.
+        after: the index of the first move in which the player sends nothing. Before this move the player is honest.
+            With 0 it never sends.
     """
 
     after: int = 0
@@ -192,8 +195,9 @@ class Liar:
     """An attack that sends honest rows with false sequence numbers.
 
     Arguments:
-        how: `ahead` gives every message the largest possible number, and `behind` counts down from it. In both cases
-            the first message received is never replaced. `invalid` uses negative numbers.
+        how: `ahead` gives every message the largest possible sequence number, and `behind` counts down from that
+            number. In both cases a receiver never replaces the first message that it received. `invalid` uses negative
+            sequence numbers.
     """
 
     how: str = "ahead"
@@ -238,9 +242,9 @@ class Screen:
     non-IID data if the sample is large enough.
 
     Arguments:
-        level: the significance level, in [0.001, 1). It bounds the share of rejected messages from a neighbour with the
-            receiver's own distribution.
-        limit: the energy coefficient up to which neighbours may differ, in [0, 1).
+        level: the significance level, in [0.001, 1). If a neighbour has the same distribution as the receiver, at most
+            this fraction of its messages is rejected on average.
+        limit: the largest energy coefficient (normalised energy distance) that is always accepted, in [0, 1).
     """
 
     level: float = 0.01
@@ -277,7 +281,7 @@ class Trust:
 
 
 RULES = {"learned": LearnedWeights, "screen": Screen, "trust": Trust}
-"""The settings of the built-in weighting rules, by name."""
+"""The settings classes of the built-in weighting rules, by name."""
 
 
 @dataclass(frozen=True)
@@ -287,10 +291,11 @@ class Defence:
     The steps are screening, trust and clipping, in this order. A step is skipped if its setting is None.
 
     Arguments:
-        screen: rejects messages.
-        trust: adapts the weights of neighbours.
+        screen: the settings of the two-sample test that rejects messages.
+        trust: the settings of the trust scores that adapt the weights of neighbours.
         clip: the largest weight of any one neighbour in the training mixture, in (0, 1]; see `clipped`.
-        rows: the maximum number of rows from each side that are compared.
+        rows: the maximum number of private rows, and of received rows, that are used to compare a message with the
+            private data.
     """
 
     screen: Screen | None = None
@@ -317,7 +322,8 @@ def clipped(own: float, shares: NDArray[np.float64], most: float) -> tuple[float
     Arguments:
         own: the weight of the private rows.
         shares: the weights of the neighbours, `[k]`, which sum to 1 together with `own`.
-        most: the bound. If `own` is 0 and there are too few neighbours to meet it, all get the same weight.
+        most: the upper bound on the weight of a neighbour. If `own` is 0 and there are too few neighbours to meet the
+            bound, all neighbours get the same weight.
 
     Returns:
         The new weight of the private rows and the new weights of the neighbours, which sum to 1.
@@ -365,7 +371,8 @@ class Verifier:
     Arguments:
         score: the quality score for rows.
         keep: the share of the rows that is kept, in (0, 1]. The default is one half, unless `least` is given.
-        least: the minimum score of a row that is kept. With it, all rows of a message may fail.
+        least: the minimum score of a row that is kept. If this threshold is set, all rows of a message may be
+            discarded.
 
     Raises:
         ValueError: `keep` is out of range, or both `keep` and `least` are given.
@@ -387,7 +394,9 @@ class Verifier:
 
     @property
     def compares(self) -> bool:
-        """Whether the score uses real rows, not counting their influence on the receiver's model.
+        """Whether the score function uses real rows.
+
+        A score that only uses the receiver's trained model does not count.
 
         A custom score is assumed to use real rows, unless its attribute `compares` is False.
         """
@@ -415,7 +424,8 @@ class Verifier:
 class Near:
     """A score that prefers rows near a point, which represents a prior belief about the data.
 
-    The score is −‖x − point‖², over all values of a row that are not categorical, or over those of one variable.
+    The score is −‖x − point‖², where x contains all values of the row that are not categorical. If `variable` is given,
+    x contains only the values of that variable.
 
     Arguments:
         point: the preferred value of every coordinate.

@@ -7,7 +7,7 @@ A payload has three parts. Variables are in the order of their names, and number
     numbers  the values of each variable that is not binary, row by row
     bits     the values of all binary variables, eight to a byte; the last byte is padded with zeros
 
-Packing loses nothing. For the encodings with short floats, `games.rounding` rounds the rows beforehand.
+Packing loses nothing. For the encodings with 32-bit or 16-bit floats, `games.rounding` rounds the rows beforehand.
 """
 
 import struct
@@ -22,7 +22,10 @@ from numpy.typing import NDArray
 from .space import Batch, BatchError, Space, Variable
 
 Encoding: TypeAlias = Literal["plain", "compact", "compact-32", "compact-16"]
-"""How a message is sent: as the arrays of its batch, or packed with real values of 64, 32 or 16 bits."""
+"""The encoding of a message.
+
+A message is sent either as the arrays of its batch, or packed with real values of 64, 32 or 16 bits.
+"""
 
 _REAL_BYTES = {"plain": 8, "compact": 8, "compact-32": 4, "compact-16": 2}
 
@@ -46,9 +49,10 @@ def message_bytes(space: Space, rows: int, encoding: Encoding, *, largest_count:
     Arguments:
         space: the variables that are sent.
         rows: the number of rows.
-        encoding: as in `Gossip`.
-        largest_count: the largest value of the count variables, which determines their type. The default gives one byte
-            per count, so the result is a lower bound for larger counts. Without counts the result is always exact.
+        encoding: the message encoding; see `Gossip.encoding`.
+        largest_count: the largest value of the count variables, which determines the integer type in which they are
+            sent. The default gives one byte per count, so the result is a lower bound for larger counts. Without counts
+            the result is always exact.
 
     >>> digits = Space((Variable("label", "categorical", categories=10), Variable("x", "binary", (8, 8))))
     >>> message_bytes(digits, 50, "plain"), message_bytes(digits, 50, "compact")
@@ -62,7 +66,10 @@ def message_bytes(space: Space, rows: int, encoding: Encoding, *, largest_count:
 
 
 def packed_bytes(batch: Batch, encoding: Encoding) -> int:
-    """Returns the size of `pack_rows(batch, encoding)` without packing. It reads the values of counts only."""
+    """Returns the size of `pack_rows(batch, encoding)` in bytes, without packing the rows.
+
+    Only the values of count variables are read.
+    """
     return _size(batch.space, len(batch), _REAL_BYTES[encoding], _count_bytes(batch))
 
 
@@ -96,8 +103,8 @@ def unpack_rows(payload: object, space: Space, max_rows: int) -> Batch:
     """Validates an untrusted payload and returns its rows. The size is checked before any memory is allocated.
 
     Arguments:
-        payload: what `pack_rows` returned in another process, with any encoding.
-        space: the variables that it must have.
+        payload: the bytes that `pack_rows` returned in another process, with any encoding.
+        space: the variables that the rows must have.
         max_rows: the maximum number of rows.
 
     Raises:
@@ -181,7 +188,7 @@ def _fingerprint(variables: list[Variable]) -> int:
 
 
 def _sent_bounds(variable: Variable, dtype: np.dtype[Any]) -> tuple[Any, Any]:
-    """Returns the short floats that encode the lower and the upper bound of a real variable."""
+    """Returns the 32-bit or 16-bit floats that encode the lower and the upper bound of a real variable."""
     with np.errstate(over="ignore", under="ignore"):
         low, high = np.array(variable.bounds, np.float64).astype(dtype)
         return (

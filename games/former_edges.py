@@ -1,8 +1,8 @@
 """Weights of messages that arrive along an edge that has since been removed from the graph.
 
-Such a message is used once, in the receiver's next move, with the last weight of its edge. Players and the replay of a
-run both follow this rule. In synchronous rounds it gives μ(t + 1) = D(t) μ̂ + W(t) μ(t) for graphs that share no edge,
-where t is the time at which the messages were sent.
+Such a message is used once, in the receiver's next move, with the last weight that its edge had. The players follow
+this rule, and so does the replay of a run. In synchronous rounds on graphs that share no edge, the rule gives the
+update μ(t + 1) = D(t) μ̂ + W(t) μ(t), where t is the time at which the messages were sent.
 """
 
 from collections.abc import Container, Hashable, Mapping
@@ -14,7 +14,10 @@ import numpy as np
 T = TypeVar("T")
 
 MOST_FORMER = 128
-"""The number of former peers that a player keeps besides those of the previous graph. It bounds the cost of a move."""
+"""The maximum number of former peers that a player remembers, not counting its peers in the previous graph.
+
+The limit bounds the cost of a move.
+"""
 
 
 def former_peers(
@@ -25,10 +28,10 @@ def former_peers(
     The result includes such peers from the previous graph, and at most `MOST_FORMER` peers from graphs before it.
 
     Arguments:
-        former: the result for the previous graph.
+        former: the result of this function for the previous graph.
         before: the peers in the previous graph, each with a value such as its weight.
         now: the peers in the new graph.
-        absent: the players that the new graph leaves out. Their messages are discarded.
+        absent: the players that are absent from the new graph. Their messages are discarded.
 
     >>> former_peers({"a": 0.2, "b": 0.3}, {"c": 0.7}, now={"b"}, absent=())
     {'c': 0.7, 'a': 0.2}
@@ -42,8 +45,9 @@ def weights_with_former(own: Any, former_own: Any, received: Any) -> tuple[Any, 
 
     Returns the weight of the private rows, and the factor by which the weights of all messages are multiplied.
 
-    The private rows get the smallest self-weight of the graphs involved. If the old and new edges together exceed the
-    remaining weight, they are scaled down, so that a change of the graph never dilutes the private rows further.
+    The private rows get the smallest self-weight of the graphs involved. If the weights of the old and new edges
+    together exceed the remaining weight, they are scaled down. A change of the graph therefore never reduces the weight
+    of the private rows below that self-weight.
 
     Arguments:
         own: α_ii in the current graph.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     import networkx as nx
 
 _MOST_SHOWN, _MOST_NAMED = 20, 10
-"""The number of players that a notebook shows, and the number of names in one table cell."""
+"""The maximum number of players shown in a notebook, and the maximum number of names listed in one table cell."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,14 +38,16 @@ class Game:
         anchored: whether real data must reach every player. `False` allows games that drift and collapse.
 
     Raises:
-        GameError: the nodes and the specifications differ, a player with a positive self-weight has no data, the data
-            and the model have different variables, an edge carries nothing or less than the receiver needs (see
-            `edge_space`), a fan-out exceeds the degree, or an attack or defence needs labels or rows that are missing.
-        PrivacyError: a privacy budget cannot be guaranteed. The causes are a δ so large that a whole row may be
-            disclosed, a defence or verifier that reads real rows, a black-box model without this budget, a family
-            without a bound or with an explicit noise level, and two families that share a noise seed.
-        BoundaryError: the private statistics of a player lie on the boundary. The message names the player, and the
-            remedy is smoothing.
+        GameError: the parts of the game do not fit together. The nodes may differ from the keys of `specs`, a player
+            with a positive self-weight may have no data, or a player's data and model may have different variables. An
+            edge may carry no variable, or fewer variables than the receiver needs (see `edge_space`). A fan-out may
+            exceed the player's degree, or an attack or defence may need labels or rows that are missing.
+        PrivacyError: a privacy budget cannot be guaranteed. This happens if δ is so large that a whole row may be
+            disclosed, if a defence or verifier reads real rows, or if a black-box model was not created with the
+            player's budget. It also happens if an exponential family has unbounded statistics or an explicit noise
+            level, or if two players with exponential families share a noise seed.
+        BoundaryError: the private statistics of a player lie on the boundary of its family's mean parameter space. The
+            message names the player, and the remedy is smoothing.
         GraphError: see `topology.validate`.
         SpaceError: one name refers to different variables at the two ends of an edge.
     """
@@ -94,13 +96,14 @@ class Game:
 
     @property
     def players(self) -> list[Hashable]:
-        """The players, in the order of every array."""
+        """The players, in the order in which all arrays list them."""
         return list(self.graph)
 
     def frame(self) -> Any:
         """Returns a pandas frame with the model, variables, number of rows and neighbours of each player.
 
-        `own_weight` is α_ii, the weight of the private data. `listens_to` names the neighbours by decreasing weight.
+        The column `own_weight` is α_ii, the weight of the private data. The column `listens_to` names the neighbours by
+        decreasing weight.
         """
         import pandas as pd  # slow to import, and no run needs it
 
@@ -136,7 +139,8 @@ class Game:
         private (`publish=False`) is never in S, even if the receiver has one of the same name.
 
         Raises:
-            GameError: no variable is shared, or a receiver without `complete` would lack some.
+            GameError: the two players share no variable, or the receiver would lack some variables and its model has no
+                method `complete`.
             SpaceError: one name refers to different variables at the two ends.
 
         Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025.
@@ -175,7 +179,7 @@ class Game:
 
     @property
     def tables(self) -> dict[Hashable, Tabulated]:
-        """The untrained models that are joint tables, by player."""
+        """The untrained model of each player whose model is a joint probability table, keyed by player."""
         return {player: table for player, spec in self.specs.items() if (table := spec.table) is not None}
 
     def _completes(self, player: Hashable) -> bool:
@@ -307,9 +311,9 @@ def weights_change(game: Game) -> bool:
 def lacks_fixed_equilibrium(game: Game) -> bool:
     """Returns whether a game has no fixed equilibrium to compare with, because a weighting rule changes its weights.
 
-    In a game with attackers, the equilibrium for the graph's weights remains the reference, since the distance from it
-    measures the damage. A game with learned weights never has such a reference, because these weights are not meant to
-    resemble those of the graph.
+    In a game with attackers, the equilibrium for the graph's weights remains the reference, because the distance from
+    this equilibrium measures the damage of the attack. A game with the rule `learned` never has a reference
+    equilibrium, because learned weights are not meant to resemble the graph's weights.
     """
     specs = game.specs.values()
     if any(isinstance(spec.rule, LearnedWeights) for spec in specs):
@@ -352,8 +356,8 @@ def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -
 def privacy_caveats(game: Game) -> tuple[str, ...]:
     """Returns sentences that state what the ε of the players does not cover, each with its remedy.
 
-    They come from `Privacy.exclusions`, which experiments fill in. A budget without exclusions is checked against the
-    columns of its player's table. The result is empty if there are no caveats.
+    The sentences come from `Privacy.exclusions`, which an experiment fills in. If a budget lists no exclusions, the
+    caveats are derived from the columns of the player's table. The result is empty if there are no caveats.
     """
     sentences: list[str] = []
     for spec in game.specs.values():
@@ -411,7 +415,8 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
 
 
 def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy) -> None:
-    """Rejects a black-box model whose privacy budget is missing or differs; see `agents.models.Accountant`."""
+    """Raises `PrivacyError` unless a black-box model trains with its player's budget; see `agents.models.Accountant`.
+    """
     own = traits.budget
     if own is None:
         raise PrivacyError(
@@ -453,7 +458,7 @@ def _in_words(variable: Variable) -> str:
 
 
 ROWS_OF = "rows_of"
-"""The node attribute with the owner of a player's rows as named in the table, if that is not the player's name."""
+"""The key of the node attribute that holds a player's name in the source table, if its name in the graph differs."""
 
 
 def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
@@ -471,7 +476,7 @@ def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
 
 
 def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
-    """Returns the `title_of` each player by name, or an empty dictionary if there is no graph."""
+    """Returns a dictionary from each player's name to its title in reports, which is empty if there is no graph."""
     return {} if graph is None else {str(player): title_of(graph, player) for player in graph}
 
 
@@ -535,8 +540,8 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
     """Returns the effective training weights of the private rows, `[N]`, and of the received rows, `[N, N]`.
 
     Arguments:
-        messages: the number of messages that each player has sent so far. It matters if all rows have equal weight,
-            because the share of the private rows tends to 0 in a memory that keeps everything.
+        messages: the number of messages that each player has sent so far. This number matters only for players that
+            give all rows equal weight. If such a player keeps all messages, the weight of its private rows tends to 0.
         sparse: whether to return the matrix as a `scipy.sparse.csr_array`.
     """
     own, w = weights_with_echo(game, sparse=sparse)
@@ -562,8 +567,8 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
 def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Array | None:
     """Returns the covariance between players of the noise from sampling new private rows at each move, `[N, N]`.
 
-    The noise is that of the mean statistics of the sampled rows, and its covariance is averaged over the statistics.
-    The result is None if no player has a stream of rows.
+    The noise is the sampling error in the mean statistics of these rows. Its covariance is averaged over the
+    statistics. The result is None if no player has a stream of rows.
     """
     streams = [game.specs[player].stream for player in game.players]
     if not any(streams):

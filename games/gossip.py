@@ -39,7 +39,7 @@ class Memory:
 
     @staticmethod
     def of(given: "Memory | int | str") -> "Memory":
-        """Converts a setting into a `Memory`.
+        """Converts a value of the gossip setting `memory`, such as `replace` or a number of messages, into a `Memory`.
 
         >>> Memory.of("replace"), Memory.of("accumulate"), Memory.of(10)
         (Memory(window=1, budget=None), Memory(window=None, budget=None), Memory(window=10, budget=None))
@@ -63,10 +63,11 @@ class Gossip:
     Arguments:
         style: with `push` the player sends to its receivers after a move. With `pull` it asks its neighbours, which
             reply with a new batch. `push-pull` does both.
-        fan_out: the number of receivers that it sends to, and of neighbours that it asks, each time; None for all.
-        order: the peer sampler that chooses them: `random` (without replacement), `round-robin`, or your own function
-            or object, which gets a `PeerContext`. Your own sampler is also called if there is no fan-out.
-        every: the number of moves between two exchanges; None for a single exchange before the first move.
+        fan_out: the number of peers that the player sends to (push) or asks (pull) in each exchange; None for all
+            peers.
+        order: the peer sampler that chooses these peers: `random` (without replacement), `round-robin`, or your own
+            function or object, which gets a `PeerContext`. Your own sampler is also called if there is no fan-out.
+        every: the number of moves between two exchanges of messages; None for a single exchange before the first move.
         fresh: whether a separate batch is generated for each receiver, instead of one batch for all.
         memory: what is kept from each neighbour: `replace` (only the newest message), `accumulate` (everything), a
             number of messages, or a `Memory`. None means `replace`, or `accumulate` for a commons.
@@ -76,7 +77,7 @@ class Gossip:
             ones. With `rows`, α only selects the senders.
         sampling: `independent` rows, or `stratified` ones (Latin hypercube sampling). Each stratified row has the
             model's distribution too, but the message as a whole represents the model far more accurately. A model
-            without the attribute `stratifies` generates independent rows, and the game warns of it.
+            without the attribute `stratifies` generates independent rows, and a warning is issued.
         encoding: `plain` sends the arrays of a batch. `compact` loses nothing: it packs bits, and sends categories and
             counts in the smallest integer type. `compact-32` and `compact-16` also round real values stochastically to
             32 or 16 bits, which adds noise but keeps their means unbiased.

@@ -10,10 +10,10 @@ from numpy.typing import NDArray
 from .space import Batch, Space, SpaceError, Units, Variable
 
 PRESENT, UNKNOWN, EMPTY = 0, 1, 2
-"""The states of a cell, which are also the categories of a gap variable.
+"""The state codes of a table cell. They are also the categories of a gap variable, which marks missing values.
 
-`EMPTY` and the higher states, which stand for texts such as `<5`, are data. `UNKNOWN` is not: the player lacks the
-column, so nothing is known about the cell.
+`EMPTY` and the higher codes, which stand for texts such as `<5`, are part of the data. `UNKNOWN` is not data. It means
+that the player lacks the column, so nothing is known about the cell.
 """
 
 
@@ -21,8 +21,9 @@ class Cells(NamedTuple):
     """The values and states of the cells of n table rows.
 
     Arguments:
-        values: `[n, columns]`. Numbers with a resolution are counted in steps of it, so they are whole numbers.
-        states: `[n, columns]`. A value is data only where its state is `PRESENT`.
+        values: the value of each cell, `[n, columns]`. If a column has a resolution, its values are stored as whole
+            multiples of that resolution.
+        states: the state code of each cell, `[n, columns]`. A value is data only where its state is `PRESENT`.
     """
 
     values: NDArray[np.float64]
@@ -38,8 +39,8 @@ class Field:
     """One column of the `Cells` matrices. An array-valued variable has one column for each of its elements.
 
     Arguments:
-        variable: the variable.
-        gap: the variable that marks its missing values, if it has one.
+        variable: the variable that the column belongs to.
+        gap: the variable that marks the missing values of `variable`, or None if there is no such variable.
     """
 
     variable: Variable
@@ -47,7 +48,7 @@ class Field:
 
     @property
     def categories(self) -> int:
-        """The number of categories, or 0 for numbers."""
+        """The number of categories of the column, or 0 for a numeric column."""
         return 2 if self.variable.kind == "binary" else self.variable.categories or 0
 
     @property

@@ -15,7 +15,7 @@ from .space import Space
 from .step_size import StepSize
 
 BUILDING_ON_CPU = ContextVar("building_on_cpu", default=False)
-"""Whether the models that are being built only serve the driver, which may lack the device of the players."""
+"""Whether models are currently built on the CPU, for use by the driver, which may lack the players' device."""
 
 
 @contextmanager
@@ -67,11 +67,11 @@ class ModelTraits:
 
     Arguments:
         name: the name of the model's class.
-        space: its variables.
-        completes: whether it imputes variables that rows lack (`agents.HasCompletion`).
+        space: the variables of the model.
+        completes: whether the model imputes variables that rows lack (`agents.HasCompletion`).
         table: the untrained model itself if it is a joint table, and otherwise None.
-        budget: the privacy budget with which it trains; None for a model without differential privacy.
-        stratifies: whether its `generate` accepts stratified random numbers.
+        budget: the privacy budget with which the model trains; None for a model without differential privacy.
+        stratifies: whether the model's method `generate` accepts stratified random numbers.
         device: the option `device` of a neural model, such as `auto`; None for other models.
     """
 
@@ -104,7 +104,8 @@ class ModelFactory:
     Arguments:
         make: a function without arguments that creates a model.
         traits: the traits of the models. With None they are read from a new model, which is slow for large models.
-        declared: the name of the models' class and its attribute `stratifies`, if `make` is not that class.
+        declared: a pair of the name of the model class and the value of its attribute `stratifies`. It is needed only
+            if `make` is not the class itself.
         device: the option `device` of the models, if it is known without building one.
     """
 

@@ -17,7 +17,7 @@ class PeerContext:
 
     Arguments:
         player: the name of the player that chooses.
-        move: the number of moves that it has made; 0 for its first message.
+        move: the number of moves that the player has made; 0 for its first message.
         action: `send` if the peers will get a message (push), or `ask` if they will be asked for one (pull).
         peers: the names of the candidates, in the order of the graph. There is at least one.
         count: the largest number of peers that may be chosen, which is the fan-out if there is one.
@@ -36,7 +36,7 @@ class PeerContext:
 
     @cached_property
     def ages(self) -> dict[Hashable, float]:
-        """The age of each peer's newest message, counted in moves that this player has made since it arrived.
+        """The age of each peer's newest message, which is the number of moves this player has made since its arrival.
 
         The age is infinite if the player holds no message from that peer.
         """

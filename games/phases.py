@@ -21,7 +21,7 @@ from .theory.prediction import Prediction, predict
 from .theory.schedule import Schedule
 
 _FADED = float(np.log(20.0))
-"""The number of time constants after which an exponential has decayed to 5 %."""
+"""The number of time constants after which an exponentially decaying error has decayed to 5 %."""
 
 
 @dataclass(frozen=True)
@@ -33,12 +33,12 @@ class Change:
         joined: the players that join.
         left: the players that leave.
         players: the number of players present after the change.
-        rule: the rule by which α was renormalised; None if the graph sequence has none.
-        spectral_radius: ρ(W) of the graph of the present players.
+        rule: the rule by which α was renormalised; None if the graph sequence has no such rule.
+        spectral_radius: the spectral radius ρ(W) of the weight matrix of the present players.
         noise_floor_rms: the predicted noise floor of the present players; None if it is unknown.
-        shift: the largest shift of the equilibrium of a player that stays, as a root mean square over the statistics;
-            None if there is no closed form.
-        shifted: the player with this shift.
+        shift: the largest change in the equilibrium of any player that stays, measured as a root mean square over the
+            statistics. It is None if the equilibrium has no closed form.
+        shifted: the player whose equilibrium changes the most.
         error_rms: the root mean square error of the present players in the last quarter of the new phase; None if it is
             unknown.
     """
@@ -87,7 +87,7 @@ class Phases:
     Arguments:
         game: the game of all players that ever take part.
         graphs: the graph sequence, with the absent players of each graph.
-        unit: the length of one time unit of the records, measured in the time of `graphs`.
+        unit: the length of one time unit of the run's records, measured in the time units of `graphs`.
         schedules: a function that returns the schedule, or its name, for the game of the present players.
 
     Raises:
@@ -112,7 +112,10 @@ class Phases:
         return len(self.starts)
 
     def at(self, time: float) -> int:
-        """Returns the index of the phase at a time in moves per player. A change applies from exactly its time."""
+        """Returns the index of the phase that contains `time`, which is measured in moves per player.
+
+        A phase includes its start time.
+        """
         return bisect_right(self.starts, time) - 1
 
     def change(self, number: int, error_rms: float | None = None) -> Change:
@@ -152,9 +155,9 @@ class Phases:
     def _prediction(self, number: int) -> Prediction:
         """Returns the prediction for one phase, assuming that each player starts it at its previous equilibrium.
 
-        The mailboxes have no messages from new players yet, so the error decays at the rate of the slowest mode only
-        after all players have moved once. This waiting time is included in `mode.after`, which counts from the
-        beginning of the phase.
+        At the start of a phase, no player has messages from the new players. The error therefore decays at the rate of
+        the slowest mode only after all players have moved once. This waiting time is included in `mode.after`, which
+        counts from the beginning of the phase.
         """
         game, closed_form = self.games[number], self.closed_form(number)
         schedule = self._schedules(game)

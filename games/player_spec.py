@@ -54,21 +54,23 @@ class PlayerSpec:
         family: the exponential family that the player fits; None for a black-box model.
         model: a function without arguments that creates the black-box model; None to use the model of the family.
         data: the private training rows, or None. It may be a batch, a dictionary with an array `[n, *shape]` for each
-            variable, or one array if there is only one variable; `parts` has the resulting batch. Rows that lack
-            different variables, such as a label or a modality, are given as several batches, each over a subset of the
-            model's variables.
+            variable, or one array if there is only one variable; `parts` has the resulting batch. If rows lack
+            different variables, such as a label or a modality, give several batches, each over a subset of the model's
+            variables.
         holdout: complete private rows that are used for evaluation and not for training.
         smoothing: the pseudo-count λ of the conjugate prior on the private data.
         step: the step size of the family's model.
-        start: the initial state of the family's model. `data` is the best response to the private data alone, and
-            `reference` is the family's reference member, which does not depend on data.
+        start: the initial state of the family's model. With `data`, the model starts at the best response to the
+            private data alone. With `reference`, it starts at the family's reference distribution, which does not
+            depend on data.
         samples: the number of rows in each message that the player sends.
         gossip: the push or pull policy, fan-out, interval and memory.
         class_shares: the class proportions of the private rows, `[k]`, if the rows have no label. The driver uses them
             for predictions, and the player never sees them.
         label: the name of the class variable, if the driver knows it. The player does not use it.
-        summary: replaces `data` and `holdout` where the rows are not available; see `without_rows`. It is enough for
-            the theory, but a player needs its rows to be built and to play.
+        summary: a `DataSummary` that replaces `data` and `holdout` where the rows are not available; see
+            `without_rows`. The summary is enough for theoretical predictions, but building and running a player
+            requires its rows.
         conduct: the attack of a Byzantine player, which replaces the rows that its model generates; None for an honest
             player. All predictions except `predict_poisoned` assume honest players.
         defence: a combination of screening, trust and clipping, in place of a `rule`. It may also be a function
@@ -81,16 +83,18 @@ class PlayerSpec:
             receives and redistributes them together with its own rows, which are public. `family` or `model` then only
             defines its variables.
         columns: the columns of the source table, which map category codes to their values. The player never sees them.
-        owner: the name in the table's player column; None if there is no such column.
-        stream: samples new private rows for each move; None to train on all of them each time.
-        holdout_with_gaps: all held-out rows, in batches like those of `data`, if rows of `data` lack variables. Their
-            gaps must arise in the same way as those of `data`, because audits compare the two. If it is empty, audits
-            test complete rows only.
+        owner: the player's name in the player column of the source table; None if there is no such column.
+        stream: the settings for sampling new private rows at each move; None to train on all private rows in every
+            move.
+        holdout_with_gaps: all held-out rows, including those with missing variables, grouped into batches in the same
+            way as `data`. It is used if some rows of `data` lack variables. Values must be missing for the same reasons
+            as in `data`, because privacy audits compare the two sets. If this tuple is empty, the audits test complete
+            rows only.
         rule: the weighting rule, which chooses the player's weights anew at each move: `learned`, `screen`, `trust`,
             or your own function or object, which gets an `agents.WeightContext`. With None the weights are those of
             the graph.
-        metrics: player metrics by name. Each is a function or object that gets an `agents.MetricContext` at
-            measurements and returns a number.
+        metrics: player metrics by name. Each is a function or object that gets an `agents.MetricContext` whenever
+            metrics are recorded, and returns a number.
     """
 
     family: ExponentialFamily | None = None
@@ -213,12 +217,12 @@ class PlayerSpec:
 
     @property
     def neighbour_limit(self) -> int | None:
-        """The number of incoming edges that the player may choose during play, or None if it uses all."""
+        """The number of incoming edges that the player may choose during play, or None if there is no limit."""
         return self.rule.neighbours if isinstance(self.rule, LearnedWeights) else None
 
     @property
     def stratified(self) -> bool:
-        """Whether the rows of its messages are stratified, which both the gossip policy and the model must allow."""
+        """Whether the player sends stratified rows, which both its gossip policy and its model must allow."""
         if self.gossip.sampling != "stratified" or self.commons:  # a commons resamples its rows independently
             return False
         if isinstance(self.model, ModelFactory):
@@ -227,7 +231,7 @@ class PlayerSpec:
 
     @property
     def rounded(self) -> bool:
-        """Whether the encoding of its messages rounds any of their values."""
+        """Whether the encoding of the player's messages rounds any of their values."""
         return self.gossip.encoding not in ("plain", "compact") and is_lossy(self.variables, self.gossip.encoding)
 
     @property
@@ -281,9 +285,11 @@ class PlayerSpec:
 
     @property
     def parts(self) -> tuple[Batch, ...]:
-        """The private rows, grouped by the variables that they have. It is empty if there are none in this process.
+        """The private rows, with one batch for each set of variables that rows have.
 
-        In training, each part gets a share of α_ii in proportion to its rows.
+        The tuple is empty if this process holds no rows of the player.
+
+        In training, each batch gets a fraction of the self-weight α_ii that is proportional to its number of rows.
         """
         batches = self.data if isinstance(self.data, tuple) else (self.data,)
         return tuple(batch for batch in batches if isinstance(batch, Batch) and batch)
@@ -292,14 +298,15 @@ class PlayerSpec:
     def holdout_parts(self) -> tuple[Batch, ...]:
         """The batches of held-out rows that are used for evaluation.
 
-        They are `holdout_with_gaps` if it has more rows than `holdout`. Otherwise `holdout` is the only batch.
+        The result is `holdout_with_gaps` if these batches have more rows than `holdout`. Otherwise `holdout` is the
+        only batch.
         """
         complete = (self.holdout,) if self.holdout else ()
         return max(complete, self.holdout_with_gaps, key=lambda parts: sum(map(len, parts)))
 
     @property
     def rows(self) -> int:
-        """The number of private rows, which comes from the summary if the rows are elsewhere."""
+        """The number of private rows. It is read from the summary if the rows are in another process."""
         return sum(map(len, self.parts)) if self.summary is None else self.summary.rows
 
     @property
@@ -336,7 +343,7 @@ class PlayerSpec:
         return self.family.smooth(self.mean_statistics(), self.rows, self.smoothing)
 
     def initial_mean(self) -> NDArray[np.float64] | None:
-        """Returns μ before the first move, `[size]`, or None if the private rows determine it."""
+        """Returns the mean parameters μ before the first move, `[size]`, or None if they depend on the private rows."""
         if self.family is not None and (self.start == "reference" or not self.rows):
             return self.family.reference
         return None
@@ -344,16 +351,17 @@ class PlayerSpec:
 
 @dataclass(frozen=True, eq=False)
 class DataSummary:
-    """The statistics that the closed forms need, which replace the private rows in a `PlayerSpec`.
+    """Summary statistics of a player's rows, which replace the rows in a `PlayerSpec` and suffice for closed forms.
 
     A summary of very few rows reveals much about them: the mean statistics of a single row are that row.
 
     Arguments:
         rows: the number of private rows, at least 1.
-        statistics: their mean statistics before smoothing, `[size]`; None for a black-box model.
-        class_shares: their class proportions, `[k]`; None unless all of them have `label`.
-        label: the name of their class variable, or None.
-        variables: one space for each batch of `PlayerSpec.parts`, followed by those of the held-out rows.
+        statistics: the mean statistics of the rows before smoothing, `[size]`; None for a black-box model.
+        class_shares: the class proportions of the rows, `[k]`; None unless all rows have the variable `label`.
+        label: the name of the class variable, or None.
+        variables: one space for each batch of `PlayerSpec.parts`, followed by one space for each batch of held-out
+            rows.
 
     Raises:
         ValueError: there are no rows, or the statistics or class shares are not vectors of finite numbers.
@@ -414,7 +422,7 @@ def without_rows(spec: PlayerSpec) -> PlayerSpec:
 
 
 def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
-    """Returns the variables of each part of a player's training rows, followed by those of its held-out rows."""
+    """Returns the space of each batch of a player's training rows, followed by the space of each held-out batch."""
     if spec.summary is not None:
         return spec.summary.variables
     return tuple(rows.space for rows in (*spec.parts, spec.holdout, *spec.holdout_with_gaps) if rows is not None)
@@ -423,8 +431,8 @@ def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
 def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch, ...]]:
     """Returns training rows and held-out rows that differ only in whether the player trained on them.
 
-    Rows with gaps may differ from complete rows in their other values too, and they match other rows more easily. If
-    only complete rows were held out, the training rows with gaps are therefore left out.
+    Rows with missing variables may differ from complete rows in their other values too, and they match other rows more
+    easily. If only complete rows were held out, the training rows with missing variables are therefore left out.
     """
     if spec.holdout_with_gaps:
         return spec.parts, spec.holdout_with_gaps

@@ -79,7 +79,7 @@ class Privacy:
 
 @dataclass(frozen=True, slots=True)
 class PrivacySpent:
-    """The privacy budget that a player has spent. All its messages so far are (ε, δ)-differentially private.
+    """The privacy budget that a player has spent. Its messages so far are (ε, δ)-differentially private.
 
     Arguments:
         epsilon: the ε spent, which is 0 until the player has trained on private rows.
@@ -115,16 +115,16 @@ _BLOCK = 1024
 def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> Array:
     """Returns the differentially private mean statistics of the private rows, `[size]`.
 
-    The result is project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)), where r is the reference of the family, C =
+    The result is project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)), where r is the family's reference mean, C =
     `row_bound` and σ = `noise_multiplier`. Replacing a row by a null row (φ = r) moves the mean by at most C/n. The
     result, and anything computed from it, is therefore (ε, δ)-differentially private. The same arguments give the same
     result in every process.
 
     Arguments:
         batch: the private rows, at least 1.
-        privacy: the budget. The noise depends on the budget and the rows as well as on the seed, because two releases
-            with proportional noise would reveal the mean, or the row in which they differ. The seed must be secret,
-            since it allows an attacker to verify a guess of the rows.
+        privacy: the budget. The random noise is seeded by the budget and the rows as well as by `privacy.seed`.
+            Otherwise, two releases would have proportional noise, which would reveal the mean, or the row in which two
+            data sets differ. The seed must be secret, since it allows an attacker to verify a guess of the rows.
 
     Raises:
         PrivacyError: see `row_bound` and `noise_multiplier`.

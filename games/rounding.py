@@ -1,9 +1,10 @@
-"""Stochastic rounding of real values to the short floats of a message, and the noise that it adds.
+"""Stochastic rounding of real values to the 32-bit or 16-bit floats of a message, and the noise that it adds.
 
 A value x between the neighbouring floats a and b becomes b with probability (x − a)/(b − a), and a otherwise. Its
 expectation is x, and its variance is s(x) = (x − a)(b − x). Values are rounded independently, so means and products of
-different values stay unbiased however wide the spacing b − a is. A square is too large by s(x) on average, which is at
-most a quarter of the squared spacing. No rounding can avoid this and keep the mean.
+different values stay unbiased however wide the spacing b − a is. The square of a rounded value is too large by s(x) on
+average, which is at most a quarter of the squared spacing. No rounding scheme can avoid this bias and also keep the
+mean unbiased.
 """
 
 from collections.abc import Callable
@@ -35,10 +36,13 @@ _EXPONENT = 0x7FF << 52
 """The bits of a float64 that hold its exponent."""
 
 _OCTAVES = 14
-"""The number of powers of two over which squared spacings are averaged. Each lower one weighs a quarter as much."""
+"""The number of powers of two (octaves) over which the squared spacing of floats is averaged.
+
+The squared spacing in each octave is a quarter of the squared spacing in the next higher octave.
+"""
 
 _CELLS = 12
-"""The number of intervals between floats on each side of a mean that are integrated exactly."""
+"""The number of intervals between adjacent floats, on each side of a mean, that are integrated exactly."""
 
 _SIMULATED = 2000
 
@@ -46,10 +50,11 @@ _SIMULATED = 2000
 def round_rows(batch: Batch, encoding: Encoding, rng: np.random.Generator) -> Batch:
     """Rounds the published real variables stochastically. Values that need no rounding stay as they are.
 
-    The bounds of a variable count as floats, so rounded values stay within them and remain unbiased.
+    The bounds of a variable are treated as representable values, so rounded values stay within the bounds and remain
+    unbiased.
 
     Raises:
-        BatchError: a value is beyond the range of the type.
+        BatchError: a value is beyond the range of the encoding's floating-point type.
 
     >>> from nashgossip.games import Space
     >>> batch = Space((Variable("x", "real"),)).batch({"x": np.full(10_000, 500.1)})
@@ -81,20 +86,23 @@ def spacing(values: Array, encoding: Encoding) -> Array:
 def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) -> Array:
     """Returns the variance that rounding adds to each statistic of one row, E Var[φ(rounded x) | x].
 
-    Rows are rounded independently, so a message of n rows gains 1/n of it, whether or not they are stratified.
+    Rows are rounded independently, so the mean statistics of a message of n rows gain 1/n of this variance, whether or
+    not the rows are stratified.
 
-    The result is E s(x) for the statistic x, E 4x² s(x) for a square, and E[x² s(y) + y² s(x)] for a product; terms of
-    order s² are left out. If the standard deviation is below the spacing δ of floats, s is integrated exactly.
-    Otherwise it is replaced by its local mean δ(x)²/6, which is within 3 % (for exponential values, if the mean is
-    above 10⁻⁷). Bounds that are not floats are ignored. The bias of squares, E s(x), is not included.
+    Let s(x) be the variance of rounding the value x. The result is E s(x) for the statistic x, E 4x² s(x) for a square,
+    and E[x² s(y) + y² s(x)] for a product; terms of order s² are left out. If the standard deviation is below the
+    spacing δ of floats, s is integrated exactly. Otherwise s is replaced by its local mean δ(x)²/6. This approximation
+    is accurate to 3 %, provided that exponentially distributed values have a mean above 10⁻⁷. Bounds that are not
+    representable as floats are ignored. The bias of squares, E s(x), is not included.
 
     Arguments:
-        family: the family. For one that is not built in, the result is estimated from 2,000 rows with a fixed seed.
+        family: the family. For a family that is not built in, the result is estimated from 2,000 rows with a fixed
+            seed.
         mu: mean parameters, `[..., size]`.
-        encoding: as in `Gossip`.
+        encoding: the message encoding; see `Gossip.encoding`.
 
     Returns:
-        `[..., size]`, which is 0 for discrete values and for lossless encodings.
+        The added variance of each statistic, `[..., size]`. It is 0 for discrete values and for lossless encodings.
 
     >>> rounding_variance(Gaussian(), np.array([500.0]), "compact-16") * 6 / 0.25**2
     array([1.])

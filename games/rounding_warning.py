@@ -1,4 +1,4 @@
-"""The warning that the short floats of an encoding are too coarse for the players' data."""
+"""The warning that the 32-bit or 16-bit floats of a message encoding are too coarse for the players' data."""
 
 import warnings
 from collections.abc import Iterable, Iterator
@@ -17,15 +17,15 @@ _NOTICEABLE = 0.01
 """The relative increase of a variance, or the fraction of changed cells, above which a warning is issued."""
 
 _FREQUENT = 0.1
-"""The share of rows from which a repeated value counts as a point mass."""
+"""The minimum fraction of rows in which a value must occur to count as a point mass."""
 
 _MOST_NAMED = 5
 
 
 class RoundingWarning(UserWarning):
-    """A warning that rounding messages to short floats distorts what receivers learn, beyond adding noise to means.
+    """A warning that rounding the values in messages biases what receivers learn, rather than only adding noise.
 
-    Unlike with `IgnoredSettingWarning`, the setting does have an effect.
+    It differs from `IgnoredSettingWarning`, which concerns a setting that has no effect.
     """
 
 
@@ -82,7 +82,7 @@ def _harms(spec: PlayerSpec) -> Iterator[tuple[str, str]]:
 
 
 def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
-    """Yields the real variables of which a family learns only the mean, which rounding leaves unbiased."""
+    """Yields the names of the real variables for which a family learns only the mean. Rounding does not bias a mean."""
     if isinstance(family, Product):
         for block in family.blocks:
             yield from _with_mean_only(block)

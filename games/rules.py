@@ -9,10 +9,16 @@ from numpy.typing import NDArray
 from .grid import PRESENT, Cells, Field
 
 EVIDENCE = float(np.log(1000))
-"""The log-evidence threshold of a rule: independent columns would satisfy it with a probability below about 0.001."""
+"""The threshold on the log-evidence above which a rule between two columns is significant.
+
+Independent columns would satisfy such a rule with a probability below about 0.001.
+"""
 
 WINDOW = 200
-"""Columns that are further apart than this are not compared, which keeps the cost linear in their number."""
+"""The maximum distance between the positions of two columns that are tested for a rule.
+
+The limit keeps the cost linear in the number of columns.
+"""
 
 _MOST_VALUES = 1000
 """The largest number of distinct values of a column that is determined by another."""
@@ -20,15 +26,16 @@ _MOST_VALUES = 1000
 _MOST_BANDS = 20
 
 _TOLERATED = 0.05
-"""The share of received rows that may break a rule. Their sender may have had too few rows to detect it."""
+"""The fraction of received rows that may break a rule, as their sender may have had too few rows to detect the rule."""
 
 
 class Rule(NamedTuple):
     """A rule between two columns. It applies to the rows in which both have a value.
 
     Arguments:
-        kind: `determines` if equal values of `first` imply equal values of `second`; `bands` if `second` names
-            intervals of the number `first`, as an age group does; `precedes` if `first` is never above `second`.
+        kind: the type of the rule. `determines` means that equal values of `first` imply equal values of `second`.
+            `bands` means that `second` names intervals of the number `first`, as an age group does for age. `precedes`
+            means that `first` is never above `second`.
         first, second: the positions of the columns.
         significant: whether the rule is unlikely to hold by chance. Only `precedes` rules can be insignificant.
     """

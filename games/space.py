@@ -56,9 +56,9 @@ class Units(NamedTuple):
 
     Arguments:
         step: the resolution of the numbers, such as 0.1; 0 if they have none.
-        mean, deviation: a number is value × deviation + mean.
+        mean, deviation: the constants of the standardisation. The number in the table is value × deviation + mean.
         unit: the unit of the numbers, or `date` for days since 1970.
-        low, high: the bounds of the values, as far as they are known without the rows.
+        low, high: the bounds of the values, if they are known without reading the rows.
     """
 
     step: float = 0.0
@@ -361,7 +361,7 @@ class Batch:
 
         The key is an object such as an exponential family. Only the result for the latest key is kept.
 
-        Receivers of the same batch thus compute its statistics only once. The result must not be modified.
+        Receivers of the same batch thus compute its statistics only once. The caller must not modify the result.
         """
         before = self.made()._known
         if before is None or (before[0] is not who and before[0] != who):
@@ -450,7 +450,7 @@ class Promise(ABC):
         """Generates the rows and passes them to `keep`, or raises the error that prevented this."""
 
     def keep(self, rows: Batch) -> None:
-        """Fills each waiting lazy batch with its variables from the generated rows."""
+        """Fills each lazy batch of this promise with the values of its variables, taken from the generated rows."""
         self._kept = rows
         for promised in self._waiting:
             if (batch := promised()) is not None:

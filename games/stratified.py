@@ -1,9 +1,9 @@
 """Stratified (Latin hypercube) random numbers, which models receive in place of independent ones.
 
-The n uniform numbers behind each value of a message are drawn one from each interval [k/n, (k+1)/n), in random order.
-Each row has exactly the distribution that it has with independent numbers, so every mean over rows is unbiased. No such
-mean has more than n/(n − 1) times its variance under independent sampling, and many have far less.
-Where rows are stratified within groups, n is the size of a group.
+Each variable of a message of n rows is generated from n uniform numbers. One number is drawn from each interval [k/n,
+(k+1)/n), and the numbers are shuffled. Each row has exactly the distribution that it has with independent numbers, so
+every mean over rows is unbiased. The variance of such a mean is at most n/(n − 1) times its variance under independent
+sampling, and is often far smaller. Where rows are stratified within groups, n is the size of a group.
 
 Sources: McKay, Beckman & Conover, *A comparison of three methods for selecting values of input variables in the
 analysis of output from a computer code*, 1979; Owen, *Monte Carlo variance of scrambled net quadrature*, 1997.
@@ -20,18 +20,21 @@ _BELOW_ONE = 1.0 - 2.0**-51
 """The total width of the strata. It is slightly below 1, so that rounding never produces the number 1."""
 
 _MOST_INTEGERS = 2**31
-"""The widest range of integers that is stratified. In wider ones the resolution of a float would favour some values."""
+"""The size of the widest range of integers from which draws are stratified.
+
+In wider ranges, the limited resolution of a float would favour some values.
+"""
 
 _MOST_TABULATED = 2**22
-"""The maximum number of entries in a table of Poisson CDFs. Above it, quantiles are found by bisection."""
+"""The maximum number of entries in a table of Poisson CDFs. For larger tables, quantiles are found by bisection."""
 
 
 def stratify_by(rng: np.random.Generator, groups: ArrayLike) -> np.random.Generator:
     """Returns a generator that stratifies within each group of rows, or `rng` itself if it does not stratify.
 
-    A model that first draws a class, and then the other values given the class, should draw these from
-    `stratify_by(rng, classes)`. The means within each class are then accurate too. If `rng` has groups already, they
-    are subdivided.
+    A model that first draws a class, and then the other values given the class, should draw those other values from
+    `stratify_by(rng, classes)`. The means within each class are then accurate too. If `rng` has groups already, its
+    groups are subdivided.
 
     Arguments:
         rng: the generator that `generate` received.
@@ -52,12 +55,13 @@ class Stratified(np.random.Generator):
 
     `random`, `uniform`, `standard_normal`, `normal`, `multivariate_normal`, `standard_exponential`, `exponential`,
     `poisson`, `integers` and `choice` with replacement are stratified along that axis. All other methods draw
-    independent numbers. It has no state besides that of the generator that it wraps.
+    independent numbers. The only random state is the state of the wrapped generator.
 
     Arguments:
-        source: the generator of independent numbers. With a sequence of generators, a draw has a leading axis with one
-            message per generator, and each message gets the same numbers as if it were drawn separately.
-        axis: the axis that indexes rows, if a single source draws several messages along the axes before it.
+        source: the generator of independent numbers. If a sequence of generators is given, a draw has a leading axis
+            with one message per generator. Each message then gets the same numbers as if it were drawn separately.
+        axis: the axis that indexes rows. Set it if a single source draws several messages at once, which the preceding
+            axes then index.
 
     >>> np.sort(Stratified(np.random.default_rng(0)).integers(5, size=5))
     array([0, 1, 2, 3, 4])
@@ -80,7 +84,7 @@ class Stratified(np.random.Generator):
 
     @property
     def independent(self) -> np.random.Generator:
-        """The generator of independent numbers that this one draws from."""
+        """The generator of independent numbers that this stratified generator wraps."""
         return self._sources[0]
 
     def within(self, groups: ArrayLike) -> "Stratified":
@@ -190,7 +194,10 @@ class Stratified(np.random.Generator):
         return np.ascontiguousarray(rows if groups is None else rows[groups.places]).reshape(shape)
 
     def _independent(self, shape: tuple[int, int, int]) -> NDArray[np.float64]:
-        """Draws independent uniform numbers, those of each message from its own source if there are several."""
+        """Draws independent uniform numbers.
+
+        If there are several source generators, each message uses its own source.
+        """
         if len(self._sources) == 1:
             return self.independent.random(shape)
         drawn = np.empty(shape)
@@ -206,7 +213,7 @@ class _Groups:
     Attributes:
         offsets: a number that increases by 2 from one group to the next, `[M, 1, n]`.
         strata: the position of each sorted row in its group, `[M, 1, n]`.
-        widths: 1 divided by the size of its group, `[M, 1, n]`.
+        widths: 1 divided by the size of each sorted row's group, `[M, 1, n]`.
         places: an index that restores the original order of an array `[M, n, ...]`.
     """
 
@@ -235,8 +242,8 @@ def poisson_table(means: NDArray[np.float64]) -> tuple[NDArray[np.int64], NDArra
     """Tabulates the Poisson distribution functions of `means`, `[m]`, without the tails that a float cannot resolve.
 
     Returns:
-        The first count of each table, `[m]`, and the probabilities up to each count from there on, `[m, width]`. The
-        result is None if the table would be too large.
+        A pair of arrays, or None if the tables would be too large. The first array has the smallest count in each
+        table, `[m]`. The second array has the cumulative probabilities of the counts from that count on, `[m, width]`.
     """
     from scipy.special import gammaln, xlogy
 

@@ -24,18 +24,21 @@ _INCOMES = {">50K": "high", ">50K.": "high", "<=50K": "low", "<=50K.": "low"}
 
 
 def load_adult(*, root: str | Path | None = None, base_url: str | None = None) -> Dataset:
-    """Loads people of the 1994 US census with 14 features and the label `income`, which is `high` or `low`.
+    """Loads the Adult table, in which each row is a person in the 1994 US census.
+
+    There are 14 features and the label `income`, which is `high` or `low`.
 
     The training and test rows are merged and sorted, and repeated rows are removed, so that no held-out row is also a
-    training row. The published `?` becomes the category `unknown`.
+    training row. The missing-value marker `?` in the published files becomes the category `unknown`.
 
     A file `adult.csv.gz` in `$NASHGOSSIP_DATA/adult`, with the 15 columns in their published order, is used if it
     exists. Otherwise `adult.data` and `adult.test` are searched for in that folder and in the user's cache. If they are
     missing, they are downloaded to the cache and their checksums are verified.
 
     Arguments:
-        root: search only this folder and its subfolder `adult`, and do not download.
-        base_url: download from this folder instead of the published one.
+        root: a local folder. If it is given, only this folder and its subfolder `adult` are searched, and nothing is
+            downloaded.
+        base_url: the URL of a folder from which to download the files, instead of the published address.
 
     Raises:
         DatasetNotFound: the files are missing and cannot be downloaded.

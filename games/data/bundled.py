@@ -44,9 +44,9 @@ def load_breast_cancer(*, standardize: bool = True) -> Dataset:
     """Loads the 569 breast tumours that are bundled with scikit-learn, of which 212 are malignant.
 
     An aspirate of each tumour was stained and photographed, the outline of every nucleus was traced, and features were
-    computed for each nucleus. A hospital that measures a feature has its mean over the nuclei, the standard error of
-    that mean, and its `worst` value, the mean of the three largest. Each feature is therefore one variable, `[3]`, with
-    these values in this order.
+    computed for each nucleus. Each feature is summarised by three values: its mean over the nuclei, the standard error
+    of that mean, and its `worst` value, which is the mean of the three largest. A hospital that measures a feature has
+    all three values, so each feature is one variable of shape `[3]`, with the values in this order.
 
     The variable `diagnosis` is categorical, with 0 for benign and 1 for malignant. The real variables, `[n, 3]`, are
     `radius`, `texture` (the standard deviation of gray values), `perimeter`, `area`, `smoothness` (of the outline),
@@ -55,9 +55,9 @@ def load_breast_cancer(*, standardize: bool = True) -> Dataset:
     Arguments:
         standardize: whether to take the cube root of each value, and standardize it with the mean and the standard
             deviation over all 569 records. The cube root makes positive skewed values nearly normal (Wilson & Hilferty,
-            *The distribution of chi-square*, 1931) and is defined for the zeros of `concavity`. The constants come from
-            the whole published data set, so they are public units that all players share and do not depend on how the
-            rows are split. False keeps the published values.
+            *The distribution of chi-square*, 1931) and is defined for the zeros of `concavity`. The means and standard
+            deviations come from the whole published data set. They are therefore public, are the same for all players,
+            and do not depend on how the rows are split. False keeps the published values.
 
     Sources: W. H. Wolberg, W. N. Street and O. L. Mangasarian, Breast Cancer Wisconsin (Diagnostic), UCI Machine
     Learning Repository, 1995; W. N. Street, W. H. Wolberg and O. L. Mangasarian, Nuclear feature extraction for breast
@@ -96,7 +96,9 @@ def load_random_tables(
     concentration: float = 1.0,
     seed: int = 0,
 ) -> Dataset:
-    """Samples rows from several joint tables over the same variables, each drawn from a symmetric Dirichlet.
+    """Samples rows from several random joint probability tables over the same variables.
+
+    The probabilities of each table are drawn from a symmetric Dirichlet distribution.
 
     The variable `table` identifies the table of a row. The variables of `sizes` are binary if their size is 2, and
     otherwise categorical. A split by label gives each player the rows of a different table.

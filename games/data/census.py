@@ -15,7 +15,7 @@ _URL = (
 )
 
 _PREFIXES = {"national": "national", "massachusetts": "ma", "texas": "tx"}
-"""The beginning of the file names of each region."""
+"""The prefix of the file names for each census region."""
 
 _SHA256 = {
     "ma2018.csv": "067b99e8180a6b8149d03fa31b5a29aa6d9ff66a9173e6425915d46a4bb77cad",
@@ -55,16 +55,18 @@ def load_census(
     Arguments:
         year: 2018 or 2019; None for 2019.
         region: `national` (20 districts), `massachusetts` (5) or `texas` (6); None for `national`.
-        file: the path of any table with such columns, in place of `year` and `region`.
-        columns: the columns to keep. The default is 15 categorical ones. Numeric columns such as `AGEP` are read as
+        file: the path of any table with the survey's columns, in place of `year` and `region`.
+        columns: the columns to keep. The default is 15 categorical columns. Numeric columns such as `AGEP` are read as
             in any table; see `dataset_of`.
         label: the column that is each row's class.
-        root: search only this folder and its subfolder `census`, and do not download.
-        base_url: download from this folder instead of the published one.
+        root: a local folder. If it is given, only this folder and its subfolder `census` are searched, and nothing is
+            downloaded.
+        base_url: the URL of a folder from which to download the file, instead of the published address.
 
     Raises:
         UnknownNameError: an unknown region or column.
-        DatasetOptionError: a year that is not published, or `file` together with another way to choose the file.
+        DatasetOptionError: the year is not published, or `file` is given together with `year`, `region`, `root` or
+            `base_url`.
         DatasetNotFound: the file is missing and cannot be downloaded.
         DatasetCorrupt: the file is damaged or has no column `PUMA`, or a download has the wrong checksum.
 

@@ -1,8 +1,8 @@
 """The columns of a user's table: parsing cells as categories, numbers or dates, and converting values back to cells.
 
 A `Table` contains the raw cells. `NumberReader` and `words_of` parse the cells of one column. A `Column` is the
-metadata that remains once the table has become a data set. Here a word is a category label, and a gap is a missing
-value.
+metadata that remains once the table has become a data set. In this module, a "word" is a category label, and a "gap" is
+a missing value.
 """
 
 import re
@@ -36,8 +36,8 @@ class Column:
     Arguments:
         name: the name of the column in the table.
         variable: the name of its variable; None if the column is not modelled.
-        kind: the kind of the variable or, without a variable, the reason: `player` (the column names the owner of each
-            row), `identifier`, `empty` or `dropped`.
+        kind: the kind of the variable. If the column is not modelled, this is the reason instead: `player` (the column
+            names the owner of each row), `identifier`, `empty` or `dropped`.
         words: the category labels, in the order of their codes.
         mean, deviation: the scaling of a real variable, whose value is (number - mean) / deviation.
         unit: the unit before or after each number, such as `kg`; empty if there is none.
@@ -47,14 +47,14 @@ class Column:
         note: a sentence that describes how the column was interpreted.
         pattern: the format of a number with its unit, such as `{} kg`.
         least: the lower bound of the numbers. It is 0 if the column has no negative number, as for ages.
-        offset: the constant that is added before a log transform; None without that transform. With it, `mean` and
-            `deviation` refer to the logarithms.
+        offset: the constant that is added before a log transform; None if there is no such transform. If there is one,
+            `mean` and `deviation` refer to the logarithms.
         most: the upper bound of the numbers; None unless a schema declares it.
         public: whether a reviewed schema declares the column, so that none of this metadata comes from the rows.
         gap_variable: the variable that indicates missing cells; None if missing values are not modelled.
-        gap_texts: the texts, such as `<5`, for which that variable has categories.
+        gap_texts: the texts that stand for missing values, such as `<5`. Each has its own category in `gap_variable`.
         dtype: the data type that is restored in Parquet files and workbooks, such as `boolean`; see `stored_types`.
-        constant: the text of the only value of a numeric column; empty if it has several values.
+        constant: the value of a constant numeric column, as text; empty if the column has several values.
         capitals: whether the names of months are written in capital letters.
 
     >>> fever = Column("fever", "fever", "real", mean=38.0, deviation=0.5, decimals=1)
@@ -157,7 +157,7 @@ class Column:
 
 
 def _exact(word: str) -> float:
-    """Returns the number that a category stands for. Whole numbers keep all their digits."""
+    """Returns the number that a category label stands for. Whole numbers keep all their digits."""
     return int(word) if len(word) > _EXACT_DIGITS and word.lstrip("-").isdecimal() else float(word)
 
 
@@ -165,7 +165,7 @@ def table_of(columns: Sequence[Column], batch: Batch, gaps: NDArray[np.bool_] | 
     """Converts a batch to a pandas frame with the columns, labels and units of a user's table.
 
     Arguments:
-        columns: the columns of the table. Those without a variable in the batch are omitted.
+        columns: the columns of the table. Columns without a variable in the batch are omitted.
         batch: the rows. Variables without a column keep their names and values.
         gaps: a mask of the missing values, `[n, variables]`; None if no value is missing.
 
@@ -224,9 +224,10 @@ class Table:
         frame: a pandas frame, in which empty cells are missing values.
         lines: the line number of each row in its file, `[n]`; None if the format has no lines.
         notes: sentences on what was skipped or guessed while the file was read.
-        units: column → unit, if a line below the header gives units.
+        units: the unit of each column by name, if a line below the header gives units.
         codes: the columns that look numeric but are stored as text in a typed file format.
-        types: column → its data type in a typed file or a pandas frame; see `stored_types`.
+        types: the data type of each column by name, if the source is a typed file or a pandas frame; see
+            `stored_types`.
         index: the columns that contain the index of a pandas frame.
     """
 
@@ -374,7 +375,10 @@ _SAMPLE = 200  # the number of texts that are sampled before all are parsed
 _FEW = 10  # up to this many distinct texts, numbers in several units may be categories
 
 _REPEATED, _MOST_MARKERS = 3, 5
-"""Among many different numbers or dates, up to five words that occur at least three times each stand for gaps."""
+"""The thresholds for reading a word as a missing-value marker in a column with many distinct numbers or dates.
+
+A word must occur at least three times, and at most five such words are accepted.
+"""
 
 _CODE = re.compile(r"0\d+")
 _MONTH = re.compile(r"(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*,? ?\d\d.*", re.IGNORECASE)
@@ -405,7 +409,7 @@ class Numbers:
     Arguments:
         values: the numbers, `[n]`, with NaN for missing values.
         decimals: the number of decimal places.
-        strange: the number of cells with each non-numeric text.
+        strange: the texts that could not be parsed, each with the number of cells that contain it.
         unit, pattern, date, capitals: see `Column`.
     """
 
@@ -475,8 +479,8 @@ class NumberReader:
     def _without_false_units(self) -> dict[int, "Spelled"]:
         """Returns the numbers that were parsed from texts, except those whose apparent unit is not a real unit.
 
-        This excludes dates such as 05JAN2023, and codes such as 1a in a column of numbers. The keys of the result are
-        the indices of the texts.
+        The result leaves out dates such as 05JAN2023, and codes such as 1a in a column of numbers. The keys of the
+        result are the indices of the texts.
         """
         spelled = {k: number for k, number in self._spelled.items() if not _MONTH.fullmatch(number.unit)}
         if not self._plain_count and len({number.pattern for number in spelled.values()}) == 1:
@@ -511,7 +515,7 @@ class NumberReader:
 
     @cached_property
     def _share(self) -> float:
-        """The fraction of numbers among the non-missing cells; 0 if the column has codes such as 0303."""
+        """The fraction of the column's non-missing cells that are numbers; 0 if the column has codes such as 0303."""
         numbers = self._plain_count + int(self._counts[self._is_number].sum())
         if not numbers or any(isinstance(text, str) and _CODE.fullmatch(text) for text in self.texts):
             return 0.0
@@ -534,7 +538,7 @@ class NumberReader:
         return parse_dates(self.texts, counts, legacy=self.legacy) if counts.any() else {}
 
     def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
-        """Returns the column as numbers or dates if nearly all its cells are such, and None otherwise.
+        """Returns the column as numbers or dates if nearly all its cells parse that way, and None otherwise.
 
         Arguments:
             table: the conventions of the table, which apply where this column is ambiguous.
@@ -575,7 +579,7 @@ class NumberReader:
         return {str(self.texts[k]): int(self._counts[k]) for k in failed if self.texts[k] != ""}
 
     def _row_with(self, text: int) -> int:
-        """Returns the first row that contains the text with this index."""
+        """Returns the index of the first row that contains the distinct text with index `text`."""
         return int(self._others[self._codes == text][0])
 
     def _unclear(self, row: int, why: str) -> DatasetCorrupt:
@@ -687,9 +691,9 @@ class Spelled(NamedTuple):
 
     value: float
     thousands: float | None
-    """The value if its only separator is read as a thousands separator; None if that is impossible."""
+    """The value of the number if its only separator is read as a thousands separator; None if that is impossible."""
     decimal: str
-    """The decimal mark that the spelling proves or suggests; empty for none."""
+    """The decimal separator that the text of the cell proves or suggests, or an empty string if it suggests none."""
     unit: str
     pattern: str
 

@@ -53,7 +53,8 @@ class Dataset:
             value is missing.
         owners: the name of the player that owns each row, `[n]`; None if a split assigns the rows to players.
         notes: sentences that describe how each column of a table was interpreted.
-        columns: the metadata of the columns of a user's table, in their order, which convert values back to cells.
+        columns: the metadata of each column of a user's table, in the table's order. It is used to convert values back
+            to cells.
         held_out: a mask of the rows that a published split holds out, `[n]`; None if held-out rows are drawn at random.
 
     Raises:
@@ -81,7 +82,10 @@ class Dataset:
 
     @staticmethod
     def of(frame: Any, label: str | None = None, **options: Any) -> "Dataset":
-        """Converts a pandas frame, a Hugging Face `datasets.Dataset` or a dictionary of columns; see `dataset_of`."""
+        """Builds a data set from a pandas frame, a Hugging Face `datasets.Dataset` or a dictionary of columns.
+
+        See `dataset_of` for the options.
+        """
         return dataset_of(frame, label, **options)
 
     def __len__(self) -> int:
@@ -178,8 +182,8 @@ class ColumnView:
 
     Arguments:
         column: the name of the column.
-        kind: the kind of its variable, `date`, or the reason why the column was omitted.
-        unit: the unit of its numbers.
+        kind: the kind of the column's variable, or `date`. For an omitted column, it is the reason for the omission.
+        unit: the unit of the column's numbers.
         gaps: the number of missing values.
         meaning: how the column was interpreted.
     """
@@ -279,10 +283,12 @@ def cache_folder(name: str) -> Path:
 
 
 def user_cache(folder: str = "", *, compress: bool = False) -> Any:
-    """Returns a `joblib.Memory` in the user's cache. If that is not writable, it warns and disables caching.
+    """Returns a `joblib.Memory` in the user's cache.
+
+    If the cache folder is not writable, a warning is issued and caching is disabled.
 
     Arguments:
-        folder: see `cache_folder`.
+        folder: the name of a subfolder of the cache; see `cache_folder`.
         compress: whether files are compressed, which also gives them checksums.
     """
     import joblib
@@ -302,13 +308,19 @@ def user_cache(folder: str = "", *, compress: bool = False) -> Any:
 _KINDS = ("binary", "categorical", "count", "log", "real")
 
 _FAR_BELOW_THE_MEAN = 100
-"""If a column has zeros, its mean divided by this number is added before the log transform."""
+"""The divisor that gives the offset of a log transform.
+
+A column with zeros is shifted by its mean divided by this number.
+"""
 
 _FEW = 10
 """The largest number of distinct integers for which a column is read as categorical."""
 
 _STEADY = 2.0
-"""The largest factor between the variance and the mean of a count column. A Poisson distribution has factor 1."""
+"""The largest factor by which the variance and the mean of an integer column may differ if it is read as counts.
+
+For a Poisson distribution, the variance equals the mean.
+"""
 
 _MOST_COLUMNS = 5000
 
@@ -335,12 +347,14 @@ def dataset_of(
     - A column is numeric if at least 90 % of its cells are numbers. Its other cells, such as `?`, are missing values.
       Decimal commas, thousands separators, units, dates and times are recognised. In a column with more than 10
       distinct numbers or dates, a few repeated words such as `N` are missing values, however frequent they are.
-    - Codes are categorical. These are numbers with leading zeros, integers beyond 2^53, and the numbers in a column
-      with a name such as `zip_code`.
-    - Integers are categorical if there are at most 10 distinct ones. Otherwise they are counts if their variance is
-      between half and twice their mean, as for a Poisson distribution, and real values if it is not.
+    - Columns of codes are categorical. Codes are numbers with leading zeros, integers beyond 2^53, and the numbers in a
+      column with a name such as `zip_code`.
+    - Integers are categorical if there are at most 10 distinct ones. Other integer columns are counts if their variance
+      is between half and twice their mean, as for a Poisson distribution. The remaining integer columns are real
+      values.
     - Real values are standardised to mean 0 and variance 1 over all rows. Dates and times are real values, in days.
-    - Other texts and booleans become categories in alphabetical order. Among them, only empty cells are missing values.
+    - Other texts and booleans become categories in alphabetical order. In such columns, only empty cells are missing
+      values.
     - Columns that identify rows or people are omitted, as are empty columns and a saved pandas index.
     - None of these rules applies to a column that `schema` declares.
 
@@ -350,20 +364,23 @@ def dataset_of(
         frame: the rows, which may also be a Hugging Face `datasets.Dataset`.
         label: the column that contains each row's class. It is always categorical.
         player: the column that names the owner of each row. It becomes `Dataset.owners` instead of a variable.
-        kinds: column → `binary`, `categorical`, `count`, `real` or `log`, to override the rules above. `log` models
-            non-negative, right-skewed numbers, such as incomes, as real values after a log transform.
+        kinds: a mapping from column names to `binary`, `categorical`, `count`, `real` or `log`, to override the rules
+            above. `log` models non-negative, right-skewed numbers, such as incomes, as real values after a log
+            transform.
         columns: the only columns to keep besides `label` and `player`; None for all. A column that is named here is
             never omitted as an identifier.
         drop: the columns to omit.
         decimal: the decimal separator, `.` or `,`, for tables in which a number such as 1.234 is ambiguous.
         day_first: whether 01/02/2024 is in February, for tables in which the order of day and month is ambiguous.
         name: the name of the data set in reports.
-        schema: declares kinds, categories, bounds and decimals, so that they are not taken from the rows, such as
-            `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see docs/data.md.
-        model_gaps: whether each column with missing values gets a second variable that indicates them, and each numeric
-            variable its resolution. `agents.TreeModel` reproduces both. Experiments set this option for that model.
-        rules_version: the version of these rules. Stored runs that began under version 1 get it automatically, so that
-            they keep their variables.
+        schema: a declaration of the columns' kinds, categories, bounds and decimals, which are then not inferred from
+            the rows. An example is `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see
+            docs/data.md.
+        model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
+            missing values then gets a second variable that indicates them, and each numeric variable records its
+            resolution. `agents.TreeModel` uses both, and experiments set this option for that model.
+        rules_version: the version of the rules that infer the kinds of columns. Stored runs that began under version 1
+            use that version automatically, so that they keep their variables.
 
     Raises:
         UnknownNameError: a column or a kind is unknown.
@@ -467,7 +484,7 @@ def _add_gap_variables(
 
 
 def with_lacking_columns(dataset: Dataset, groups: Sequence[NDArray[Any]]) -> Dataset:
-    """Returns the data set with a column marked as unknown in each group of rows that lacks the column entirely.
+    """Returns the data set in which a column is marked as unknown for each group of rows that lacks it entirely.
 
     A group consists of the rows of one owner or one file. A player then learns such a column from its neighbours.
     """
@@ -563,7 +580,9 @@ def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]
 def _convert(
     table: Table, reader: NumberReader, conventions: Conventions, kind: str | None, *, asked: bool
 ) -> tuple[Column, Values | None]:
-    """Converts a column by the rules of `dataset_of`. Returns its metadata and its values, or None if it is omitted.
+    """Converts a column by the rules of `dataset_of`, and returns its metadata and its values.
+
+    The values are None if the column is omitted.
 
     Arguments:
         kind: the kind that the user specified; None to infer it.
@@ -617,7 +636,8 @@ def _convert(
 def _holds_codes(reader: NumberReader, numbers: Numbers) -> bool:
     """Returns whether the numbers of a column are codes, such as postcodes, that must be read as texts.
 
-    A column with only a few distinct whole numbers does not need this, because it becomes categorical anyway.
+    A column with only a few distinct whole numbers does not need to be read as texts, because it becomes categorical
+    anyway.
     """
     different = np.unique(numbers.values[~np.isnan(numbers.values)])
     if len(different) > MOST_CATEGORIES:

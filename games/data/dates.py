@@ -42,7 +42,7 @@ _DAY = 86_400
 _FIRST_SECOND, _LAST_SECOND = ((end - EPOCH) // timedelta(seconds=1) for end in (datetime.min, datetime.max))
 
 _LATEST_YEAR = 2040
-"""The latest year that two digits can stand for. It is fixed, so that a table is read in the same way every year."""
+"""The latest year that a two-digit year can stand for. It is fixed, so that parsing does not depend on today's date."""
 
 
 def date_text(days: float, form: str) -> str:
@@ -63,7 +63,8 @@ def date_text(days: float, form: str) -> str:
 def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
     """Returns the date format with constants in place of the time fields that are zero in all rows.
 
-    If all times are midnight, the whole time of day becomes constant. If they are whole minutes, only the seconds do.
+    If all times are midnight, the whole time of day becomes constant. If they are whole minutes, only the seconds
+    become constant.
 
     >>> coarsest_form("%Y-%m-%d %H:%M:%S", np.array([1.0, 2.0])), coarsest_form("%Y-%m-%d %H:%M:%S", np.array([0.5]))
     ('%Y-%m-%d 00:00:00', '%Y-%m-%d %H:%M:00')
@@ -79,12 +80,13 @@ def parse_dates(texts: Sequence[Any], counts: NDArray[np.int64], *, legacy: bool
 
     Arguments:
         texts: the distinct cells of a column.
-        counts: the number of rows with each of them, or 0 for a text that marks a missing value.
+        counts: the number of rows with each of these texts, or 0 for a text that marks a missing value.
         legacy: whether version 1 of the reading rules applies.
 
     Returns:
-        The days since 1970 of each text by format, with NaN where a text has another format. If day and month cannot
-        be distinguished, there are two formats, with the day-first one first. The result is empty for no dates.
+        A dictionary from the date format to the parsed texts, in days since 1970. A text in another format becomes NaN.
+        If day and month cannot be distinguished, the dictionary has two formats, and the day-first format comes first.
+        The dictionary is empty if the texts are not dates.
     """
     import pandas as pd
 
@@ -115,8 +117,8 @@ def parse_dates(texts: Sequence[Any], counts: NDArray[np.int64], *, legacy: bool
 def compact_dates(numbers: NDArray[np.float64]) -> NDArray[np.float64] | None:
     """Reads numbers such as 20220314 as days since 1970, or returns None if they are not dates.
 
-    At least three distinct numbers, and nine in ten, must be dates from 1800 to 2100. The placeholders 0, 99999999 and
-    99991231 do not count. A number that is not a date becomes NaN.
+    At least 90 % of the distinct numbers, and at least three, must be dates from 1800 to 2100. The placeholders 0,
+    99999999 and 99991231 do not count. A number that is not a date becomes NaN.
 
     >>> compact_dates(np.array([19700101.0, 19700201.0, 19710101.0, 0.0])).tolist()
     [0.0, 31.0, 365.0, nan]
@@ -142,7 +144,10 @@ def days_of(stamps: Any) -> NDArray[np.float64]:
 
 
 def _days(words: Any, form: str, *, find_century: bool = False) -> NDArray[np.float64]:
-    """Returns days since 1970, or since midnight for a time of day, with NaN for texts of another format."""
+    """Parses texts in the format `form` as days since 1970, or as days since midnight if they are times of day.
+
+    A text in another format becomes NaN.
+    """
     import pandas as pd
 
     stamps = pd.to_datetime(words, format=form, errors="coerce", utc=form == "ISO8601").dt.tz_localize(None)

@@ -19,17 +19,20 @@ def locate(
 ) -> list[Path]:
     """Returns the paths of the files of a data set, in the order of `checksums`.
 
-    The files are taken from the first folder that has them all: `$NASHGOSSIP_DATA/name`, then `folders`. They may be
-    the user's own versions, so their checksums are not verified, and a `.gz` file may have been decompressed. Otherwise
-    they are taken from the user's cache, to which missing and damaged files are downloaded.
+    The files are taken from the first folder that has them all: `$NASHGOSSIP_DATA/name`, then `folders`. These files
+    may be the user's own versions, so their checksums are not verified, and a `.gz` file may have been decompressed. If
+    no folder has them all, the files are taken from the user's cache, to which missing and damaged files are
+    downloaded.
 
     Arguments:
         name: the name of the data set and of its folder.
         checksums: the checksum of each file by its name, such as `md5:…` or `sha256:…`.
         base_url: the address of the folder from which the files are downloaded.
-        root: search only this folder and its subfolder `name`, and do not download.
+        root: a local folder. If it is given, only this folder and its subfolder `name` are searched, and nothing is
+            downloaded.
         folders: further folders to search.
-        remedy: another way to obtain the files, for the error message. It ends with a comma and a space.
+        remedy: a phrase for the error message that describes another way to obtain the files. It must end with a comma
+            and a space.
 
     Raises:
         DatasetOptionError: `base_url` is not a web address.

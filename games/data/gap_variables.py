@@ -1,7 +1,7 @@
 """Adds the variables and metadata that a model needs to reproduce a table's missing values (gaps) and decimals.
 
 Each column with missing values gets a categorical gap variable, which indicates whether a cell has a value, is empty,
-or contains a text such as `<5` or `?`. Each numeric variable gets its `Units`.
+or contains a text such as `<5` or `?`. Each numeric variable gets its `Units`, which give its resolution and scale.
 """
 
 from collections import Counter
@@ -17,13 +17,17 @@ from ..space import Batch, Space, Units, Variable
 from .columns import BOUND_SIGNS, Column, clean
 
 _REPEATED, _MOST_TEXTS = 3, 20
-"""The number of occurrences that a text in a numeric column needs to be kept, and the limit on such texts.
+"""The thresholds for keeping a text in a numeric column, such as `<5`, as a category of the column's gap variable.
 
+`_REPEATED` is the minimum number of occurrences of such a text, and `_MOST_TEXTS` is the maximum number of texts kept.
 Other texts count as empty cells.
 """
 
 _LACKING = 0.01
-"""A group of rows lacks a column if, at the fill rate of the other rows, an all-empty column is less likely than this.
+"""The significance level at which a group of rows, whose cells in a column are all empty, is taken to lack that column.
+
+The probability that all these cells are empty by chance is computed from the fraction of filled cells in the other
+rows.
 """
 
 
@@ -60,15 +64,16 @@ def gap_variable(
 ) -> tuple[Column, Variable, NDArray[np.int32]]:
     """Creates the gap variable of a column, a categorical variable that marks the column's missing cells.
 
-    Returns the column's metadata with the name of the gap variable added, the gap variable, and the gap variable's
-    value in each row.
+    Returns three values. The first is the column's metadata, with the name of the gap variable added. The second is the
+    gap variable, and the third is its value in each row.
 
     Arguments:
-        column: a column that has gaps, or is declared to.
-        cells: its cells as a pandas series.
-        missing: `[n]`, which cells have no value.
-        taken: the names that are in use.
-        declared: whether a schema declares the column. Texts are then not kept, since they would come from the rows.
+        column: a column that has missing values, or that a schema allows to have them.
+        cells: the column's cells as a pandas series.
+        missing: a mask of the cells that have no value, `[n]`.
+        taken: the names that are already in use, which the gap variable must avoid.
+        declared: whether a schema declares the column. Texts such as `<5` then get no categories, because these
+            categories would reveal the content of the rows.
     """
     written = [clean(cell) if isinstance(cell, str) and not declared else "" for cell in cells[missing]]
     counts = Counter(filter(None, written)).most_common(_MOST_TEXTS)
@@ -106,8 +111,9 @@ def lacking_cells(
 
     Arguments:
         space, arrays: the variables of a table, and their values by name.
-        groups: the rows of each owner or file.
-        public: the declared variables. Their gaps always count as data, so that no row affects how others are read.
+        groups: the row indices of each owner or file.
+        public: the names of the variables that a schema declares. Their missing values always count as data, so that no
+            row affects how other rows are read.
     """
     lacking = np.zeros((len(arrays[space.names[0]]), len(space.names)), bool)
     for k, variable in enumerate(space):

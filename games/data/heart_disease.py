@@ -41,12 +41,12 @@ def load_heart_disease(
     root: str | Path | None = None,
     base_url: str | None = None,
 ) -> Dataset:
-    """Loads 740 patients with ten features and the label `disease`. The owner of each row is its hospital.
+    """Loads the UCI heart disease data, which has 740 patients, ten features and the label `disease`.
 
-    The hospitals are `cleveland`, `hungarian`, `switzerland` and `va` (Long Beach). As in FLamby's Fed-Heart-Disease,
-    the columns `slope`, `ca` and `thal` are removed, then all patients with a missing value, and every degree of the
-    disease becomes class 1. Measurements are scaled from fixed ranges to [-1, 1]. A cholesterol of 0, which all Swiss
-    patients have, is kept as a value.
+    The owner of each row is its hospital. The hospitals are `cleveland`, `hungarian`, `switzerland` and `va` (Long
+    Beach). As in FLamby's Fed-Heart-Disease, the columns `slope`, `ca` and `thal` are removed, and then all patients
+    with a missing value are removed. Every degree of the disease becomes class 1. Measurements are scaled from fixed
+    ranges to [-1, 1]. A cholesterol of 0, which all Swiss patients have, is kept as a value.
 
     The four files `processed.<hospital>.data` are searched for in `$NASHGOSSIP_DATA/heart-disease` and in the user's
     cache. If they are missing, they are downloaded to the cache and their checksums are verified.
@@ -55,8 +55,9 @@ def load_heart_disease(
         one_hot: whether each categorical feature becomes real-valued indicators of all categories but the first. This
             gives FLamby's 13 features, for models of real values.
         flamby_split: whether FLamby's 254 test patients are the held-out rows; see `Dataset.held_out`.
-        root: search only this folder and its subfolder `heart-disease`, and do not download.
-        base_url: download from this folder instead of the published one.
+        root: a local folder. If it is given, only this folder and its subfolder `heart-disease` are searched, and
+            nothing is downloaded.
+        base_url: the URL of a folder from which to download the files, instead of the published address.
 
     Raises:
         DatasetOptionError: an option has an invalid value.
@@ -113,7 +114,8 @@ def _read_hospital(path: Path) -> Any:
 def _flamby_tests(labels: NDArray[np.int64]) -> NDArray[np.bool_]:
     """Returns which patients of one hospital are in FLamby's test set, `[n]`.
 
-    FLamby trains on 66 % with scikit-learn's seed 43, and stratifies where both classes have at least three patients.
+    FLamby trains on 66 % of the patients, chosen by scikit-learn's `train_test_split` with the seed 43. The split is
+    stratified if both classes have at least three patients.
     """
     from sklearn.model_selection import train_test_split
 

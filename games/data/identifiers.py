@@ -12,7 +12,10 @@ from .columns import Words, words_of
 MOST_CATEGORIES = 1000
 
 _FEW = 10
-"""Up to this many distinct values, a column is categorical unless its name or its values clearly denote people."""
+"""The number of distinct values up to which a column is read as categories rather than as identifiers.
+
+The exception is a column whose name or values clearly denote people.
+"""
 
 _ROWS_OF_ONE = 20
 """The largest mean number of rows per value at which a column may identify individuals rather than groups."""
@@ -35,13 +38,14 @@ _ABOUT_PEOPLE = re.compile(
     rf"(?:.* )?(?:(?:{_PERSON}|pat|pt)(?: s)? ?(?:{_NUMBER}|name)|(?:name|id) (?:of )?(?:the )?(?:{_PERSON})"
     r"|(?:first|last|given|family|middle|maiden|sur|fore|vor|nach) ?name|u?subjid)"
 )
-"""Column names that clearly denote people, such as `patient_name`."""
+"""Matches column names that clearly denote people, such as `patient_name`."""
 
 _PERHAPS_PEOPLE = re.compile(
     rf"(?:{_PERSON})(?: ?code)?|(?:full ?)?name|nom|nombre|pid|uid|sid"
     rf"|(?:case|record|chart|account|study|nhs|hospital|insurance|passport) ?(?:{_NUMBER})"
 )
-"""Column names that may denote people but also suit a few categories, such as `patient` (yes or no)."""
+"""Matches column names that may denote people but could also name a categorical column, such as `patient` (yes or no).
+"""
 
 _ABOUT_THINGS = re.compile(
     r"\b(?:countr|nation|state|region|province|count[yi]|district|city|cities|town|place|location|site|hospital|"
@@ -51,18 +55,20 @@ _ABOUT_THINGS = re.compile(
     r"airport|neighbo|stadt|beruf|pays|ville|cause|reason|outcome|complaint|allerg|therapy|specialt|status|service|"
     r"icd|atc\b|snomed|loinc|(?:clinics?|land)\b)"
 )
-"""Names of categorical columns whose values may resemble personal names or personal codes."""
+"""Matches the names of categorical columns whose values may resemble personal names or personal codes."""
 
 _ENDS_IN_PERSON = re.compile(rf"(?:.* )?(?:{_PERSON}|record|chart)(?: (?:{_NUMBER}|name|code))?")
-"""Column names that denote a person although they contain a word of `_ABOUT_THINGS`, such as `hospital_patient`."""
+"""Matches column names that denote a person although they contain a word of `_ABOUT_THINGS`, as `hospital_patient`
+does.
+"""
 
 _OF_CODES = re.compile(
     r"(?:.* )?(?:(?<!of )code|id|zip|(?:zip|post|postal)code|plz|fips|icd ?\d*|snomed|loinc|naics|isco|drg)"
 )
-"""Names of columns whose numbers are codes rather than amounts."""
+"""Matches the names of columns whose numbers are codes rather than amounts."""
 
 _OF_AN_INDEX = re.compile(r"Unnamed: 0(?:\.\d+)*|__index_level_\d+__")
-"""Names that pandas gives to an index that was saved without one."""
+"""Matches the column names that pandas gives to an index that was saved without a name."""
 
 # --- values -----------------------------------------------------------------------------------------------------------
 

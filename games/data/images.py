@@ -14,10 +14,10 @@ from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, abridged, is_whole, require_option
 
 _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "JPEG2000", "AVIF")
-"""The Pillow formats that are identified by their first bytes and start no external program."""
+"""The image formats that may be read. Pillow identifies them by their first bytes and starts no external program."""
 
 _MOST_VALUES = 1_000_000_000
-"""The limit on the total number of pixels of all images, which take 8 GB as real values."""
+"""The maximum total number of pixels in all images. This many pixels take 8 GB of memory as real values."""
 
 
 def load_images(file: str | Path, *, size: int | None = None, binarize: float | None = None) -> Dataset:
@@ -189,7 +189,10 @@ def image_dataset(
 
 
 def shades(levels: NDArray[Any], white: int, binarize: float | None) -> NDArray[Any]:
-    """Scales integer levels from 0 (black) to `white` to [0, 1], and optionally thresholds them at `binarize`."""
+    """Scales integer grey levels, from 0 (black) to `white`, to the interval [0, 1].
+
+    If `binarize` is given, values above this threshold become 1 and the others become 0.
+    """
     values = np.arange(white + 1) / white
     pixels: NDArray[Any] = (values if binarize is None else (values > binarize).astype(np.uint8))[levels]
     return pixels

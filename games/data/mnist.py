@@ -85,13 +85,14 @@ def load_mnist_format(
 
     Arguments:
         name: `mnist` or `fashion-mnist`.
-        root: search only this folder and its subfolder `name`, and do not download.
+        root: a local folder. If it is given, only this folder and its subfolder `name` are searched, and nothing is
+            downloaded.
         binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep real values.
         part: `train` (60,000 rows), `test` (10,000 rows), or `all`, in which the training rows come first.
         crop: the number of pixels to remove from each side. MNIST digits have a margin of 4.
         size: the height and width to which the cropped images are downsampled by area averaging; None to keep their
             size. Small images let small networks train quickly.
-        base_url: download from this address instead of the published one.
+        base_url: the URL from which to download the files, instead of the published address.
 
     Raises:
         UnknownNameError: `name` or `part` is unknown. The message suggests the nearest name.
@@ -237,7 +238,7 @@ def load_medmnist(
         image: the name of the image variable.
         label: the name of the label variable.
         classes: the number of classes; None for the largest label of the whole file plus one. Files that share a label
-            variable must have the same number.
+            variable must have the same number of classes.
         gray: whether to convert colour images to greyscale with the luma weights of ITU-R BT.601.
         binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep real values.
 
@@ -310,7 +311,7 @@ def _read_part(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[
 # --- PolyMNIST --------------------------------------------------------------------------------------------------------
 
 PHOTOGRAPHS = ("astronaut", "chelsea", "coffee", "immunohistochemistry", "rocket")
-"""The `skimage.data` functions of five photographs that are bundled with scikit-image. The index is the style."""
+"""The names of the `skimage.data` functions that load the five background photographs, in the order of the styles."""
 
 _STYLES = len(PHOTOGRAPHS)
 _SIDE = 28
@@ -337,8 +338,8 @@ def load_built_polymnist(
     """Builds a variant of PolyMNIST from MNIST and five photographs that are bundled with scikit-image.
 
     Each image is a random crop of a photograph whose colours are inverted in the shape of a digit. The construction is
-    that of PolyMNIST, but the photographs differ, so accuracies are not comparable between the two. Every digit occurs
-    once, in a randomly drawn style (photograph).
+    that of PolyMNIST, but the photographs differ, so accuracies are not comparable between the two. Each MNIST digit is
+    used once, in a randomly drawn style (photograph).
 
     The variables are the digit `c` (10 classes), the style `d` (5 classes), the binary segmentation `s`, `(28, 28)`,
     and the colour image `x`, `(3, 28, 28)`, with values in [0, 1].
@@ -377,8 +378,9 @@ def load_published_polymnist(
 ) -> Dataset:
     """Loads PolyMNIST from its published files, `<root>/<train or test>/m<0 to 4>/<index>.<digit>.png`.
 
-    The files are searched for in `root` or, without it, in `$NASHGOSSIP_DATA/polymnist` and the user's cache. Nothing
-    is downloaded. The variables are `c`, `d` (the number after m) and `x`, as in `load_built_polymnist`.
+    The files are searched for in `root` if it is given, and otherwise in `$NASHGOSSIP_DATA/polymnist` and the user's
+    cache. Nothing is downloaded. The variables are the digit `c`, the style `d` (the number after m in the path) and
+    the image `x`, as in `load_built_polymnist`.
 
     Arguments:
         part: `train`, `test` or `all`.
@@ -386,8 +388,8 @@ def load_published_polymnist(
         seed: the seed for the rows and the segmentations.
         variables: the names of the variables to keep; None for all.
         segmentations: whether to add the variable `s`. The files have no segmentations, so `s` is a random MNIST digit
-            of the same class, not the digit in `x`. It is meant for games in which no player observes both, such as
-            `polymnist`.
+            of the same class, not the digit in `x`. The option is meant for games in which no player observes both `s`
+            and `x`, such as `polymnist`.
         root: the folder of the files.
 
     Raises:
@@ -422,18 +424,18 @@ def invert_into(
 ) -> dict[str, NDArray[Any]]:
     """Draws PolyMNIST images by inverting the colours of a photograph in the shape of a digit.
 
-    Each digit gets a random style, and each style has one photograph. The image x is a crop of that photograph, in
-    which the pixels of the digit are replaced by 255 − x.
+    Each digit gets a random style, and each style has one photograph. The image is a crop of that photograph, in which
+    each pixel value v inside the digit is replaced by 255 − v.
 
     Arguments:
         digits: the masks of the digits, `[n, 28, 28]`.
-        labels: their classes, `[n]`.
+        labels: the classes of the digits, `[n]`.
         photographs: one photograph per style, `[rows, columns, 3]`, of at least 28 × 28 pixels.
         seed: any seed that `numpy.random.default_rng` accepts. Styles and crops are drawn uniformly.
 
     Returns:
-        The classes `c`, `[n]`, the styles `d`, `[n]`, the masks `s`, `[n, 28, 28]`, and the images `x` as bytes,
-        `[n, 3, 28, 28]`.
+        A dictionary with the classes `c`, `[n]`, the styles `d`, `[n]`, the masks `s`, `[n, 28, 28]`, and the images
+        `x` as bytes, `[n, 3, 28, 28]`.
 
     >>> grey = [np.full((30, 30, 3), 10 * k, np.uint8) for k in range(5)]
     >>> built = invert_into(np.eye(28, dtype=bool)[None], np.array([7]), grey, seed=0)
@@ -489,7 +491,7 @@ def _check_options(part: str, rows: int | None, variables: Sequence[str] | None,
 
 
 def _draw_rows(count: int, rows: int | None, seed: int) -> NDArray[np.int64]:
-    """Returns the sorted indices of a random sample of `rows` out of `count` rows, or all indices for None."""
+    """Returns the sorted indices of a random sample of `rows` out of `count` rows, or all indices if `rows` is None."""
     if rows is None:
         return np.arange(count)
     if rows > count:

@@ -17,7 +17,7 @@ from .errors import DatasetCorrupt, DatasetOptionError, is_whole, unreadable
 from .images import check_binarize
 
 _IMAGE = 3
-"""The smallest number of dimensions at which an array of bytes is read as images, `[n, rows, columns]`."""
+"""The minimum number of dimensions for which an array of bytes is read as images, `[n, rows, columns]`."""
 
 
 @compatible
@@ -36,8 +36,8 @@ def load_npz(
             categories as its largest value needs.
         classes: the number of categories of the label, for files in which the last class does not occur.
         binarize: the threshold in [0, 1] above which an intensity becomes 1; None to keep intensities. It applies to
-            images of 8 or 16 bits, or of floats in [0, 1]. If the file has none, it applies to flattened images of
-            bytes, `[n, pixels]`.
+            images of 8 or 16 bits, or of floats in [0, 1]. If the file has no such images, the threshold applies to
+            flattened images of bytes, `[n, pixels]`.
 
     Raises:
         DatasetOptionError: `classes` is given without a label or is too small, or `binarize` is invalid or finds no

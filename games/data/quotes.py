@@ -1,7 +1,7 @@
 """Splits delimited text into records, and distinguishes multi-line cells from stray quotes.
 
-A quote at the start of a cell extends the cell to the next quote, even across lines. If it is a ditto mark or a typing
-error, the rows in between would become one cell, which a model would learn and publish verbatim.
+A quote at the start of a cell extends the cell to the next quote, even across lines. If the quote is a ditto mark or a
+typing error, the rows in between would become one cell, which a model would learn and publish verbatim.
 """
 
 import csv
@@ -17,7 +17,10 @@ _NUMERIC = re.compile(r"[-+.,:/ ]*\d[-+.,:/ \dTZeE%]*")
 """Matches a number, a date or a time."""
 
 _MANY_LINES = 10
-"""If at least this many joined lines all have the table's number of cells, they are read as separate rows."""
+"""The number of lines from which a multi-line quoted cell is read as separate rows.
+
+This applies only if each of the lines has as many cells as a row of the table.
+"""
 
 
 def split_records(
@@ -28,7 +31,8 @@ def split_records(
     Arguments:
         lines: the lines of the file, with their line ends.
         separator: the character between cells.
-        sample: the first lines, from which the shape of a row is inferred; empty to accept every quote as a delimiter.
+        sample: the first lines of the file, from which the typical row is inferred. If it is empty, no quote is treated
+            as stray.
         strays: a list to which the numbers of the lines with a stray quote are appended.
 
     >>> lines, strays = ['1,"\n', "2,calm\n", '3,"\n', '4,"two\n', 'lines"\n'], []
@@ -125,7 +129,9 @@ class _RowShape:
         return enough and self._is_typical(first, column) and 2 * typical > len(rest)
 
     def _is_typical(self, row: Sequence[str], quoted: int) -> bool:
-        """Returns whether most cells of a row, apart from the quoted one, match the usual values of their columns."""
+        """Returns whether most cells of a row, apart from the cell at index `quoted`, match the usual values of their
+        columns.
+        """
         filled = {k: cell for k, cell in enumerate(row) if k != quoted and not is_gap(cell.strip())}
         fits = [_NUMERIC.fullmatch(filled[k]) is not None for k in self._numeric if k in filled]
         fits += [filled[k] in values for k, values in self._recurring.items() if k in filled]

@@ -37,18 +37,22 @@ class DeclaredColumn:
 
     Arguments:
         column: the metadata that converts values back to cells. It depends only on the declaration.
-        fill: the category index or the number that replaces empty and invalid cells; None if they are missing values.
+        fill: the category index or the number that replaces empty and invalid cells; None if such cells stay missing
+            values.
     """
 
     column: Column
     fill: float | None = None
 
     def encode(self, cells: Any, decimal: str | None) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
-        """Encodes a pandas series. `decimal` is its decimal separator, or None if that is not declared.
+        """Encodes the cells of the column, which are given as a pandas series.
+
+        `decimal` is the decimal separator, or None if it is not declared.
 
         Returns:
-            The values of the variable, `[n]`, with 0 for missing ones, the mask of missing values, `[n]`, and a note
-            for the table's owner on the cells that were changed. The note is empty if no cell was changed.
+            A tuple of three elements. The first is the values of the variable, `[n]`, with 0 in place of missing
+            values. The second is the mask of missing values, `[n]`. The third is a note for the table's owner on the
+            cells that were changed, which is empty if no cell was changed.
         """
         column, read = self.column, _reader(self.column, decimal)
         filled = cells.notna().to_numpy()

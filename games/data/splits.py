@@ -61,11 +61,12 @@ def split_dataset(
 
     Arguments:
         players: the number of players.
-        rng: the random generator. It draws the split first, and then the held-out rows in the order of the players,
-            stratified by class if the data set has a label.
-        kind: `label`, `dirichlet`, `quantity`, `iid`, `few`, `sizes` or `whole`, which select `split_by_label` and the
-            other functions of this module, or `my_module:function` for a function of a trusted module with the
-            signature of one of them.
+        rng: the random generator. It is used first for the split, and then to choose each player's held-out rows in
+            turn. The held-out rows are stratified by class if the data set has a label.
+        kind: the name of the split function. The built-in names are `label`, `dirichlet`, `quantity`, `iid`, `few`,
+            `sizes` and `whole`, which select `split_by_label` and the other functions of this module.
+            `my_module:function` selects a function of a trusted module, which must have the signature of a built-in
+            split function.
         holdout_fraction: the fraction of each player's rows that is held out, unless `Dataset.held_out` is set.
         holdout_gaps: whether rows with missing values can be held out. If False, they are all training rows.
         options: keyword arguments of the split function.
@@ -121,7 +122,7 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
 def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
     """Keeps a uniform random sample of at most `rows` training rows, and adds the others to the held-out rows.
 
-    If the shard holds out only complete rows, surplus rows with gaps are dropped.
+    If the shard holds out only complete rows, the surplus rows that have missing values are dropped instead.
     """
     order = rng.permutation(len(shard.train))
     kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
@@ -161,8 +162,8 @@ def holdout(
 ) -> tuple[Rows, Rows]:
     """Splits one player's rows into training rows and held-out rows.
 
-    Of m rows, `fraction` · m are held out, rounded, and at least one if `fraction` > 0 and m > 1. With labels the split
-    is stratified, and each class keeps at least one training row.
+    Of m rows, round(`fraction` · m) are held out. At least one row is held out if `fraction` > 0 and m > 1. With labels
+    the split is stratified, and each class keeps at least one training row.
 
     Arguments:
         indices: the indices of the player's rows, `[m]`.
@@ -357,8 +358,8 @@ def split_dirichlet(
 
     For each class c, the proportions are p_c ~ Dirichlet(a, …, a) over the players, and the numbers of rows are
     multinomial(n_c, p_c). A small `concentration` a gives each class to few players, and a large one approaches an IID
-    split. The draw is repeated, up to 1,000 times, until every player has `minimum` rows, so the distribution is
-    conditional on that event.
+    split. The draw is repeated, up to 1,000 times, until every player has at least `minimum` rows, so the distribution
+    is conditioned on this minimum size.
 
     Arguments:
         labels, players, rng: as for `split_by_label`.

@@ -1,7 +1,8 @@
 """Records the data types of a table's columns when it is read, and restores them when generated rows are written.
 
-Models see only categories and numbers. `Column.dtype` keeps a column's type in a typed file or a pandas frame:
-`boolean`, `integer`, `float32`, `text`, `date`, `time`, `datetime`, `datetime[ZONE]` or `duration[RESOLUTION]`.
+Models see only categories and numbers. `Column.dtype` records the type that a column had in a typed file or a pandas
+frame. The type is `boolean`, `integer`, `float32`, `text`, `date`, `time`, `datetime`, `datetime[ZONE]` or
+`duration[RESOLUTION]`.
 """
 
 from collections.abc import Sequence
@@ -31,8 +32,10 @@ def with_types(table: Table, *, from_file: bool) -> Table:
     digits.
 
     Arguments:
-        table: cells with the types of their source. The entries that its `types` already has are kept.
-        from_file: whether the table comes from a typed file, in which a text is meant as a text even if it is numeric.
+        table: the table, whose cells still have the data types of their source. Existing entries of its `types` are
+            kept.
+        from_file: whether the table comes from a typed file, whose strings are kept as text even if they look like
+            numbers.
     """
     frame, types = table.frame.copy(deep=False), {}
     for name, cells in table.frame.items():
@@ -143,7 +146,10 @@ def _dates(cells: Any, column: Column, kind: str, zone: str, *, excel: bool) -> 
 
 
 def _converted(cells: Any, column: Column, convert: Any) -> Any:
-    """Applies a function to the cells that hold a value. Empty cells and gap texts are kept."""
+    """Applies a function to the cells that hold a value.
+
+    Empty cells and missing-value texts such as `<5` are left unchanged.
+    """
     once = cache(convert)
     values = [
         None if empty else cell if cell in column.gap_texts else once(cell)

@@ -59,7 +59,7 @@ def load_table(
             `column 1`, `column 2` and so on.
         encoding: the encoding of a text file, such as `cp1252`; None to detect it. With a `schema`, only Unicode
             encodings are detected.
-        sheet: the sheet of a workbook; None for the one with the most cells.
+        sheet: the sheet of a workbook; None for the sheet with the most cells.
         label, options: see `dataset_of`.
 
     Raises:
@@ -81,7 +81,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
 
     Arguments:
         files: the arguments of `load_table` for each file. The label column and the player column get the names that
-            they have in the first file. A column that a file lacks is empty in its rows.
+            they have in the first file. If a file lacks a column, that column is empty in the file's rows.
 
     Raises:
         DatasetOptionError: the files have different options for interpreting the columns.
@@ -133,7 +133,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
 
 
 _ROOM = 12
-"""The number of bytes of memory that reading needs per byte of a file."""
+"""The number of bytes of memory that are needed to read a table, per byte of its file."""
 
 
 def read_cells(file: str | Path, **how: Any) -> Table:
@@ -181,9 +181,9 @@ def parse_cells(
 
     Arguments:
         name: the name of the file, whose suffix gives the format.
-        data: its content, decompressed.
-        is_header: returns whether the cells of the first row are the names of the columns.
-        separator: the separator of the cells, a space for any white space, or None to detect it.
+        data: the decompressed content of the file.
+        is_header: a function that returns whether the cells of the first row are the names of the columns.
+        separator: the character between cells. A space stands for any white space, and None detects the separator.
 
     Raises:
         DatasetCorrupt: the content is not a valid table.
@@ -228,9 +228,9 @@ class _File:
     wide: bool = True
     """Whether the file may have more columns than models can handle, because some are dropped later."""
     declared: bool = False
-    """Whether the file has a schema, in which case no row may affect how the others are decoded."""
+    """Whether the table has a declared schema, in which case no row may affect how other rows are decoded."""
     legacy: bool = False
-    """Whether version 1 of the reading rules applies."""
+    """Whether version 1 of the rules for reading tables applies; see `dataset_of`."""
     is_header: Callable[[Sequence[str]], bool] | None = None
     """A function that decides from the first row alone whether it is a header, instead of automatic detection."""
     separator: str | None = None
@@ -249,10 +249,10 @@ class _File:
 
 
 _Row = tuple[int, list[Any]]
-"""The number of the line on which a row begins, and its cells."""
+"""A row of a file, as a pair of the line number at which the row begins and the list of its cells."""
 
 _SAMPLE = 200
-"""The number of rows from which the layout of a file is detected. Fewer are used if they are long."""
+"""The number of rows from which the layout of a file is detected. Fewer rows are used if the rows are long."""
 
 _FEW_ROWS = 5
 _SAMPLE_LETTERS = 1 << 18
@@ -427,7 +427,7 @@ def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, s
 
 
 def _units_in(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
-    """Returns the units by column if the row holds only units, and otherwise an empty dictionary."""
+    """Returns a dictionary from column index to unit if the row holds only units, and otherwise an empty dictionary."""
     kinds = column_kinds(below, len(row), _kind)
     units = {k: clean(cell_text(cell)) for k, cell in enumerate(row) if not is_blank(cell)}
     if set(map(_kind, row)) - {"gap"} != {"word"} or any(kinds[k] != "number" for k in units):
@@ -463,7 +463,7 @@ def _finished(file: _File, frame: Any, lines: NDArray[np.int64], layout: _Layout
 
 
 def _kind(cell: Any) -> CellKind:
-    """Classifies a cell as a gap, a number, a date or a word."""
+    """Classifies a cell as a missing value (`gap`), a `number`, a `date` or other text (`word`)."""
     if is_blank(cell):
         return "gap"
     if hasattr(cell, "isoformat"):

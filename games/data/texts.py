@@ -27,7 +27,7 @@ from .images import check_media, media_type, name_files
 from .table import TABLE_SUFFIXES, read_cells
 
 _MOST_BYTES = 1_000_000_000
-"""The limit on the total bytes of all rows. In memory, the rows take four times as much."""
+"""The maximum total size of all text rows, in bytes. In memory, the rows take four times this size."""
 
 
 def text_variable(length: int, name: str = "text") -> Variable:
@@ -87,9 +87,11 @@ def load_texts(
             `file`.
         player: the column that names the owner of each text.
         column: the column with the texts. Rows whose text, label or player is missing are skipped.
-        by: the unit that becomes a row: a `line`, a `paragraph`, a whole `text`, or as much as fits (`length`).
+        by: the unit of text that becomes one row. It is a `line`, a `paragraph`, a whole `text`, or with `length`, as
+            much text as fits into a row.
         length: the largest number of bytes in a row.
-        long: the treatment of a longer piece: `split` divides it between words, and `cut` truncates it.
+        long: the treatment of a piece of text that is longer than `length`. `split` divides it between words, and `cut`
+            truncates it.
         encoding: the encoding of the files, such as `cp1252`; None to detect it.
 
     Raises:
@@ -260,8 +262,8 @@ def load_python_texts(
     `licences` of this package's dependencies. The `docstrings` of the standard library are available on request.
 
     Arguments:
-        part: `players` for the game, `base` for other texts of the same kinds on which a model can be pretrained, or
-            `all` for both.
+        part: the texts to load. `players` selects the texts for the game, `base` selects other texts of the same kinds
+            on which a model can be pretrained, and `all` selects both sets.
         length: the largest number of bytes in a row.
         rows: the largest number of rows of each kind.
         kinds: the kinds of texts, which become the classes.
@@ -385,7 +387,10 @@ def _require_length(length: int) -> None:
 
 
 def _pieces(text: str, by: str, length: int) -> list[str]:
-    """Splits a text into pieces, such as lines or paragraphs, as the option `by` sets. Blank pieces are dropped."""
+    """Splits a text into the pieces that the option `by` selects, such as lines or paragraphs.
+
+    Blank pieces are dropped.
+    """
     if by == "length":
         return _split(text.strip().encode("utf-8", "replace"), length)
     if by == "text":

@@ -16,7 +16,7 @@ from .dataset import Dataset
 from .errors import DatasetNotFound, DatasetOptionError, require_option
 
 SERBIAN_LATIN = "abvgdđežzijklǉmnǌoprstćufhcčǆš"
-"""Gaj's Latin alphabet, in the order of the Cyrillic one. `ǉ, ǌ, ǆ` stand for the digraphs lj, nj and dž."""
+"""Gaj's Latin alphabet, in the order of the Cyrillic alphabet. `ǉ, ǌ, ǆ` stand for the digraphs lj, nj and dž."""
 
 _SERBIAN_CYRILLIC = "абвгдђежзијклљмнњопрстћуфхцчџш"
 _PAIRS = {"lj": "ǉ", "nj": "ǌ", "dž": "ǆ"}
@@ -65,7 +65,7 @@ class WordError(ValueError):
 
 @dataclass(frozen=True)
 class Alphabet:
-    """The letters of one script in a game, followed by an end symbol.
+    """The alphabet of one writing script in a game, which consists of its letters and an end symbol.
 
     A word is a row of `length` categories: the indices of its letters in `letters`, padded with the end symbol,
     `len(letters)`. All players that use the script share this alphabet, so their variables are compatible. Letters that

@@ -58,9 +58,7 @@ _ABOUT_THINGS = re.compile(
 """Matches the names of categorical columns whose values may resemble personal names or personal codes."""
 
 _ENDS_IN_PERSON = re.compile(rf"(?:.* )?(?:{_PERSON}|record|chart)(?: (?:{_NUMBER}|name|code))?")
-"""Matches column names that denote a person although they contain a word of `_ABOUT_THINGS`, as `hospital_patient`
-does.
-"""
+"""Matches names such as `hospital_patient`, which denote a person although they contain a word of `_ABOUT_THINGS`."""
 
 _OF_CODES = re.compile(
     r"(?:.* )?(?:(?<!of )code|id|zip|(?:zip|post|postal)code|plz|fips|icd ?\d*|snomed|loinc|naics|isco|drg)"

@@ -129,8 +129,9 @@ class _RowShape:
         return enough and self._is_typical(first, column) and 2 * typical > len(rest)
 
     def _is_typical(self, row: Sequence[str], quoted: int) -> bool:
-        """Returns whether most cells of a row, apart from the cell at index `quoted`, match the usual values of their
-        columns.
+        """Returns whether most cells of a row match the usual values of their columns.
+
+        The cell at `quoted` is ignored.
         """
         filled = {k: cell for k, cell in enumerate(row) if k != quoted and not is_gap(cell.strip())}
         fits = [_NUMERIC.fullmatch(filled[k]) is not None for k in self._numeric if k in filled]

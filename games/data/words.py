@@ -134,11 +134,12 @@ class WordList:
 
     Arguments:
         language: the language code.
-        spellings: script → the words in that script, in the same order for all scripts. Only Serbian has two scripts.
+        spellings: a mapping from each script to the words written in it. The order of the words is the same for all
+            scripts. Only Serbian has two scripts.
         frequencies: the relative frequencies of the words, `[m]`, in descending order. They sum to 1.
-        left_out: the fraction of running text that was omitted, among all words read, by reason: `script` (a character
-            is not a letter of the language's script), `letter` (a letter is too rare, and usually foreign) or `length`
-            (the word is too long).
+        left_out: the fraction of the running text that was omitted for each reason, relative to all words read. The
+            reasons are `script` (a character is not a letter of the language's script), `letter` (a letter is too rare,
+            and usually foreign) and `length` (the word is too long).
     """
 
     language: str
@@ -200,7 +201,7 @@ class Lexicon:
     def dataset(self, rows: int, *, seed: int = 0) -> Dataset:
         """Samples `rows` words of each language independently, in proportion to their frequencies.
 
-        In a script that its language does not use, a row contains the empty word.
+        A row contains the empty word in the variable of each script that the row's language does not use.
 
         Raises:
             DatasetOptionError: `rows` is below 1.
@@ -228,10 +229,10 @@ class Lexicon:
 def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordList:
     """Returns the `top` most frequent words of a language that consist of at most `length` letters of its script.
 
-    The script of a language is the one in which most of its running text is written. Its alphabet consists of the
+    The script of a language is the script in which most of its running text is written. Its alphabet consists of the
     letters with a relative frequency of at least 2 in 10,000.
 
-    The arguments and errors are those of `load_words`.
+    The arguments and errors are the same as for `load_words`.
     """
     for name, value in (("length", length), ("top", top)):
         require_option(name, value, isinstance(value, int) and value >= 1, "a whole number of at least 1")
@@ -321,8 +322,8 @@ def script_of(letter: str) -> str:
 def to_cyrillic(word: str) -> str:
     """Transliterates a Serbian word from Latin to Cyrillic. The digraphs `lj, nj, dž` become one letter each.
 
-    In a few loanwords, such as `injekcija`, they are two letters. Spelling does not show this, so the result is wrong
-    for such words.
+    In a few loanwords, such as `injekcija`, such a digraph stands for two separate letters. The Latin spelling does not
+    show this, so the result is wrong for such words.
 
     >>> to_cyrillic("ljubav"), to_cyrillic("džep")
     ('љубав', 'џеп')

@@ -13,17 +13,18 @@ from ..stratified import Stratified
 Array: TypeAlias = NDArray[np.float64]
 
 Rows: TypeAlias = int | NDArray[np.int64]
-"""The number of rows of a message, as one number or with the leading axes of the mean parameters."""
+"""The number of rows in a message, either as one integer or as an array with one entry per distribution."""
 
 _SIMULATED = 400
-"""The number of messages from which the variance of a stratified message is estimated where no formula is known."""
+"""The number of simulated messages from which the variance of a stratified message is estimated if it has no formula.
+"""
 
 
 class BoundaryError(ValueError):
     """Mean parameters lie on the boundary of their domain, where the natural parameters are infinite.
 
-    This happens if the data has a frequency of 0 or 1, or a variance of 0. The remedy is conjugate smoothing. Unlike
-    with `BatchError`, every single row is valid.
+    This happens if the data has a frequency of 0 or 1, or a variance of 0. The remedy is conjugate smoothing. The error
+    differs from `BatchError`, because each individual row is valid.
     """
 
 
@@ -41,7 +42,7 @@ class ExponentialFamily(ABC):
     """
 
     kind: ClassVar[Kind]
-    """The kind of the family's variable. Composite families do not define it."""
+    """The kind of the family's variable, such as `binary` or `real`. Composite families do not define it."""
     low: ClassVar[float | None] = None
     """The lower bound of the support of a real variable, or None if there is none."""
     name: str
@@ -51,16 +52,20 @@ class ExponentialFamily(ABC):
     size: int
     """The number of sufficient statistics, d."""
     drawn_at_once: bool = False
-    """Whether `draw` calls only `rng.random(shape)` and `rng.standard_normal(shape)`. Many players can then sample in
+    """Whether `draw` calls only `rng.random(shape)` and `rng.standard_normal(shape)`. If so, many players can sample in
     one call, each from its own random stream; see `agents.streams.Streams`.
     """
     stratifies: bool = False
-    """Whether `draw` accepts a `games.stratified.Stratified` generator: in each array of random numbers, the axis after
-    the leading axes of `mu` indexes the rows."""
+    """Whether `draw` accepts a `games.stratified.Stratified` generator. This requires that in each array of random
+    numbers, the axis after the leading axes of `mu` indexes the rows.
+    """
     parameters: tuple[Any, ...] = ()
     """The fixed parameters that distinguish families with the same name and space, such as a known variance."""
     reference: Array
-    """`[size]`, the mean parameters of the reference distribution: the smoothing prior and a data-free start."""
+    """The mean parameters of the reference distribution, `[size]`.
+
+    This distribution is the prior for smoothing, and an initial state that does not depend on data.
+    """
 
     def __init_subclass__(cls) -> None:
         if "sample_rows" in vars(cls):  # the name of `draw` in earlier versions
@@ -86,7 +91,7 @@ class ExponentialFamily(ABC):
     def natural(self, mu: Array) -> Array:
         """Returns the natural parameters θ(μ) = ∇A*(μ), `[..., size]`.
 
-        They are infinite on the boundary; see `require_interior`.
+        The natural parameters are infinite on the boundary of the mean-parameter set; see `require_interior`.
         """
 
     @abstractmethod
@@ -105,7 +110,7 @@ class ExponentialFamily(ABC):
     def kl(self, mu: Array, other: Array) -> Array:
         """Returns KL(p_μ ‖ p_other) = A*(μ) − A*(other) − ⟨θ(other), μ − other⟩ in nats, `[...]`.
 
-        It is infinite if `other` gives probability 0 to rows that are possible under p_μ.
+        The divergence is infinite if `other` gives probability 0 to rows that are possible under p_μ.
         """
 
     @abstractmethod
@@ -136,7 +141,7 @@ class ExponentialFamily(ABC):
 
     @abstractmethod
     def draw(self, mu: Array, n: int, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
-        """Samples n rows from each distribution in `mu`, `[..., size]`, and returns `[..., n, *shape]` per variable.
+        """Samples n rows from each distribution in `mu`, `[..., size]`, as one array `[..., n, *shape]` per variable.
 
         Each distribution consumes random numbers in the same order as if it were sampled separately. The rows are
         independent unless `rng` stratifies them.
@@ -148,22 +153,24 @@ class ExponentialFamily(ABC):
 
         Arguments:
             mu: the mean parameters, `[..., size]`.
-            n: the number of rows, one number or `[...]`. Where it is 0, the result is 0.
+            n: the number of rows, as one integer or an array `[...]`. Where n is 0, the result is 0.
 
         Returns:
-            `[..., size]`.
+            The sampled mean statistics, `[..., size]`.
         """
 
     def stratified_variance(self, mu: Array, n: Rows, spread: Array | float = 0.0) -> Array:
         """Returns the variance of each mean statistic of n stratified rows of p_μ, `[..., size]`.
 
-        The built-in families have formulas. For others it is estimated from 400 messages, with a fixed seed.
+        The built-in families have formulas. For other families, the variance is estimated from 400 simulated messages,
+        with a fixed seed.
 
         Arguments:
-            mu: `[..., size]`.
-            n: the number of rows, one number or `[...]`; where it is 0 the result is 0.
-            spread: the variance of μ itself, `[..., size]`. Bernoulli and categorical families average over it, because
-                their result changes completely when μ changes by 1/n. Other families ignore it.
+            mu: the mean parameters, `[..., size]`.
+            n: the number of rows, as one integer or an array `[...]`. Where n is 0, the result is 0.
+            spread: the variance of μ itself, `[..., size]`. Bernoulli and categorical families average the result over
+                this variation of μ, because their result changes completely when μ changes by 1/n. Other families
+                ignore this argument.
         """
         variance, rows = np.zeros(mu.shape), np.broadcast_to(n, mu.shape[:-1])
         for member in np.ndindex(rows.shape):
@@ -179,7 +186,10 @@ class ExponentialFamily(ABC):
         return mine == theirs
 
     def sample(self, mu: Array, n: int, rng: np.random.Generator) -> Batch:
-        """Samples a batch of n rows from p_μ, `mu`: `[size]`. They are independent unless `rng` stratifies them."""
+        """Samples a batch of n rows from the distribution with the mean parameters `mu`, `[size]`.
+
+        The rows are independent unless `rng` stratifies them.
+        """
         return self.space.batch(self.draw(mu, n, rng))
 
     def log_density(self, batch: Batch, mu: Array) -> Array:

@@ -13,7 +13,8 @@ from .discrete import Categorical, draw_categories
 from .strata import category_counts
 
 _INWARDS = (1e-9, 1e-6, 1e-3, 1.0)
-"""The step sizes towards the reference that are tried in turn to move class means off the boundary."""
+"""The fractions of the way to the reference distribution that are tried in turn to move class means off the boundary.
+"""
 
 
 @final
@@ -99,8 +100,9 @@ class Product(ExponentialFamily):
 class ClassConditional(ExponentialFamily):
     """The exponential family p(c) p(x | c) with k classes, in which every p(x | c) belongs to the same family f.
 
-    φ(c, x) = (1[c = j], 1[c = j] φ_f(x)) for j = 1…k, μ = (π, π_j m_j), with π the class shares and m_j the mean
-    parameters of class j. θ = (log π_j − A_f(θ_j), θ_j), A(θ) = log Σ_j exp(θ_0j + A_f(θ_j)).
+    The statistics are φ(c, x) = (1[c = j], 1[c = j] φ_f(x)) for j = 1…k. The mean parameters are μ = (π, π_j m_j),
+    where π holds the class probabilities and m_j the mean parameters of class j. The natural parameters are θ = (log
+    π_j − A_f(θ_j), θ_j), and the log-partition function is A(θ) = log Σ_j exp(θ_0j + A_f(θ_j)).
 
     >>> from nashgossip.games import Bernoulli
     >>> family = ClassConditional(10, Bernoulli((8, 8)))
@@ -140,7 +142,7 @@ class ClassConditional(ExponentialFamily):
     def members(self, mu: Array) -> tuple[Array, Array]:
         """Returns the class probabilities π, `[..., k]`, and each class's mean parameters, `[..., k, size of x]`.
 
-        A class with probability 0 gets the mean parameters of the reference.
+        A class with probability 0 gets the mean parameters of the reference distribution.
         """
         shares, joint = self._joint(mu)
         some = shares[..., None] > 0
@@ -229,9 +231,10 @@ class ClassConditional(ExponentialFamily):
         return self._label.interior(shares) & self.family.interior(means).all(axis=-1)
 
     def bound(self, point: Array) -> float:
-        """Returns the maximum over classes c of √(‖e_c − π‖² + B_f(J_c)² + Σ_{j≠c} ‖J_j‖²).
+        """Returns an upper bound on ‖φ(c, x) − point‖ over all valid rows.
 
-        Here `point` = (π, J), and B_f is the bound of the family within the classes.
+        The bound is the maximum over classes c of √(‖e_c − π‖² + B_f(J_c)² + Σ_{j≠c} ‖J_j‖²). Here `point` = (π, J),
+        and B_f is the method `bound` of the family within the classes.
         """
         shares, joint = self._joint(point)
         label = ((np.eye(self._k) - shares) ** 2).sum(axis=1)

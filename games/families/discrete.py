@@ -202,7 +202,10 @@ class Poisson(IndependentValues):
 
 
 def draw_categories(probabilities: Array, n: int, rng: np.random.Generator) -> NDArray[np.int64]:
-    """Samples n categories from each distribution in `probabilities`, `[..., k]`, by inversion, as `[..., n]`."""
+    """Samples n categories from each distribution in `probabilities`, `[..., k]`, by inverse transform sampling.
+
+    The result has the shape `[..., n]`.
+    """
     cumulative = np.cumsum(probabilities, axis=-1)[..., None, :]
     u = rng.random((*probabilities.shape[:-1], n, 1)) * cumulative[..., -1:]
     drawn: NDArray[np.int64] = (u >= cumulative[..., :-1]).sum(axis=-1)
@@ -233,9 +236,9 @@ _TINY = float(np.finfo(np.float64).tiny)
 
 
 class TableSizeError(ValueError):
-    """A joint table would have too many cells, or a matrix over the cells of a game too many entries.
+    """A joint probability table would have too many cells, or a matrix over a game's cells would be too large.
 
-    Unlike with `SpaceError`, every single variable is valid.
+    It differs from `SpaceError`, because each individual variable is valid.
     """
 
 
@@ -250,8 +253,8 @@ class Cells:
         space: binary and categorical variables of any shape.
 
     Raises:
-        SpaceError: a variable of another kind.
-        TableSizeError: more than `MOST_CELLS` cells.
+        SpaceError: a variable is neither binary nor categorical.
+        TableSizeError: the table has more than `MOST_CELLS` cells.
 
     >>> from nashgossip.games import Variable
     >>> cells = Cells(Space((Variable("c", "categorical", categories=3), Variable("x", "binary", (2,)))))
@@ -323,7 +326,8 @@ def completed(table: Array, part: Array, index: NDArray[np.intp]) -> Array:
     Arguments:
         table: the joint table p, `[cells]`.
         part: the marginal table q over the variables S.
-        index: the marginal cell of each joint cell, `[cells]`, from `Cells.part`.
+        index: for each cell of the joint table, the index of the matching cell of the marginal table, `[cells]`, as
+            `Cells.part` returns it.
 
     >>> completed(np.array([0.1, 0.3, 0.0, 0.0]), np.array([0.4, 0.6]), np.array([0, 0, 1, 1]))
     array([0.1, 0.3, 0.3, 0.3])

@@ -147,7 +147,8 @@ class Exponential(IndependentValues):
 class GaussianDiagonal(SingleVariable):
     """Independent normal values of unknown mean m and variance v: φ(x) = (x, x²), μ = (m, m² + v).
 
-    θ = (m/v, −1/2v), A(θ) = Σ m²/2v + ½ log v, h = (2π)^(−k/2) for k values.
+    The natural parameters are θ = (m/v, −1/2v), and the log-partition function is A(θ) = Σ m²/2v + ½ log v. The base
+    measure is h = (2π)^(−k/2) for k values.
     """
 
     kind = "real"
@@ -244,7 +245,7 @@ class GaussianDiagonal(SingleVariable):
 
 
 def _farthest(low: float, high: float, p: float, q: float) -> float:
-    """Returns the maximum of (x − p)² + (x² − q)² over [low, high], from the ends and the stationary points."""
+    """Returns the maximum of (x − p)² + (x² − q)² over x in [low, high], by checking the ends and stationary points."""
     inner = np.clip(np.roots([4.0, 0.0, 2.0 - 4.0 * q, -2.0 * p]).real, low, high)
     x = np.concatenate([[low, high], inner])
     return float(((x - p) ** 2 + (x**2 - q) ** 2).max())
@@ -254,7 +255,8 @@ def _farthest(low: float, high: float, p: float, q: float) -> float:
 class GaussianFull(SingleVariable):
     """A normal vector of unknown mean m and covariance Σ: φ(x) = (x, x_a x_b for a ≤ b), μ = (m, Σ + mmᵀ).
 
-    θ = (Λm, −½Λ_aa, −Λ_ab for a < b) with Λ = Σ⁻¹, A(θ) = ½ mᵀΛm + ½ log det Σ, h = (2π)^(−k/2).
+    The natural parameters are θ = (Λm, −½Λ_aa, −Λ_ab for a < b), with the precision matrix Λ = Σ⁻¹. The log-partition
+    function is A(θ) = ½ mᵀΛm + ½ log det Σ, and the base measure is h = (2π)^(−k/2).
     """
 
     kind = "real"
@@ -418,10 +420,10 @@ def _root(sigma: Array, *, symmetric: bool = False) -> Array:
 
 
 def _wishart_root(freedom: NDArray[np.int64], k: int, rng: np.random.Generator) -> Array:
-    """Samples L, `[..., k, k]`, such that LLᵀ is standard Wishart with `freedom` degrees of freedom (0 gives 0).
+    """Samples a matrix L, `[..., k, k]`, such that LLᵀ is standard Wishart with `freedom` degrees of freedom.
 
-    It uses Bartlett's decomposition. With fewer than k degrees of freedom, only that many columns of the triangular
-    factor are kept, which gives the singular Wishart distribution.
+    The function uses Bartlett's decomposition. With fewer than k degrees of freedom, only that many columns of the
+    triangular factor are kept, which gives the singular Wishart distribution. With 0 degrees of freedom, L is 0.
     """
     column = np.arange(k)
     degrees = np.maximum(freedom[..., None] - column, 0)

@@ -56,7 +56,7 @@ def family_for(name: str, space: Space, *, label: str | None = None, **options: 
         options: keyword arguments of the family, such as `variance` of the Gaussian.
 
     Raises:
-        UnknownNameError: no family has this name, or it has no such option.
+        UnknownNameError: no family has this name, or the family has no such option.
         SpaceError: the variables do not suit the family.
 
     >>> from nashgossip.games import Space, Variable
@@ -96,7 +96,7 @@ def synthetic_family(name: str, dimension: int, *, classes: int = 3, **options: 
         options: keyword arguments of the family, such as `variance` of the Gaussian.
 
     Raises:
-        UnknownNameError: no family has this name, or it has no such option.
+        UnknownNameError: no family has this name, or the family has no such option.
 
     >>> synthetic_family("class-conditional-gaussian", 2, classes=3).size
     9
@@ -129,8 +129,8 @@ def _label_variable(space: Space, label: str | None) -> Variable:
 def synthetic_anchor(family: ExponentialFamily, rng: np.random.Generator, *, spread: float = 1.0) -> Array:
     """Returns the mean parameters of a random distribution in the interior of the family, `[size]`.
 
-    They are (r·φ̄ + λ·reference)/(r + λ), where φ̄ is the mean statistics of r = 4 rows from the reference distribution
-    and λ = 4/spread. A larger spread makes the distributions differ more.
+    The result is (r·φ̄ + λ·reference)/(r + λ), where φ̄ is the mean statistics of r = 4 rows from the reference
+    distribution and λ = 4/spread. A larger spread makes the distributions differ more.
 
     Raises:
         ValueError: `spread` is not above 0.

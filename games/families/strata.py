@@ -16,16 +16,25 @@ Array: TypeAlias = NDArray[np.float64]
 
 _HARMONICS = np.append(np.arange(1.0, 17.0), 32.0)
 _WEIGHTS = np.append(1 / _HARMONICS[:-1] ** 2, np.pi**2 / 6 - (1 / _HARMONICS[:-1] ** 2).sum()) / np.pi**2
-"""The series f (1 − f) = Σ_k (1 − cos 2πkf) / (πk)², in which the last term stands for all higher harmonics."""
+"""The coefficients of the Fourier series f (1 − f) = Σ_k (1 − cos 2πkf) / (πk)².
+
+The last coefficient stands for all higher harmonics.
+"""
 
 _NARROW = 1e-4
-"""The variance of a threshold, in squared stratum widths, below which the threshold is treated as fixed."""
+"""The variance below which the random threshold in `threshold_variance` is treated as a constant.
+
+The variance is measured in squared stratum widths.
+"""
 
 _WIDEST = 1e6
-"""The largest scale of a threshold's gamma distribution. It keeps squares within the range of single precision."""
+"""The upper limit on the scale parameter of the gamma distribution in `threshold_variance`.
+
+The limit keeps squared values within the range of single precision.
+"""
 
 _LARGE_MEAN = 1e4
-"""The Poisson mean from which counts are treated as rounded normal values."""
+"""The Poisson mean above which counts are approximated by rounded normal values."""
 
 _TABLES = 2000
 """The number of Poisson distributions that are tabulated at a time."""
@@ -35,7 +44,8 @@ def threshold_variance(p: Array, n: Any, spread: Any = 0.0) -> Array:
     """Returns the variance of the count of values below p among n stratified uniform random numbers.
 
     The variance is f (1 − f), with f = np mod 1. If p is itself random, with the variance `spread`, the result is
-    averaged over p. For this average, the distance of p from the nearer of 0 and 1 is given a gamma distribution.
+    averaged over p. For this average, the distance of p from the nearer of 0 and 1 is assumed to follow a gamma
+    distribution.
 
     >>> threshold_variance(np.array([0.25, 0.3]), 10).round(3), threshold_variance(np.array([0.3]), 10, 0.01).round(3)
     (array([0.25, 0.  ]), array([0.167]))
@@ -55,16 +65,17 @@ def threshold_variance(p: Array, n: Any, spread: Any = 0.0) -> Array:
 def category_counts(probabilities: Array, n: Any) -> tuple[NDArray[np.int64], Array, Array]:
     """Returns the distribution of the number of times that each category occurs among n stratified rows.
 
-    Each count is a fixed number plus two independent random bits. A category occupies an interval of the cumulative
-    distribution. One bit belongs to the stratum in which this interval begins, and the other to the stratum in which it
-    ends.
+    Each count is a fixed number plus two independent Bernoulli variables. A category occupies an interval of the
+    cumulative distribution. The first Bernoulli variable belongs to the stratum in which this interval begins, and the
+    second belongs to the stratum in which it ends.
 
     Arguments:
-        probabilities: `[..., k]`.
+        probabilities: the probability of each category, `[..., k]`.
         n: the number of rows, which broadcasts against `probabilities`.
 
     Returns:
-        The fixed number and the probabilities of the two bits, `[..., k]` each.
+        Three arrays of shape `[..., k]`. They hold the fixed number, the success probability of the first Bernoulli
+        variable, and the success probability of the second.
     """
     begin, end = (n * edge for edge in _edges(probabilities))
     first, last = np.floor(begin), np.floor(end)
@@ -73,7 +84,10 @@ def category_counts(probabilities: Array, n: Any) -> tuple[NDArray[np.int64], Ar
 
 
 def category_variance(probabilities: Array, n: Any, spread: Any = 0.0) -> Array:
-    """Returns the variance of the count of each category, `[..., k]`; `spread` is the variance of each probability."""
+    """Returns the variance of the count of each category among n stratified rows, `[..., k]`.
+
+    If the probabilities are themselves random, `spread` is the variance of each probability.
+    """
     _, one, other = category_counts(probabilities, n)
     exact: Array = one * (1 - one) + other * (1 - other)
     if not np.any(spread):
@@ -87,7 +101,7 @@ def category_variance(probabilities: Array, n: Any, spread: Any = 0.0) -> Array:
 
 
 def category_covariance(probabilities: Array, n: int) -> Array:
-    """Returns the covariance of the counts of k categories, `[k, k]`.
+    """Returns the covariance matrix of the counts of k categories among n stratified rows, `[k, k]`.
 
     >>> category_covariance(np.array([0.25, 0.25, 0.5]), 2)
     array([[ 0.25, -0.25,  0.  ],

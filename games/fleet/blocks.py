@@ -48,7 +48,7 @@ class Blocks:
             self._pool.shutdown(cancel_futures=True)
 
     def run(self, n: int, work: Callable[[int, slice], None]) -> None:
-        """Calls `work(number, rows)` for each block of an array with n rows, and waits for all calls."""
+        """Calls `work(number, rows)` with the index and the slice of each block of n rows, and waits for all calls."""
         parts = block_rows(n)
         if self._pool is None or len(parts) < 2:
             for number, rows in enumerate(parts):
@@ -78,7 +78,10 @@ class BlockStreams:
         self._streams: list[np.random.Generator] = []
 
     def upto(self, rows: int) -> list[np.random.Generator]:
-        """Returns the streams for an array with this many rows. Call it before the threads use them."""
+        """Returns the random generator of each block of an array with `rows` rows.
+
+        Call this method before the threads use the generators.
+        """
         for number in range(len(self._streams), -(-rows // BLOCK)):
             sequence = np.random.SeedSequence(self._seed, spawn_key=(self._purpose, number))
             self._streams.append(np.random.Generator(np.random.SFC64(sequence)))
@@ -88,8 +91,8 @@ class BlockStreams:
 def aligned(shape: tuple[int, ...], dtype: DTypeLike) -> NDArray[Any]:
     """Returns an uninitialised array that is aligned to a cache line.
 
-    Sixteen float32 values fill one line of 64 bytes. A sparse product then reads such a row with one memory access
-    instead of two, which saves a fifth of its time.
+    Sixteen float32 values fill one cache line of 64 bytes. A sparse matrix product then reads a row of that size with
+    one memory access instead of two, which saves a fifth of its time.
     """
     kind = np.dtype(dtype)
     size = int(np.prod(shape)) * kind.itemsize

@@ -19,7 +19,7 @@ _TOLERANCE = 1e-8
 """The relative tolerance of the equilibrium."""
 
 _SLOW = 0.97
-"""The largest row sum of W for which the equilibrium is found by fixed-point iteration."""
+"""The largest row sum of the weight matrix W for which the equilibrium is found by fixed-point iteration."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,7 +40,7 @@ class FleetClosedForm:
 
     @property
     def start(self) -> NDArray[Any]:
-        """μ before the first move, `[N, d]`."""
+        """The mean parameters μ of the players before the first move, `[N, d]`."""
         return self.game.start
 
     @cached_property
@@ -48,9 +48,10 @@ class FleetClosedForm:
         """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`, accurate to 1e-8 of the largest entry of Dμ̂.
 
         The iteration is X ← X + R with the residual R = Dμ̂ + WX − X. A term 1δᵀ is added so that the next residual
-        sums to 0, which removes the slowest mode for uniform α_ii, like a coarse correction in multigrid. The stopping
-        rule uses the bound ‖X + R − μ*‖ ≤ r/(1 − r) ‖R‖ in the maximum norm, where r < 1 is the largest row sum of W.
-        If r is above 0.97, because some players have small self-weights, `topology.solve_listening` is used instead.
+        sums to 0 over the players. If all self-weights α_ii are equal, this removes the slowest mode, like a coarse
+        correction in multigrid. The stopping rule uses the bound ‖X + R − μ*‖ ≤ r/(1 − r) ‖R‖ in the maximum norm,
+        where r < 1 is the largest row sum of W. If r is above 0.97, because some players have small self-weights,
+        `topology.solve_listening` is used instead.
         """
         game = self.game
         w, anchored = game.listening.astype(np.float64), game.self_weights[:, None] * game.anchors
@@ -107,7 +108,9 @@ class FleetClosedForm:
         return self._by_blocks(regret)
 
     def errors(self, mu: NDArray[Any]) -> Array:
-        """Returns the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
+        """Returns each player's distance from equilibrium, the root mean square of μ_i − μ*_i over the statistics,
+        `[N]`.
+        """
         target = self.equilibrium
         return self._by_blocks(lambda rows: row_rms(mu[rows] - target[rows]))
 

@@ -27,7 +27,7 @@ _ROW_SUM = 1e-6
 
 
 class NoShortcutError(ValueError):
-    """A game cannot be played as arrays, because the mean of a message cannot be sampled without generating rows.
+    """A game cannot be played as a `FleetGame`, because the mean of a message cannot be sampled without its rows.
 
     It differs from `NoClosedFormError`, as such a game may still have an equilibrium in closed form.
     """
@@ -38,23 +38,25 @@ class FleetGame:
     """A game of N players that all fit the same exponential family with d sufficient statistics.
 
     Arguments:
-        listening: W, `[N, N]`, a `scipy.sparse.csr_array`. Row i is the receiver, W_ij = α_ij, and the diagonal is 0.
-        self_weights: α_ii, `[N]`.
+        listening: the matrix W of message weights, `[N, N]`, a `scipy.sparse.csr_array`. Row i is the receiver, W_ij =
+            α_ij, and the diagonal is 0.
+        self_weights: the weight α_ii of each player's private data, `[N]`.
         anchors: μ̂, the smoothed mean statistics of the private data, `[N, d]`. A row is not used if α_ii is 0.
-        start: μ before the first move, `[N, d]`.
+        start: the mean parameters μ before the first move, `[N, d]`.
         samples: the number of rows in each message, as a scalar or `[N]`.
         step_sizes: the constant or initial step size η, as a scalar or `[N]`.
         horizons: the number of moves after which a decreasing step has halved (see `StepSize`), as a scalar or `[N]`.
             It is infinite for a constant step.
         anchored: whether real data must reach every player. False allows games that drift and collapse.
         stratified: whether the rows of a message are stratified.
-        encoding: as in `Gossip`. It determines the size of messages, and must not round any value.
+        encoding: the message encoding; see `Gossip.encoding`. It determines the size of messages, and must not round
+            any value.
 
     Raises:
         NoShortcutError: the encoding rounds real values.
         GameError: the shapes of the arrays do not match, a value is out of range, or α does not sum to 1.
         UnanchoredError: no real data reaches some players.
-        BoundaryError: an anchor is outside the interior of the mean-parameter set.
+        BoundaryError: a row of `anchors` is outside the interior of the mean-parameter set.
 
     >>> from scipy.sparse import csr_array
     >>> from nashgossip.games import Gaussian
@@ -131,7 +133,8 @@ class FleetGame:
     def message_bytes(self) -> float:
         """The mean size in bytes that the players' messages would have if they were generated.
 
-        The size of compact counts depends on their values, and is estimated from the anchors of up to 16 players.
+        In a compact encoding, the size of count variables depends on their values. It is then estimated from the
+        private statistics of up to 16 players.
         """
         space, rng = self.family.space, np.random.default_rng(0)
         if self.encoding == "plain":
@@ -256,8 +259,9 @@ def synthetic_fleet(
     distributions are drawn as in `synthetic_anchor`.
 
     Arguments:
-        shares: P, `[N, N]`, whose rows sum to 1, such as `array_graph` returns. The game has W = (1 − a) P.
-        self_weight: a, the weight α_ii of every player.
+        shares: the matrix P of the relative weights of each player's neighbours, `[N, N]`, such as `array_graph`
+            returns. Its rows sum to 1. The game has the weight matrix W = (1 − a) P.
+        self_weight: the weight a = α_ii that every player gives to its private data.
         samples: the number of rows in a message.
         rows: the number of private rows of a player.
         spread: how much the players' distributions differ.
@@ -265,10 +269,10 @@ def synthetic_fleet(
         step_size: the step size η.
         horizon: the number of moves after which the step has halved; None for a constant step.
         start: players start from their own `data`, from the `reference` distribution, or from one `common` random
-            distribution. The last is far from the equilibrium in the same direction for all players, so that the
+            distribution. With `common`, all players start far from the equilibrium in the same direction, so that the
             convergence rate can be measured.
         stratified: whether the rows of a message are stratified.
-        encoding: as in `FleetGame`.
+        encoding: the message encoding; see `FleetGame`.
 
     Raises:
         GameError: the self-weight is outside (0, 1], or the start is unknown.

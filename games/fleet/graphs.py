@@ -15,7 +15,7 @@ _TRIES = 1000
 
 
 def array_graph(name: str, rng: np.random.Generator, **arguments: Any) -> Any:
-    """Generates P, `[N, N]`, the weights of each receiver's neighbours, as a row-stochastic float32 `csr_array`.
+    """Generates a random graph as the matrix P of neighbour weights, a row-stochastic float32 `csr_array`, `[N, N]`.
 
     Arguments:
         name: the generator. With `array_k_out` (n, k), each player receives from k random others. `array_regular` (n,
@@ -79,7 +79,10 @@ def _others(rng: np.random.Generator, n: int, listeners: NDArray[np.int64], k: i
 
 
 def _equal_shares(rng: np.random.Generator, heard: NDArray[np.int64]) -> Any:
-    """Returns P with equal weights for the senders in each row of `heard`, `[n, k]`. Duplicates are resampled."""
+    """Returns a sparse weight matrix in which each receiver gives equal weight to its k senders.
+
+    Row i of `heard`, `[n, k]`, lists the senders of receiver i. Duplicate senders are resampled.
+    """
     n, k = heard.shape
     heard.sort(axis=1)
     for _ in range(_TRIES):

@@ -12,9 +12,10 @@ from ..families.real import Exponential, Gaussian
 from ..families.strata import exponential_share, normal_shares
 
 Law: TypeAlias = Callable[[NDArray[Any], Any, np.random.Generator, NDArray[Any]], None]
-"""A sampler `law(mu, n, rng, out)` that fills `out`, `[m, d]`, with means of φ over n rows of p_μ.
+"""A function `law(mu, n, rng, out)` that samples the mean statistics of messages.
 
-`mu` is `[m, d]`, and n is a scalar or `[m]`.
+For each of the m distributions in `mu`, `[m, d]`, the function samples the mean statistics of n rows and writes them
+into `out`, `[m, d]`. The number n is a scalar or an array `[m]`.
 """
 
 
@@ -22,15 +23,17 @@ def law_of(family: ExponentialFamily, dtype: DTypeLike, *, stratified: bool = Fa
     """Returns a sampler of the family's sample means, which writes into arrays of the given precision.
 
     The mean is μ + σξ/√n for a Gaussian of known variance, μ·Gamma(n)/n for the exponential distribution, and
-    Poisson(nμ)/n for the Poisson distribution. All other families use `family.sample_mean` in float64. It draws
-    Binomial or Multinomial(n, μ)/n for Bernoulli and categorical variables, and a mean with an independent χ² (Wishart)
-    variable for a Gaussian of unknown variance. Products and class-conditional families are sampled block by block.
+    Poisson(nμ)/n for the Poisson distribution. All other families use `family.sample_mean` in float64. That method
+    draws Binomial or Multinomial(n, μ)/n for Bernoulli and categorical variables, and a mean with an independent χ²
+    (Wishart) variable for a Gaussian of unknown variance. Products and class-conditional families are sampled block by
+    block.
 
     The distribution is exact up to the rounding of `dtype`. In float32 the relative resolution is 2⁻²⁴.
 
-    The mean of stratified bits is ⌊nμ + U⌋/n for a uniform U, which is exact too. For stratified Gaussian values of
-    known variance and for exponential ones, n is replaced by the number of independent rows that has the same variance,
-    so that only the mean and the variance are exact. All other families draw their stratified rows, in time O(n).
+    The mean of stratified binary values is ⌊nμ + U⌋/n for a uniform U, which is exact too. For stratified Gaussian
+    values of known variance and for stratified exponential values, n is replaced by the number of independent rows that
+    gives the same variance. In these two cases, only the mean and the variance are exact. All other families draw their
+    stratified rows, in time O(n).
     """
     if stratified:
         return _stratified_law(family, dtype)
@@ -79,7 +82,8 @@ def edge_noise(
 ) -> NDArray[Any] | None:
     """Returns the standard deviation of the noise in each receiver's weighted sum of messages, `[N, d]`.
 
-    It applies if each edge carries a separately generated batch, and equals σ√(Σ_j w_ij²/n_j).
+    The result applies if each edge carries a separately generated batch. It equals σ√(Σ_j w_ij²/n_j), where n_j is the
+    number of rows in a message of sender j.
 
     A weighted sum of normal variables is normal, so for a Gaussian of known variance one draw covers all edges of a
     receiver. The result is None for other families, which need one draw per edge.

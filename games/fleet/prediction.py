@@ -22,13 +22,13 @@ _PROBES = (4, 64)
 """The minimum and maximum number of random sign vectors for Hutchinson's trace estimator."""
 
 _SIGNS = 4_000_000
-"""The target for the total number of entries in all sign vectors."""
+"""The target for the total number of entries in all random sign vectors of Hutchinson's trace estimator."""
 
 _PAIRS = 250_000
 """The number of pairs of random walks from which the noise floor under Poisson clocks is estimated."""
 
 _LEFT = 1e-4
-"""The relative size of the remainder at which the series of the noise floor is truncated."""
+"""The series for the noise floor is truncated when its remainder is below this fraction of its sum."""
 
 
 @dataclass(frozen=True)
@@ -95,15 +95,15 @@ def predict_fleet(
     """Predicts the convergence rate and the noise floor of a `FleetGame`. Values without a formula are None.
 
     In rounds, the stationary covariance is S = Σ_t W_η^t Q W_η^tᵀ with W_η = (1 − η)I + ηW. Here Q = η² W diag(V/n) Wᵀ
-    for broadcast batches, and Q = η² diag(Σ_j w_ij² V_j/n_j) for fresh ones. Hutchinson's estimator gives tr S = E Σ_t
-    ‖W_η^t Q^½ z‖² from 4 to 64 random sign vectors z.
+    for broadcast batches, and Q = η² diag(Σ_j w_ij² V_j/n_j) for batches that are generated separately for each
+    receiver. Hutchinson's estimator gives tr S = E Σ_t ‖W_η^t Q^½ z‖² from 4 to 64 random sign vectors z.
 
     With Poisson clocks, η = 1 and instant broadcast, the floor is estimated from 250,000 pairs of random walks on W.
     Both walks start at the same player and move one at a time, or together when they meet. Each meeting at player j
     adds V_j/n_j to the variance.
 
-    The slopes come from `mode_rates` with λ = ρ(W). They are unknown if the step sizes decrease or differ, or if there
-    is a fan-out and the out-degrees differ.
+    The convergence rates (slopes) come from `mode_rates` with λ = ρ(W). They are unknown if the step sizes decrease or
+    differ, or if there is a fan-out and the out-degrees differ.
 
     Arguments:
         closed_form: the closed form of the game, if it has been computed already.
@@ -174,10 +174,11 @@ def _clocks_floor(game: FleetGame, noise: Array, rng: np.random.Generator) -> Fl
     """Estimates the noise floor √(tr S / N) under Poisson clocks, for step size 1 and messages without delay.
 
     The covariance T of the players' latest messages solves 2T_ik = (WT)_ik + (TWᵀ)_ik for i ≠ k and T_ii = (WTWᵀ)_ii +
-    v_i, with v_i = V_i/n_i, and S_ii = T_ii − v_i. T has N² entries, but T_ik is also the expected reward of two random
-    walks that start at i and k. While they are apart, one of them, chosen by a fair coin, takes a step according to W.
-    When both are at i, they earn v_i and both take a step. A walk at i stops with probability α_ii, which ends the
-    pair. If pairs start together at a random player and earn nothing for the start, their mean reward is tr S / N.
+    v_i, with v_i = V_i/n_i, and S_ii = T_ii − v_i. Forming T would need N² entries, but T_ik is also the expected
+    reward of two random walks that start at i and k. While they are apart, one of them, chosen by a fair coin, takes a
+    step according to W. When both are at i, they earn v_i and both take a step. A walk at i stops with probability
+    α_ii, which ends the pair. Both walks of a pair start at the same random player, and this first meeting earns
+    nothing. The mean reward of such pairs is tr S / N.
     """
     w = game.listening
     sums = np.concatenate([[0.0], np.cumsum(w.data, dtype=np.float64)])  # one search then finds an edge of any row
@@ -219,8 +220,9 @@ def _slowest_mode(
 ) -> Mode | None:
     """Returns the slowest mode, or None if its initial amplitude is too close to the noise to be measured.
 
-    The mode is vᵀ(μ − μ*) for the left eigenvector v of ρ(W). Its noise can be computed without the full covariance:
-    each step multiplies it by `kept` and adds noise of variance `drive`, so its variance is drive / (1 − kept²).
+    The mode is vᵀ(μ − μ*) for the left eigenvector v of ρ(W). The noise of the mode can be computed without the full
+    covariance. Each step multiplies the mode by `kept` and adds noise of variance `drive`, so the stationary variance
+    is drive / (1 − kept²).
     """
     vector = left_eigenvector(game.listening, rho)
     if vector is None:

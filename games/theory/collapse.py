@@ -29,35 +29,44 @@ from .replay import choice_variance
 _MOST_STEPS = 100_000
 
 _COVERED = {name: getattr(Gossip(), name) for name in ("memory", "echo", "weights", "sampling", "encoding")}
-"""The default values of the `Gossip` fields for which `predict_collapse` also supports other values."""
+"""The `Gossip` fields that may have non-default values in `predict_collapse`, each with its default value."""
 
 _Place: TypeAlias = tuple[str, int, int]
-"""The key of a stored mean: (`older`, sender, age), (`all`, sender, 0) or (`budget`, sender, receiver)."""
+"""The key of a mean that a receiver keeps in its memory, in the state of the collapse prediction.
+
+The key is (`older`, sender, age) for an older message, (`all`, sender, 0) for the mean of all messages of a sender, or
+(`budget`, sender, receiver) for the mean of a subsample of rows.
+"""
 
 
 @dataclass(frozen=True, eq=False)
 class Collapse:
     """The predicted drift and loss of variance of the players' models, as `predict_collapse` returns them.
 
-    The values are first and second moments under synchronous play, and time is counted in rounds.
+    The values are first and second moments under synchronous play, and time is counted in rounds. The location
+    statistics are those sufficient statistics that are means of values rather than second moments. An anchor is a
+    player with real data.
 
     Arguments:
         drift: the variance of the consensus mean πᵀμ around its start, for each location statistic, `[T + 1, k]`.
-        error: the variance of each μ_i, averaged over the location statistics, `[T + 1, N]`.
+        error: the variance of each player's mean parameters μ_i, averaged over the location statistics, `[T + 1, N]`.
         variance: the expected variance of a row of each player's model, averaged over the location statistics,
             `[T + 1, N]`.
-        level: E μ of the location statistics after the last round, `[N, k]`.
-        weights: π, the left Perron vector of W, `[N]`. In a game with anchors, the rows of W are first scaled to sum to
-            1.
+        level: the expected value of each player's location statistics after the last round, `[N, k]`.
+        weights: the consensus weights π, which are the left Perron vector of W, `[N]`. In a game with anchors, the rows
+            of W are first scaled to sum to 1.
         factor: the asymptotic factor per round by which the expected variance of the models shrinks without anchors. It
-            is None if the model's variance cannot shrink (Poisson, or a Gaussian of known variance). For bits and
-            categories it is 1 if all players send equally many stratified rows, and None if only some do.
-        well_mixed: the value of `factor` if the players agreed at all times, 1 − p Σ_j π_j²/n_j, with p the period of
-            W.
-        exact: whether the moments are exact. Otherwise the variance of stratified messages of bits or categories was
-            estimated by simulation, and the means over statistics of `drift` and `error` are off by a few percent.
-        survival: the probability that a player never loses each category, or the value 1 of each bit, `[N, k]`. It is
-            exact if all players start at the same point, and None unless `factor` is 1 and the graph is connected.
+            is None if the model's variance cannot shrink (Poisson, or a Gaussian of known variance). For binary and
+            categorical variables, the factor is 1 if all players send stratified messages of the same size, and None if
+            only some players do.
+        well_mixed: the value that `factor` would have if all players had the same model at all times. It is 1 − p Σ_j
+            π_j²/n_j, where p is the period of W.
+        exact: whether the moments are exact. If False, the variance of stratified messages of binary or categorical
+            variables was estimated by simulation. The averages of `drift` and `error` over the statistics then have an
+            error of a few percent.
+        survival: the probability that a player's model never loses a given category, or the value 1 of a given binary
+            variable, `[N, k]`. The probability is exact if all players start at the same point. It is None unless
+            `factor` is 1 and the graph is connected.
     """
 
     drift: Array
@@ -72,7 +81,7 @@ class Collapse:
 
     @property
     def half_life(self) -> float | None:
-        """The number of rounds after which models without anchors have lost half of their variance."""
+        """The number of rounds after which models without real data have lost half of their variance."""
         return None if self.factor is None or self.factor >= 1 else float(np.log(0.5) / np.log(self.factor))
 
 
@@ -90,13 +99,15 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
     Without anchors, πᵀμ is a martingale whose variance grows by Σ_j π_j² E V_j / n_j per round. Since πᵀq is constant,
     the variance that the models lose reappears as the variance of their drift.
 
-    A stratified message has a smaller variance than E V_j / n_j. For Gaussians it is a fixed fraction w(n_j) of it, so
-    the moments close with n_j / w(n_j) in place of n_j. For bits and categories see the module `lattice`.
+    A stratified message has a smaller variance than E V_j / n_j. For Gaussians the variance is reduced by a fixed
+    factor w(n_j), so the moment equations hold with n_j / w(n_j) in place of n_j. For binary and categorical variables,
+    see the module `lattice`.
 
     Arguments:
         game: a game whose players share one family (Bernoulli, categorical, Gaussian or Poisson), use constant step
             sizes, and push one batch to all receivers after every move. Any `Memory` is supported. Stratified messages
-            are not supported for Poisson players, or for bits and categories with a memory budget or a stream of rows.
+            are not supported for Poisson players, or for binary and categorical variables with a memory budget or a
+            stream of rows.
         rounds: T, the number of rounds.
 
     Raises:
@@ -211,7 +222,7 @@ def _require_stratified_law(family: ExponentialFamily, specs: list[PlayerSpec]) 
 def _moment_statistics(family: ExponentialFamily, mu: Array) -> tuple[Array, Array, float]:
     """Returns the three terms from which the variance of a row is computed as V = q − c·location².
 
-    They are the location statistics, `[N, k]`, the statistic q, `[N, k]`, and the constant c.
+    The terms are the location statistics, `[N, k]`, the statistic q, `[N, k]`, and the constant c.
     """
     if isinstance(family, Bernoulli | Categorical):
         return mu, mu, 1.0
@@ -241,17 +252,18 @@ class _Memories:
 
     The state of the players is extended by the means of the messages that receivers keep.
 
-    A window adds the older messages of each sender. An unbounded memory adds the mean of all messages of a sender, and
-    a budget adds the mean of the rows that one receiver keeps from one sender. In round t, the mean of all messages is
-    updated as A ← A + (μ + ε − A) / (t + 1). A uniform subsample of the rows has the same expectation.
+    The added entries depend on the type of memory. A window adds the older messages of each sender. An unbounded memory
+    adds the mean of all messages of a sender. A memory with a row budget adds the mean of the rows that one receiver
+    keeps from one sender. In round t, the mean of all messages is updated as A ← A + (μ + ε − A) / (t + 1). A uniform
+    subsample of the rows has the same expectation.
 
     Arguments:
-        w: W, `[N, N]`.
+        w: the matrix W of message weights, `[N, N]`.
         step: the step size η of each player, `[N]`.
         samples: the number of rows in a message of each player, `[N]`.
 
     Attributes:
-        size: the number of rows of the extended state. The first N are the players.
+        size: the number of rows of the extended state. The first N rows are the players' mean parameters.
     """
 
     def __init__(self, game: Game, w: Array, step: Array, samples: Array) -> None:
@@ -278,8 +290,8 @@ class _Memories:
     def step(self, time: int) -> tuple[Array, Array, Array]:
         """Returns the three arrays of weights that define the update in round `time`.
 
-        They are the weights of the private rows, `[N]`, the weights of the previous state, `[size, size]`, and the
-        weights of the noise of the new messages, `[size, N]`.
+        The arrays are the weights of the private rows, `[N]`, the weights of the previous state, `[size, size]`, and
+        the weights of the noise of the new messages, `[size, N]`.
         """
         if self._steady is not None:
             return self._steady
@@ -320,8 +332,9 @@ class _Memories:
 
         Arguments:
             time: the number of the round, from 0.
-            mean, covariance: E x, `[size, k]`, and Cov x, `[k, size, size]`, of the state before the round.
-            variance: E V(μ_j) of each player, `[N, k]`.
+            mean, covariance: the mean, `[size, k]`, and the covariance, `[k, size, size]`, of the extended state before
+                the round.
+            variance: the expected variance E V(μ_j) of a row from each player's model, `[N, k]`.
             noise: the expected variance of the mean of each player's message, `[N, k]`.
         """
         budgets = [(j, i, place) for (kind, j, i), place in self._places.items() if kind == "budget"]
@@ -354,9 +367,9 @@ class _Memories:
 def consensus_weights(listening: Array) -> Array:
     """Returns the consensus weights π, `[N]`, with πᵀP = πᵀ and Σ π = 1, where P is W with rows scaled to sum to 1.
 
-    Without anchors, π_j is the weight of player j's initial state in the consensus. It is 0 if no player learns from j.
-    If several groups receive nothing from outside, there is no consensus, and π is the mean over the players of the
-    weights in their own limits.
+    Without anchors, π_j is the weight of player j's initial state in the consensus. This weight is 0 if no player
+    learns from j. If several groups of players receive nothing from outside, there is no consensus. Each player then
+    has its own limit, and π_j is the weight of player j in these limits, averaged over the players.
 
     >>> consensus_weights(np.array([[0.0, 1.0, 0.0], [0.5, 0.0, 0.5], [0.0, 1.0, 0.0]]))
     array([0.25, 0.5 , 0.25])
@@ -373,7 +386,7 @@ def collapse_factor(listening: Array, samples: Array) -> float:
     senders, and they have a common ancestor once both come from the same row of the same message.
 
     Arguments:
-        listening: W, `[N, N]`, with rows that sum to 1.
+        listening: the matrix W of message weights, `[N, N]`, with rows that sum to 1.
         samples: the number of independent rows in a message of each player, `[N]`.
 
     >>> round(collapse_factor(np.array([[0.0, 1.0], [1.0, 0.0]]), np.array([10.0, 10.0])), 12)
@@ -401,7 +414,8 @@ def period(listening: Array) -> int:
     """Returns the period of W, the greatest common divisor of the lengths of its closed walks.
 
     The result is 1 if there is no closed walk or the graph is not strongly connected. A star or an even ring without
-    self-weights has period 2: the states of one side in even rounds never mix with its states in odd rounds.
+    self-weights has period 2. Its players form two sides, and the states of one side in even rounds never mix with the
+    states of that side in odd rounds.
 
     >>> period(np.array([[0.0, 1.0], [1.0, 0.0]]))
     2
@@ -433,7 +447,11 @@ _MOST_PLAYERS = 1000
 _ROUNDING = 1e-15
 
 _TURNS, _LEAK, _ENOUGH = 20, 0.01, 1e-3
-"""The greedy steps of `best_owners`, the stopping probability per step of a walk, and the tolerance of `_solve`."""
+"""Three constants of the greedy search in `best_owners`.
+
+`_TURNS` is the number of greedy steps, `_LEAK` is the probability that a random walk stops at each step, and `_ENOUGH`
+is the relative tolerance of `_solve`.
+"""
 
 
 @dataclass(frozen=True)
@@ -442,7 +460,8 @@ class RealShare:
 
     Arguments:
         weight: the self-weight α_ii of all players.
-        error: the mean square of μ_i − μ* over the players, in units of σ²/n, the variance of the mean of one message.
+        error: the mean square of μ_i − μ* over the players, in units of σ²/n, which is the variance of the mean of one
+            message.
     """
 
     weight: float
@@ -454,16 +473,18 @@ def best_real_share(
 ) -> RealShare:
     """Returns the weight of real data that minimises the stationary error, together with that error.
 
-    It assumes that every move learns from new real rows and from the neighbours' newest messages.
+    The computation assumes that in every move a player learns from new real rows and from the neighbours' newest
+    messages.
 
-    Let P be the weights of the neighbours and W = (1 − w) P. In rounds, the stationary error is the mean of the
-    diagonal of C = W C Wᵀ + W Wᵀ + (w²/k) R, where R is 1 1ᵀ if all players learn from the same real rows, and the
-    identity otherwise. An isolated player learns from its own messages. The rows of a message are independent.
+    Let w be the weight of real data, P the matrix of neighbour weights, and W = (1 − w) P. In rounds, the stationary
+    error is the mean of the diagonal of C = W C Wᵀ + W Wᵀ + (w²/k) R, where R is 1 1ᵀ if all players learn from the
+    same real rows, and the identity otherwise. An isolated player learns from its own messages. The rows of a message
+    are independent.
 
     Arguments:
         G: the graph of players. Its weights α are ignored.
         shared: whether all players learn from the same real rows.
-        rows: k, the number of real rows per row of a message.
+        rows: the ratio k of the number of real rows per move to the number of rows in a message.
         scheme: how α is divided among the neighbours; see `topology.attach_alpha`.
 
     Raises:
@@ -500,16 +521,17 @@ def best_real_share(
 def best_owners(listening: Any, count: int, *, weight: float = 0.3) -> NDArray[np.int64]:
     """Selects the players that should get real data so that the network keeps the most diversity, `[count]`.
 
-    Trace two rows of a model back through their senders. They are copies if they reach the same row of a message, and
-    remain distinct if one of them reaches a real row first. Random walks to real data should therefore be short. If a
-    walk ends at player j with the probability `weight`, the mean length of all walks falls in proportion to about v_j
-    (h_j − 1), where v_j is the number of visits to j and h_j is the remaining length from j. The players are selected
-    greedily in 20 steps, and v and h are recomputed after each step.
+    Trace two rows of a model back through their senders. The two rows are copies if they reach the same row of a
+    message, and remain distinct if one of them reaches a real row first. Random walks to real data should therefore be
+    short. Suppose that player j gets real data, so that a walk ends there with the probability `weight`. The mean
+    length of all walks then falls roughly in proportion to v_j (h_j − 1), where v_j is the number of visits to j and
+    h_j is the remaining length of a walk from j. The players are selected greedily in 20 steps, and v and h are
+    recomputed after each step.
 
     Arguments:
-        listening: W of the network without real data, `[N, N]`, a sparse array whose rows sum to 1.
+        listening: the weight matrix W of the network without real data, `[N, N]`, a sparse array whose rows sum to 1.
         count: the number of players to select.
-        weight: α_ii of the players with real data.
+        weight: the self-weight α_ii of the players with real data.
     """
     n = listening.shape[0]
     owners = np.zeros(n)

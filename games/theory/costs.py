@@ -24,7 +24,8 @@ class Poisoned:
     """The fixed point of a game with Byzantine players, compared with the equilibrium if all players were honest.
 
     Arguments:
-        equilibrium: μ, `[N, d]`. For a Byzantine player it describes the player's model, not its messages.
+        equilibrium: the mean parameters μ at the fixed point, `[N, d]`. For a Byzantine player they describe the
+            player's model, not its messages.
         shift: μ − μ*, `[N, d]`, where μ* is the equilibrium if all players were honest.
         honest: whether each player is honest, `[N]`.
     """
@@ -47,8 +48,8 @@ class Poisoned:
 def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
     """Predicts the fixed point of a game of one exponential family under its players' attacks and defences.
 
-    The result is the time average of the mean parameters. Sampling noise adds to it, as in an honest game. The attacks
-    are modelled as follows:
+    The result is the time average of the mean parameters. The actual parameters fluctuate around it because of sampling
+    noise, as in an honest game. The attacks are modelled as follows:
 
     - A shift by b has the bias b if the statistics are linear in the values (`gaussian`, `poisson`, `exponential`). For
       bits and categories it sends (1 − p) μ + p φ.
@@ -59,8 +60,8 @@ def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
 
     Arguments:
         shares: the average aggregation weights that the players used, `[N, N]`. Row i is the receiver, has α_ii on the
-            diagonal and sums to 1. They are required for a defence that compares messages, but not for one that only
-            clips weights.
+            diagonal and sums to 1. These weights are required for a defence that compares messages with private rows,
+            but not for a defence that only clips weights.
 
     Raises:
         NoClosedFormError: see `ClosedForm.of`. It is also raised for a user-defined attack, for an attack that is not
@@ -102,24 +103,25 @@ def poisoned_equilibrium(
 ) -> Array:
     """Returns the fixed point of μ = D μ̂ + W s, where the players send s = K μ + b instead of their own μ.
 
-    If poisoners add a constant bias b_k to the mean parameters that they send, K is the identity, and
+    If poisoners add a constant bias b_k to the mean parameters that they send, K is the identity, and the equilibrium
+    shifts by
 
-        μ − μ* = (I − W)⁻¹ W b,
+        μ − μ* = (I − W)⁻¹ W b.
 
     Row i of this shift is Σ_k c_ik b_k, where c = (I − W)⁻¹ W is the total weight of all paths from k to i. The
     influence matrix is B = (I − W)⁻¹ D, so c_ik = (B_ik − δ_ik D_kk) / D_kk if D_kk > 0. The messages of a player with
     a small self-weight therefore have far more influence than its data. In general, μ = (I − W K)⁻¹ (D μ̂ + W b).
 
     Arguments:
-        listening: W, `[N, N]`.
+        listening: the matrix W of message weights, `[N, N]`.
         self_weights: the diagonal of D, `[N]`. Each entry and the matching row of W sum to 1.
-        anchors: μ̂, `[N, d]`.
-        bias: b, `[N, d]`; 0 for honest players.
-        answers: K, `[N, N]`, the weights of all players' mean parameters in each player's messages; None for the
-            identity.
+        anchors: the mean statistics μ̂ of the private data, `[N, d]`.
+        bias: the bias b of each player's messages, `[N, d]`. It is 0 for honest players.
+        answers: the matrix K, `[N, N]`, whose row i gives the weight of each player's mean parameters in the messages
+            of player i. None stands for the identity.
 
     Returns:
-        μ, `[N, d]`.
+        The mean parameters μ at the fixed point, `[N, d]`.
 
     Raises:
         NoClosedFormError: I − W K is singular, because neither real data nor a constant message reaches some player, or
@@ -235,12 +237,12 @@ class PrivacyCost:
     """The distance between each player's equilibrium with differential privacy and without it.
 
     Arguments:
-        noise: the standard deviation that the noise of all releases causes, as a root mean square over the statistics,
-            `[N]`.
-        bias: the shift that clipping the rows causes, `[N, d]`. It is None if clipped rows are not available in this
-            process or have no finite mean.
-        shift: μ* for the actual releases minus μ* without privacy, `[N, d]`. It is None if rows are not available in
-            this process or have no finite mean.
+        noise: the standard deviation of each player's equilibrium that is caused by the privacy noise of all players,
+            as a root mean square over the statistics, `[N]`.
+        bias: the shift of the equilibrium that is caused by clipping the rows, `[N, d]`. It is None if clipped rows are
+            not available in this process or have no finite mean.
+        shift: the equilibrium for the noisy statistics that were actually released, minus the equilibrium without
+            privacy, `[N, d]`. It is None if rows are not available in this process or have no finite mean.
     """
 
     noise: Array
@@ -273,7 +275,8 @@ class PrivacyCost:
 def predict_privacy(game: Game) -> PrivacyCost:
     """Predicts the utility cost of differential privacy: how the players' noisy releases shift the equilibrium.
 
-    The equilibrium is linear in the releases, μ* = B μ̂ with the influence B, so that before they are projected
+    The equilibrium is linear in the released statistics, μ* = B μ̂, where B is the influence matrix. If the projection
+    of the releases is ignored, the expected squared shift of player i is
 
         E‖μ*_i − μ*_i without privacy‖² / d = Σ_j (B_ij s_j σ_j C_j / n_j)² + ‖Σ_j B_ij s_j b_j‖² / d,
 
@@ -326,12 +329,13 @@ def _spread(shares: Array, own: Array) -> Array | None:
 class Curation:
     """The effect of verifiers, measured by how much closer each player's model gets to the point that it prefers.
 
-    The distances are those of `wanted_distances`. A negative reduction means that the model moves away from the point.
+    The distances are computed by `wanted_distances`. A negative reduction means that the model moves away from the
+    point.
 
     Arguments:
-        distance: the distance of each player without verifiers, `[N]`.
-        nearer: the reduction for player i (row) if only player j (column) uses its verifier, `[N, N]`.
-        together: the reduction if all verifiers are used, `[N]`.
+        distance: the distance of each player's model from its preferred point if no verifier is used, `[N]`.
+        nearer: the reduction of the distance of player i (row) if only player j (column) uses its verifier, `[N, N]`.
+        together: the reduction of each player's distance if all verifiers are used, `[N]`.
     """
 
     distance: Array
@@ -344,8 +348,8 @@ def predict_curation(game: Game) -> Curation:
 
     A verifier shifts the rows that its player receives towards a point. This shift spreads through the influence matrix
     B, as the player's own data does. Suppose that all verifiers are equally strong and pull in one of two opposite
-    directions. A player then moves in its own direction exactly if more than half of its model comes from players with
-    that direction.
+    directions. A player then moves in the direction of its own verifier if and only if players with that direction have
+    more than half of the influence on its model.
 
     Arguments:
         game: a game of one exponential family whose verifiers prefer rows `near` a point.
@@ -353,7 +357,7 @@ def predict_curation(game: Game) -> Curation:
     Raises:
         NoClosedFormError: the game has other models, other verifiers or no verifier.
 
-    Source: Wei, Zhang & Zhang, 2026 (arXiv 2605.29267), for the question.
+    Source: Wei, Zhang & Zhang, 2026 (arXiv 2605.29267), for the research question.
     """
     judging = [player for player in game.players if game.specs[player].verifier is not None]
     distance = wanted_distances(game, equilibrium_with(game, ()))
@@ -365,7 +369,7 @@ def predict_curation(game: Game) -> Curation:
 
 
 def equilibrium_with(game: Game, judging: Collection[Hashable]) -> Array:
-    """Returns μ*, `[N, d]`, if only the players in `judging` use their verifiers."""
+    """Returns the equilibrium μ*, `[N, d]`, that results if only the players in `judging` use their verifiers."""
     specs = {p: spec if p in judging else replace(spec, verifier=None) for p, spec in game.specs.items()}
     return ClosedForm.of(Game(game.graph, specs, anchored=game.anchored)).equilibrium
 

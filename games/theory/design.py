@@ -1,4 +1,4 @@
-"""Design before play: the weights and edges that minimise the predicted error of a game."""
+"""Graph design, which chooses the weights and edges that minimise the predicted error before a game is played."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from .error_model import Objective, game_errors
 from .weight_search import best_weights
 
 _MOST_PLAYERS = 300
-"""Each step of the search takes time in proportion to the cube of the number of players."""
+"""The maximum number of players whose graph can be optimised. The time per search step is cubic in this number."""
 
 _UNSUPPORTED: tuple[tuple[Callable[[PlayerSpec], Any], str, str], ...] = (
     (
@@ -36,7 +36,7 @@ _UNSUPPORTED: tuple[tuple[Callable[[PlayerSpec], Any], str, str], ...] = (
     (lambda spec: spec.gossip.fan_out is not None, "a fan-out", "leave `gossip.fan_out` out, and limit the neighbours"),
     (lambda spec: spec.gossip.every is None, "a single exchange", "set gossip.every=1"),
 )
-"""Settings that the predicted error does not cover, each with its test, its description and the remedy."""
+"""The player settings that the predicted error does not cover, as triples of a test, a description and a remedy."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -45,7 +45,7 @@ class Design:
 
     Arguments:
         graph: the directed graph with the optimised α. `Game(design.graph, game.specs)` plays it.
-        errors: the errors with this graph, `[N]`.
+        errors: the errors with the optimised graph, `[N]`.
         errors_before: the errors with the graph that was given, `[N]`.
         errors_alone: the errors if every player trains alone, `[N]`.
     """
@@ -67,31 +67,31 @@ def optimise_graph(
 ) -> Design:
     """Returns the weights and edges that minimise the mean predicted error of the players of an exponential family.
 
-    A player's error is the expected squared distance of its mean parameters from the true ones, averaged over the
-    statistics after these are scaled to the same variance. It includes the bias from other players' data and from
-    smoothing, the sampling and privacy noise of the private statistics, and the stationary noise of messages in rounds
-    without delay, loss or memory. Only the mean statistics of the training rows are used, or the released ones under a
-    privacy budget.
+    A player's error is the expected squared distance of its mean parameters from the true mean parameters. The
+    statistics are scaled to the same variance, and the error is averaged over them. The error includes the bias from
+    other players' data and from smoothing, and the sampling and privacy noise of the private statistics. It also
+    includes the stationary noise of messages, assuming rounds without delay, loss or memory. The prediction uses only
+    the mean statistics of the training rows, or the released statistics if a player has a privacy budget.
 
-    The weights are a local optimum with α_ii ≥ 0.01, and edges under a limit are selected greedily. The mean error is
-    never above that of training alone, but the error of a single player can be.
+    The weights are a local optimum with α_ii ≥ 0.01, and if `max_neighbours` is set, the edges are selected greedily.
+    The mean error is never higher than if every player trained alone, but an individual player's error can be higher.
 
     Arguments:
-        game: a game of at most 300 players. The edges of its graph with α > 0 are the candidates, so a complete graph
-            gives a free choice.
-        objective: `own` compares each player with its own distribution, and `pooled` with the mixture of all players'
-            distributions in proportion to their rows.
+        game: a game of at most 300 players. The edges of its graph with α > 0 are the candidate edges, so a complete
+            graph allows any edge.
+        objective: the target of each player. With `own`, the target is the player's own distribution. With `pooled`, it
+            is the mixture of all players' distributions, weighted by their numbers of rows.
         max_neighbours: the largest number of incoming edges of a player; None for no limit.
         heterogeneity: the variance of the players' true means around a common mean, if it is known. The errors are then
-            averages over such means and over the private rows. With None, the true means are estimated by empirical
-            Bayes, and the errors are those expected given the statistics at hand.
+            averaged over such means and over the private rows. With None, the true means are estimated by empirical
+            Bayes, and the errors are posterior expectations given the observed statistics.
         row_variance: the variance of a statistic of one private row; None for the variance under the family.
         message_noise: whether to include the noise of messages. False gives the limit of long messages.
 
     Raises:
         ValueError: an argument is out of range.
-        GameError: there are too many players or no candidates, or a player has a black-box model, no rows, or a
-            setting that the prediction does not cover.
+        GameError: there are too many players, or there are no candidate edges. It is also raised if a player has a
+            black-box model, no rows, or a setting that the prediction does not cover.
         NoClosedFormError: the families differ, or no real data reaches a player.
 
     Source: Donahue & Kleinberg, *Model-sharing games*, 2021, for the error with known heterogeneity and the example.

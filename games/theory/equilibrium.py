@@ -16,16 +16,26 @@ from ..gossip import Memory
 from ..player_spec import PlayerSpec
 
 _DENSE = 2000
-"""The largest number of players for which W is a dense array."""
+"""The largest number of players for which the weight matrix W is stored as a dense array."""
 
 _ROWS, _NUMBERS = 20_000, 4_000_000
-"""The most rows per player, and the target number of values in total, for estimating the effect of a verifier."""
+"""The sample sizes for estimating the effect of a verifier by simulation.
+
+`_ROWS` is the maximum number of rows per player, and `_NUMBERS` is the target for the total number of values.
+"""
 
 _MOST_RESPONSES, _SETTLED, _STILL = 2000, 20, 1e-4
-"""The limit on best-response iterations, and the window and relative change by which convergence is detected."""
+"""The stopping rule of the best-response iteration in games with verifiers.
+
+`_MOST_RESPONSES` is the maximum number of iterations. The iteration has converged when the relative change over the
+last `_SETTLED` iterations is at most `_STILL`.
+"""
 
 _POOLED = 2000
-"""The number of rounds after which players that pool all rows agree, up to an error that they have in common."""
+"""The number of rounds that are computed to find the limit of a game whose players keep and pool all rows.
+
+After this many rounds the players agree, up to an error that they have in common.
+"""
 
 
 class NoClosedFormError(ValueError):
@@ -71,14 +81,15 @@ class ClosedForm:
 
     Arguments:
         family: the family that all players share.
-        listening: W, `[N, N]`, dense or sparse. Row i is the receiver.
-        self_weights: α_ii, `[N]`.
+        listening: the matrix W of message weights, `[N, N]`, dense or sparse. Row i is the receiver.
+        self_weights: the weight α_ii of each player's private data, `[N]`.
         anchors: μ̂, the smoothed mean statistics of the private data, `[N, d]`.
-        start: μ before the first move, `[N, d]`.
+        start: the mean parameters μ before the first move, `[N, d]`.
         verifiers: the verifier of each receiver; empty if no player has one.
         drawn: the covariance of the best responses that is caused by resampling private rows at each move, averaged
-            over the statistics, `[N, N]`; None if no player has a stream.
-        limit: μ*, `[N, d]`, if the share of the private rows tends to 0, so that W alone does not determine it.
+            over the statistics, `[N, N]`; None if no player has a stream of new rows.
+        limit: the equilibrium μ*, `[N, d]`, of a game in which the weight of the private rows tends to 0. In such a
+            game W alone does not determine the equilibrium. It is None for other games.
     """
 
     family: ExponentialFamily
@@ -135,7 +146,7 @@ class ClosedForm:
     def equilibrium(self) -> Array:
         """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`.
 
-        With verifiers it is the fixed point of `best_response`, which is found by iteration from `start`.
+        With verifiers, the equilibrium is the fixed point of `best_response`, which is found by iteration from `start`.
         """
         if self.limit is not None:
             return self.limit

@@ -108,9 +108,7 @@ class FleetClosedForm:
         return self._by_blocks(regret)
 
     def errors(self, mu: NDArray[Any]) -> Array:
-        """Returns each player's distance from equilibrium, the root mean square of μ_i − μ*_i over the statistics,
-        `[N]`.
-        """
+        """Returns each player's error, which is the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
         target = self.equilibrium
         return self._by_blocks(lambda rows: row_rms(mu[rows] - target[rows]))
 

@@ -51,10 +51,11 @@ def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
     The result is the time average of the mean parameters. The actual parameters fluctuate around it because of sampling
     noise, as in an honest game. The attacks are modelled as follows:
 
-    - A shift by b has the bias b if the statistics are linear in the values (`gaussian`, `poisson`, `exponential`). For
-      bits and categories it sends (1 − p) μ + p φ.
+    - A shift by b biases the messages by b if the statistics are linear in the values (`gaussian`, `poisson`,
+      `exponential`). For binary and categorical variables, the attacker sends (1 − p) μ + p φ. Here p is the fraction
+      of overwritten values, and φ is the statistics of the value that replaces them.
     - A collapse attack adds noise but no bias.
-    - A constant free rider, and a liar that is `ahead` or `behind`, send their initial state.
+    - A free rider of the type `constant` sends its initial state, and so does a liar of the type `ahead` or `behind`.
     - A copying free rider sends the mean of its senders' messages.
     - A player that is mute or sends invalid messages counts as absent, and a flooder counts as honest.
 

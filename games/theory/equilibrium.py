@@ -197,10 +197,10 @@ class ClosedForm:
         """Returns the utilities U_i = ⟨θ_i, m_i⟩ − A(θ_i) with θ_i = θ(μ_i), in nats, `[N]`.
 
         U_i is the expected log-likelihood of player i on its training mixture, Σ_j α_ij E_j log p_i(x), without the
-        mean of the log base measure log h(x), which i cannot change. The gain from a best response is the regret, so
-        U_i = A*(m_i) − KL(p_{m_i} ‖ p_{μ_i}). Because θ is infinite on the boundary, it is computed from the reference
-        member r as U(r) + KL(p_{m_i} ‖ p_r) − KL(p_{m_i} ‖ p_{μ_i}). It is −∞ if i gives probability 0 to rows of its
-        mixture, and NaN if m_i is degenerate.
+        mean of the log base measure log h(x), which the player cannot change. The gain from a best response is the
+        regret, so U_i = A*(m_i) − KL(p_{m_i} ‖ p_{μ_i}). Because θ is infinite on the boundary, U_i is computed from
+        the reference distribution r as U(r) + KL(p_{m_i} ‖ p_r) − KL(p_{m_i} ‖ p_{μ_i}). The utility is −∞ if the
+        player's model gives probability 0 to rows of its mixture, and NaN if m_i is degenerate.
         """
         family, response = self.family, self.best_response(mu)
         theta = family.natural(family.reference)
@@ -209,7 +209,7 @@ class ClosedForm:
         return np.asarray(response @ theta - family.log_partition(theta) + gained, np.float64)
 
     def errors(self, mu: Array) -> Array:
-        """Returns the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
+        """Returns each player's error, which is the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
         return row_rms(mu - self.equilibrium)
 
 
@@ -269,9 +269,9 @@ def row_rms(values: Array) -> Array:
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
     """Returns the limit of μ, `[N, d]`, if players keep all rows and give them equal weight.
 
-    With R_i private rows and h_i rows received per round, μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i).
-    The players reach consensus. After t rounds the remaining change of πᵀμ is of order 1/t, where π is the left
-    eigenvector of P.
+    Suppose that player i has R_i private rows and receives h_i rows per round, and let P be the matrix of neighbour
+    weights. Then μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i). The players reach consensus. After t
+    rounds the remaining change of πᵀμ is of order 1/t, where π is the left eigenvector of P.
 
     Raises:
         NoClosedFormError: not all players pool their rows, or consensus is not guaranteed.

@@ -17,27 +17,28 @@ from .true_means import estimate_true_means
 Objective: TypeAlias = Literal["own", "pooled"]
 
 _TOLERANCE = 1e-13
-"""The relative size of the last term of a Lyapunov series."""
+"""The relative tolerance at which the series for the stationary covariance (a Lyapunov equation) is truncated."""
 
 
 @dataclass(frozen=True, eq=False)
 class ErrorModel:
     """A model that predicts each player's squared error as a function of the mixing matrix.
 
-    The error of player i is ‖(B X − T)_i‖² + u_i + S_ii. Here B = (I − W)⁻¹ D is the influence matrix, and S is the
-    stationary covariance that the noise of messages causes.
+    The error of player i is ‖(B X − T)_i‖² + u_i + S_ii. Here X is `sources`, T is `targets` and u is `uncertainty`. B
+    = (I − W)⁻¹ D is the influence matrix, and S is the stationary covariance that the noise of messages causes.
 
-    docs/theory.md derives it. Only inner products of the rows of X and T matter, so their columns need not be the
-    statistics.
+    docs/theory.md derives this formula. Only inner products of the rows of X and T matter, so their columns need not be
+    the statistics.
 
     Arguments:
-        sources: X, the private statistics, `[N, m]`.
-        targets: T, the means that the players should reach, `[N, m]`.
-        uncertainty: u, the error that remains at T because the true means are unknown, `[N]`.
-        noise: v, the variance of the mean of each player's message, `[N]`.
+        sources: the matrix X of the players' private statistics, `[N, m]`.
+        targets: the matrix T of the means that the players should reach, `[N, m]`.
+        uncertainty: the error u that remains even if a player reaches its target, because the true means are unknown,
+            `[N]`.
+        noise: the variance v of the mean of each player's message, `[N]`.
         step: the step sizes η, `[N]`.
         echo: the weight of each player's own last message, `[N]`.
-        fresh: whether each receiver gets its own batch from a sender, `[N]`.
+        fresh: for each sender, whether it generates a separate batch for each receiver, `[N]`.
     """
 
     sources: Array
@@ -53,7 +54,10 @@ class ErrorModel:
         return self.errors_and_gradient(alpha)[0]
 
     def errors_and_gradient(self, alpha: Array) -> tuple[Array, Array]:
-        """Returns `errors`, and the gradient of their sum with respect to `alpha`, `[N, N]`, by the adjoint method."""
+        """Returns each player's error, `[N]`, and the gradient of the sum of the errors with respect to `alpha`.
+
+        The gradient, `[N, N]`, is computed by the adjoint method.
+        """
         own, identity = np.diag(alpha), np.eye(len(alpha))
         listening = alpha - np.diag(own)
         resolvent = np.linalg.inv(identity - listening)
@@ -70,7 +74,9 @@ class ErrorModel:
     def _message_noise(self, listening: Array) -> tuple[Array, Array]:
         """Returns the stationary variance that message noise causes in each player, and the gradient of its sum.
 
-        The variances are the diagonal of the solution of S = M S Mᵀ + Q. The gradient is taken with respect to W.
+        The variances are the diagonal of the solution S of the Lyapunov equation S = M S Mᵀ + Q. Here M is the update
+        matrix of a round, and Q is the covariance of the noise that a round adds. The gradient is taken with respect to
+        the message weights W.
         """
         gain = (self.step * (1 - self.echo))[:, None]
         received = gain * listening + np.diag(self.step * self.echo)
@@ -90,12 +96,12 @@ class GameErrors:
     Each matrix needs its own model, because the message noise depends on the equilibrium and therefore on the weights.
 
     Arguments:
-        without_noise: the model for exact messages.
+        without_noise: the error model for noise-free messages.
         family: the family of all players.
-        anchors: μ̂, `[N, d]`.
+        anchors: the smoothed mean statistics μ̂ of the private data, `[N, d]`.
         importance: the weight of each statistic in the error, `[d]`.
-        samples: the rows of each player's messages, `[N]`; infinite for no message noise.
-        specs: the players, which determine the sampling and the encoding of their messages.
+        samples: the number of rows in each player's messages, `[N]`. It is infinite if message noise is ignored.
+        specs: the specifications of the players, which determine the sampling and the encoding of their messages.
     """
 
     without_noise: ErrorModel
@@ -106,7 +112,7 @@ class GameErrors:
     specs: tuple[PlayerSpec, ...]
 
     def at(self, alpha: Array) -> ErrorModel:
-        """Returns the model with the message noise at the equilibrium of the mixing matrix `alpha`."""
+        """Returns the error model whose message noise is evaluated at the equilibrium of the mixing matrix `alpha`."""
         own = np.diag(alpha)
         equilibrium = np.linalg.solve(np.diag(1 + own) - alpha, own[:, None] * self.anchors).astype(np.float64)
         variance, noisy = self.family.variance(equilibrium), np.isfinite(self.samples)
@@ -167,8 +173,9 @@ def _exchangeable(heterogeneity: float, noise: Array, level: float) -> tuple[Arr
     The sources represent the observed means, and the targets represent the true means. Both have the shape
     `[N, 2N + 1]`. The inner products of their rows equal the expected inner products of these means.
 
-    The columns stand for independent causes: the distance `level` of the common mean from the reference, each player's
-    deviation from the common mean, and the sampling noise of each player.
+    The columns stand for independent components of the means. The first column is the distance `level` of the common
+    mean from the reference. The next N columns are the players' deviations from the common mean, and the last N columns
+    are their sampling noise.
     """
     truth = np.hstack([np.full((len(noise), 1), level), np.sqrt(heterogeneity) * np.eye(len(noise))])
     return np.hstack([truth, np.diag(np.sqrt(noise))]), np.hstack([truth, np.zeros((len(noise), len(noise)))])

@@ -26,10 +26,13 @@ class TableSource:
 
     Arguments:
         weight: the weight α of the source.
-        index: the cell of S for each cell of the player's table, `[cells]`.
-        part: the fraction of the private rows in each cell of S; None if the source is a neighbour.
-        sender: the position of the neighbour; None for private rows.
-        theirs: the cell of S for each cell of the neighbour's table; None for private rows.
+        index: for each cell of the player's table, the index of the matching cell in the marginal table over S,
+            `[cells]`.
+        part: the fraction of the private rows in each cell of the marginal table over S; None if the source is a
+            neighbour.
+        sender: the index of the neighbour among the players; None for private rows.
+        theirs: for each cell of the neighbour's table, the index of the matching cell in the marginal table over S;
+            None for private rows.
     """
 
     weight: float
@@ -53,18 +56,19 @@ class TableGame:
 
     The update map is F_i(p) = α_ii π_i^c + Σ_j α_ij p_j(x_S) p_i(x_rest | x_S), where S is the set of variables that j
     sends to i. π_i^c is the distribution of the private rows, whose missing variables are completed in the same way.
-    With n rows and the smoothing λ, it is mixed with the uniform table in the proportion n : λ.
+    For n private rows and the smoothing pseudo-count λ, this distribution is mixed with the uniform table in the
+    proportion n : λ.
 
     Arguments:
         players: the players, in the order of the graph.
         cells: the cells of each player's table.
-        sources: the sources of each player, with the private rows first.
+        sources: the sources of training data of each player, with the private rows first.
         start: the tables before any training.
-        knows: whether each player sends messages before it has trained.
+        knows: whether each player sends messages before its first training step.
         steps: the step sizes η_t of each player.
         samples: the number of rows in a message of each player.
         openings: the private rows on which each player trains before its first message, even if α_ii is 0.
-        stratified: the positions of the players whose messages are stratified.
+        stratified: the indices of the players whose messages are stratified.
 
     Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025.
     """
@@ -138,7 +142,7 @@ class TableGame:
         nothing, and its weight is divided among the other sources.
 
         Arguments:
-            full: whether to use the step size η = 1 instead of `steps`.
+            full: whether all players use the step size η = 1 instead of their step sizes in `steps`.
         """
         tables, ready, taken = list(self.start), list(self.knows), [0] * len(self.players)
 
@@ -161,7 +165,7 @@ class TableGame:
 
 
 def _private_sources(game: Game, player: Hashable, weight: float, cells: Cells, smoothing: float) -> list[TableSource]:
-    """Returns one source for each part of the private rows, and one for the uniform table that smoothing adds."""
+    """Returns a player's private training sources, which are its batches of rows and the uniform table of smoothing."""
     spec = game.specs[player]
     if not spec.rows or weight == 0:
         return []
@@ -209,9 +213,10 @@ class TableEquilibrium:
 
 
 class TableConvergenceError(RuntimeError):
-    """The update map of a game of tables did not converge. `residual` is its last step, in total variation distance.
+    """The fixed-point iteration of a game of joint probability tables did not converge.
 
-    It differs from `NoClosedFormError`: the game does consist of tables, but its fixed point was not reached.
+    The attribute `residual` is the size of the last step, in total variation distance. The error differs from
+    `NoClosedFormError`: the game does consist of tables, but its fixed point was not reached.
     """
 
     def __init__(self, residual: float, iterations: int, tol: float) -> None:
@@ -277,19 +282,20 @@ class TableClosedForm:
     def regrets(self, tables: Sequence[Array]) -> Array:
         """Returns KL(F_i(p) ‖ p_i), each player's regret on its completed rows, in nats, `[N]`.
 
-        It is non-negative, and a lower bound on the regret with respect to the observed variables of the sources. It is
-        0 at every fixed point, including one that is not an equilibrium because some cells have reached probability 0.
+        The value is non-negative. It is a lower bound on the regret that counts only the variables that each source of
+        data observes. The value is 0 at every fixed point, including a fixed point that is not an equilibrium because
+        some cells have reached probability 0.
         """
         return np.array([_divergence(f, p) for f, p in zip(self.game.response(tables), tables, strict=True)])
 
     def errors(self, tables: Sequence[Array]) -> Array:
-        """Returns the root mean square of p_i − p_i* over the cells, `[N]`."""
+        """Returns each player's error, the root mean square difference between its table and the fixed point, `[N]`."""
         return np.array([np.sqrt(((p - q) ** 2).mean()) for p, q in zip(tables, self.equilibrium, strict=True)])
 
     def deviation(self, tables: Sequence[Array]) -> Array:
         """Returns the difference p − p* between the players' tables and the fixed point, as one vector, `[D]`.
 
-        The vector contains only the D cells that `Linearised` keeps.
+        The vector contains only the D cells whose probability at the fixed point is above 0, as in `Linearised`.
         """
         star = np.concatenate(self.equilibrium)
         return np.asarray((np.concatenate(list(tables)) - star)[star > 0])
@@ -329,17 +335,19 @@ def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
 class Linearised:
     """The linear approximation of one round of a game of joint tables, around given tables.
 
-    A round updates the deviation e from these tables as e ← A e + η M ε.
+    A round updates the deviation e from these tables as e ← A e + η M ε, where η is the step size and ε is the sampling
+    error of the messages.
 
-    Here A = (1 − η)I + η ∂F/∂p, and M is the derivative of F with respect to the messages. A message of n rows from a
-    table p has an error ε with the covariance (diag(p) − p pᵀ)/n, which all receivers share. For a stratified message
-    the covariance comes from `category_covariance`. Cells with probability 0 are omitted, and D cells remain.
+    The update matrix is A = (1 − η)I + η ∂F/∂p, where F is the update map. M is the derivative of F with respect to the
+    messages. A message of n rows from a table p has an error ε with the covariance (diag(p) − p pᵀ)/n, which all
+    receivers share. For a stratified message the covariance comes from `category_covariance`. Cells with probability 0
+    are omitted, and D cells remain.
 
     Arguments:
-        step: A, `[D, D]`.
-        drive: the covariance of η M ε, `[D, D]`.
-        owner: the player of each cell, `[D]`.
-        possible: a mask over all cells that marks the D remaining ones.
+        step: the update matrix A, `[D, D]`.
+        drive: the covariance of the noise η M ε that each round adds, `[D, D]`.
+        owner: the index of the player that each cell belongs to, `[D]`.
+        possible: a mask over the cells of all tables that marks the D cells with a probability above 0.
     """
 
     step: Array
@@ -380,7 +388,7 @@ class Linearised:
     def tangent(self) -> Array:
         """The update matrix A, restricted to deviations that preserve the sum of every table, `[D, D]`.
 
-        It maps the remaining directions to 0.
+        The matrix maps deviations that are constant within each table to 0.
         """
         same = self.owner[:, None] == self.owner
         return np.asarray(self.step - self.step @ (same / same.sum(axis=1)))

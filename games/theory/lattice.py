@@ -1,8 +1,9 @@
-"""Collapse of bits and categories under stratified sampling, which rounds probabilities at random.
+"""Model collapse of binary and categorical variables under stratified sampling.
 
-Of n stratified rows, ⌊np⌋ have a bit of probability p set, and one more with the probability f = np − ⌊np⌋. The mean of
-the message is therefore p, rounded without bias to a multiple of 1/n, and has the variance f(1 − f)/n². For categories
-the same holds for each cumulative probability. A *cell* is an interval between two neighbouring multiples of 1/n.
+Consider a binary variable (a bit) that is 1 with the probability p. Among n stratified rows, ⌊np⌋ rows have the value
+1, and one more row has it with the probability f = np − ⌊np⌋. The mean of the message is therefore p, rounded at random
+and without bias to a multiple of 1/n. The variance of this mean is f(1 − f)/n². For a categorical variable, the same
+holds for each cumulative probability. A *cell* is an interval between two neighbouring multiples of 1/n.
 
 Source: Aysal, Coates & Rabbat, *Distributed average consensus with dithered quantization*, for the result that players
 which average such messages agree on one of the multiples almost surely.
@@ -17,30 +18,37 @@ from ..families.base import Array
 from ..families.discrete import Bernoulli, Categorical
 
 _FEWEST_HISTORIES, _VALUES = 64, 8192
-"""The smallest number of simulated histories, and the smallest product of histories and statistics."""
+"""The minimum sizes of the simulation in `LatticeNoise`.
+
+`_FEWEST_HISTORIES` is the minimum number of simulated runs (histories). For families with few statistics, more runs are
+simulated, so that the number of runs times the number of statistics is about `_VALUES`.
+"""
 
 _TOLERANCE = 1e-9
-"""The distance from a multiple of 1/n, in cells, that is attributed to floating-point error."""
+"""The tolerance within which a probability counts as a multiple of 1/n, in units of 1/n, for messages of n rows."""
 
 
 @final
 class LatticeNoise:
-    """Tracks the expected variance of the messages of bits or categories from round to round.
+    """Tracks the expected variance of stratified messages of binary or categorical variables from round to round.
 
-    Suppose that all players send n stratified rows, and that their starts and anchors of a bit lie in one cell [a, b].
-    They then never leave it, and the variance (μ − a)(b − μ) is quadratic in μ, so its expectation is known exactly.
-    Otherwise it depends on the whole distribution of μ, and is estimated from random histories with a fixed seed.
+    Suppose that all players send n stratified rows. Suppose also that, for each binary variable, all initial
+    probabilities and private means lie in the same interval [a, b] between two neighbouring multiples of 1/n. The
+    probabilities μ then never leave this interval. The variance of a message is (μ − a)(b − μ), which is quadratic in
+    μ, so its expectation is known exactly. In all other cases the expected variance depends on the whole distribution
+    of μ, and is estimated from simulated runs (histories) with a fixed seed.
 
     Arguments:
         family: the family of all players.
-        state: the initial state, `[size, k]`. Its first N rows are the players, and the others their memories.
+        state: the initial state, `[size, k]`. Its first N rows are the players' mean parameters, and the other rows are
+            the means in their memories.
         anchors: the means of the private rows, `[N, k]`.
-        anchored: which players learn from private rows, `[N]`.
-        samples: the rows in a message of each player, `[N]`.
-        stratified: which players stratify their messages, `[N]`.
+        anchored: a mask of the players that learn from private rows, `[N]`.
+        samples: the number of rows in a message of each player, `[N]`.
+        stratified: a mask of the players that stratify their messages, `[N]`.
 
     Attributes:
-        exact: whether the results are exact.
+        exact: whether the variances are exact rather than estimated by simulation.
     """
 
     def __init__(
@@ -66,9 +74,10 @@ class LatticeNoise:
         """Returns the expected variance of each player's message in the next round, `[N, k]`.
 
         Arguments:
-            mean, spread: E μ and Var μ before the round, `[N, k]`.
-            mixing, noisy, pull: the weights with which the round adds up the state, `[size, size]`, the errors of the
-                messages, `[size, N]`, and the anchors, `[N, 1]`.
+            mean, spread: the mean and the variance of the players' parameters μ before the round, `[N, k]` each.
+            mixing, noisy, pull: the weights of the round's linear update. `mixing`, `[size, size]`, multiplies the
+                previous state. `noisy`, `[size, N]`, multiplies the sampling errors of the messages. `pull`, `[N, 1]`,
+                multiplies the means of the private rows.
         """
         if self.exact:
             low, high = self._ends
@@ -80,7 +89,7 @@ class LatticeNoise:
         return np.asarray((errors**2).mean(axis=1))
 
     def _message(self, player: int) -> Array:
-        """Draws the mean of a player's message in each history, `[H, k]`."""
+        """Samples the mean statistics of a player's message in each of the H simulated runs, `[H, k]`."""
         mu, n = self._histories[player], int(self._samples[player])
         if not self._stratified[player]:
             return self._family.sample_mean(mu, n, self._rng)
@@ -97,9 +106,12 @@ class LatticeNoise:
 def survival(family: Bernoulli | Categorical, mu: Array, n: int) -> Array:
     """Returns the probability that a category, or the value 1 of a bit, never dies out in a game without real data.
 
-    A probability in a cell ends at the upper end with the probability f, since it is a martingale. A bit therefore
-    survives with the probability min(1, np), and so does a category whose two cumulative probabilities share a cell. If
-    they lie in neighbouring cells, at f and g, the category is lost when they meet, with the probability f(1 − g).
+    Stratified messages of n rows divide the probabilities into cells of width 1/n. Let f be the relative position of a
+    probability within its cell. The probability is a martingale, so it ends at the upper end of the cell with the
+    probability f. The value 1 of a bit with the initial probability p therefore survives with the probability min(1,
+    np). The same holds for a category if the cumulative probabilities at both of its ends lie in the same cell. If they
+    lie in neighbouring cells, at the relative positions f and g, the category is lost when they meet, which has the
+    probability f(1 − g).
 
     Arguments:
         family: the family of all players.

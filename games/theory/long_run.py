@@ -4,8 +4,8 @@ In round t, player i trains on its private rows with the weight d_i(t) and on me
 
     μ(t) = A(t) μ(t − 1) + η d(t) μ̂ + η W(t) ε(t),    A(t) = I − η + η W(t),
 
-where ε is the noise of messages. μ never comes to rest. Its error is measured from its mean over time, so that the
-floor includes the movement that the graphs cause. docs/theory.md derives the formulas.
+where ε is the noise of messages. The mean parameters μ never converge. Their error is measured from their mean over
+time, so the noise floor includes the fluctuation that the changing graphs cause. docs/theory.md derives the formulas.
 """
 
 from collections.abc import Sequence
@@ -29,7 +29,10 @@ MOST_PLAYERS = 1000
 """The largest number of players for which the long run is predicted, because the prediction uses dense matrices."""
 
 _MOST_ENTRIES = 20_000_000
-"""The limit on the rounds of a period × players², beyond which a cycle is not solved."""
+"""The size limit for predicting the long run of a repeating sequence of graphs.
+
+The size is the number of rounds in one period times the squared number of players.
+"""
 
 _ROUNDING = 1e-9
 
@@ -39,15 +42,17 @@ class LongRun:
     """The long-run mean and the prediction with which a run on continually changing graphs is compared.
 
     Arguments:
-        closed_form: its `equilibrium` is the long-run mean m, `[N, d]`, and its weights are means over time.
-        prediction: the convergence rate, and the root mean square of μ − m as the floor.
+        closed_form: the closed form of the game with the weights averaged over time. Its attribute `equilibrium` is the
+            long-run mean m, `[N, d]`.
+        prediction: the predicted convergence rate and noise floor. The floor is the root mean square of μ − m.
     """
 
     closed_form: ClosedForm
     prediction: Prediction
 
     def regrets(self, mu: Array) -> Array:
-        """Returns KL(p_{m_i} ‖ p_{μ_i}), `[N]`: the regret on the time average of each player's training mixture."""
+        """Returns each player's regret on the time average m_i of its training mixture, KL(p_{m_i} ‖ p_{μ_i}), `[N]`.
+        """
         return np.maximum(self.closed_form.family.kl(self.closed_form.equilibrium, mu), 0.0)
 
 
@@ -57,13 +62,13 @@ def long_run_in_rounds(
     """Predicts the long-run behaviour of synchronous rounds in which every message arrives in time.
 
     Arguments:
-        closed_form: the closed form of the game on the mean graph.
+        closed_form: the closed form of the game on the graph whose weights are averaged over time.
         rounds: the number of rounds for which each graph applies.
         schedule: the schedule that the engine would have on a fixed graph.
 
     Returns:
-        The prediction, or None if no formula applies. That is the case for other schedules, for gossip other than plain
-        push, and for random graphs whose weights in one round depend on those of the previous round.
+        The prediction, or None if no formula applies. There is no formula for other schedules, for gossip other than
+        plain push, and for random graphs whose weights in one round depend on those of the previous round.
     """
     specs = [game.specs[player] for player in game.players]
     plain = all(
@@ -114,7 +119,7 @@ def long_run_of(
     schedule: Schedule,
     method: Literal["formula", "simulation"],
 ) -> LongRun:
-    """Assembles a result from the long-run mean, `[N, d]`, and the mean square error of each player, `[N]`."""
+    """Builds a `LongRun` from the long-run mean, `[N, d]`, and the mean square error of each player, `[N]`."""
     floors, radius = np.sqrt(np.maximum(squares, 0.0)), float(np.abs(np.linalg.eigvals(closed_form.listening)).max())
     prediction = Prediction(replace(schedule, known=False), radius, rate, rate, floors, rms(floors), long_run=method)
     return LongRun(replace(closed_form, limit=mean), prediction)
@@ -152,8 +157,8 @@ def _log_radius(step: Array) -> float | None:
 def _message_noise(game: Game, closed_form: ClosedForm) -> tuple[Array, Array]:
     """Returns the coefficients 1/n and κ/n of the variance of each player's message, `[N]` each.
 
-    A message of effectively n rows has the variance (V(E μ) − κ Var μ)/n. Here κ is 1 for independent rows of bits or
-    categories, and 0 otherwise.
+    A message with the effective sample size n has the variance (V(E μ) − κ Var μ)/n. Here κ is 1 for independent rows
+    of binary or categorical variables, and 0 otherwise.
     """
     inverse = 1 / effective_rows(game, closed_form)
     independent = np.array([not game.specs[player].stratified for player in game.players])
@@ -165,8 +170,9 @@ def _periodic(
 ) -> tuple[Array, Array, float | None] | None:
     """Computes the long-run behaviour of a game on a repeating sequence of graphs.
 
-    Returns the long-run mean m, the matrix of second moments of μ − m between players, `[N, N]`, and the convergence
-    rate per round. Returns None if the equation for the covariance cannot be solved.
+    Returns three values. The first is the long-run mean m. The second is the matrix of second moments of μ − m between
+    players, `[N, N]`. The third is the convergence rate per round. Returns None if the equation for the covariance
+    cannot be solved.
     """
     n, steps = len(eta), [_step(w, eta) for _, w in weights]
     inputs = [(eta * own)[:, None] * closed_form.anchors for own, _ in weights]
@@ -184,7 +190,7 @@ def _periodic(
     noise = [closed_form.family.variance(mu).mean(axis=-1) * inverse for mu in orbit]
 
     def follow(covariance: Array) -> tuple[Array, Array]:
-        """Returns the covariance after one period, and its mean over the period."""
+        """Returns the covariance after one period of the graph sequence, and the mean covariance over that period."""
         total = np.zeros((n, n))
         for step, (_, w), plain in zip(steps, weights, noise, strict=True):
             heard, v = eta[:, None] * w, plain - feedback * np.diag(covariance)
@@ -206,7 +212,7 @@ def _periodic(
 def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, *, fresh: bool) -> Array | None:
     """Returns the second moments between players of the deviation of μ from its long-run mean m, `[N, N]`.
 
-    It applies if each round has a new random regular graph or a new random matching.
+    The formula applies if each round has a new random regular graph or a new random matching.
 
     With the adjacency matrix a and the messages z, the best response is μ̂_i + c_i Σ_j a_ij (z_j − μ̂_i).
     """
@@ -217,7 +223,8 @@ def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, 
     inverse, feedback = _message_noise(game, closed_form)
 
     def drive(states: Array, v: Array, crossed: Array, private: Array) -> Array:
-        """Returns the covariance that a round adds, given the states' inner products and message variances."""
+        """Returns the covariance that one round adds, given the inner products of the states and the message variances.
+        """
         messages = states if fresh else states + np.diag(v)
         noise = np.diag(gain**2 * p * (v.sum() - v)) if fresh else (heard * v) @ heard.T
         return np.asarray(noise + np.outer(gain, gain) * _graph_variance(messages, crossed, private, *covariances))
@@ -234,8 +241,8 @@ def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, 
 def _edge_moments(n: int, degree: int) -> tuple[float, float, float, float]:
     """Returns four moments of the indicator that an edge is present in a random regular graph.
 
-    They are its mean, its variance, its covariance with an edge that shares a player, and its covariance with an edge
-    that shares no player.
+    The moments are the mean of the indicator, its variance, and two covariances. The first covariance is with the
+    indicator of an edge that shares a player, and the second is with the indicator of an edge that shares no player.
 
     The moments follow from the symmetry between players, and from the fixed degree and number of edges.
     """
@@ -254,7 +261,8 @@ def _graph_variance(z: Array, h: Array, k: Array, same: float, adjacent: float, 
 
     Arguments:
         z, h, k: the inner products ⟨z_j, z_l⟩, ⟨z_j, μ̂_k⟩ and ⟨μ̂_i, μ̂_k⟩, `[N, N]` each.
-        same, adjacent, disjoint: the covariances of two edges.
+        same, adjacent, disjoint: the covariance of the indicators of two edges if they are the same edge, if they share
+            one player, and if they share no player.
     """
     n, zz, hh = len(z), np.diag(z), np.diag(h)
     # The inner products of z_j and of μ̂_i with u_k = Σ_{l≠k} (z_l − μ̂_k), and those of the u_k with each other.

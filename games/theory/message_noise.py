@@ -1,7 +1,8 @@
 """The variance of a message's mean statistics, through which sampling and encoding enter all predictions.
 
-For independent rows it is V(μ)/n. For stratified bits and categories it depends on where nμ lies between two integers,
-and is therefore averaged over the fluctuations of μ around the equilibrium, which it causes itself.
+For independent rows, this variance is V(μ)/n. For stratified binary and categorical variables, it depends on the
+fractional part of nμ. It is therefore averaged over the fluctuations of μ around the equilibrium, which are in turn
+caused by the noise of the messages.
 """
 
 from collections.abc import Sequence
@@ -17,24 +18,33 @@ from ..rounding import rounding_variance
 from .equilibrium import ClosedForm
 
 SIMULATED, _MOST_SIMULATED = 400, 101
-"""The number of messages that `simulated_errors` draws, and their largest number of rows. That is a prime, so that no
-round probability happens to be drawn without noise."""
+"""The number of messages that `simulated_errors` draws, and the maximum number of rows in each of these messages.
+
+The maximum is a prime, because stratified sampling has no noise if the number of rows times a probability is an
+integer, as could happen for a round probability such as 0.5.
+"""
 
 _MOST_AVERAGED = 100_000
-"""The most statistics of all players together for which fluctuations are considered. In larger games their effect
-mostly cancels between the statistics."""
+"""The size limit up to which the variance of stratified messages is averaged over the fluctuations of μ.
+
+The size is the number of statistics of all players together. In larger games, the effect of the fluctuations mostly
+cancels between the statistics.
+"""
 
 _NEGLIGIBLE = 1e-9
-"""The multiple of V/n² below which the variance of a stratified message is attributed to floating-point error."""
+"""The threshold below which the variance of a stratified message counts as floating-point error, in units of V/n²."""
 
 _FEWEST_SIMULATED, _MOST_CORRELATED = 40, 2003
-"""The smallest number of messages that `message_covariances` draws, and their largest number of rows."""
+"""The minimum number of messages that `message_covariances` simulates, and the maximum number of rows in each."""
 
 _PROBES, _MOST_ROUNDS, _LEFT = 64, 300, 1e-3
-"""The number of random probe vectors of `_amplification`, its limit on rounds, and its relative tolerance."""
+"""The number of random probe vectors, the maximum number of rounds, and the relative tolerance of `_amplification`."""
 
 _MOST_STEPS, _TOLERANCE = 30, 0.01
-"""The limit on iterations for the variance of stratified messages, and the relative change at which they end."""
+"""The stopping rule of the iteration that computes the variance of stratified messages.
+
+`_MOST_STEPS` is the maximum number of iterations, and `_TOLERANCE` is the relative change at which the iteration stops.
+"""
 
 
 def effective_rows(game: Game, closed_form: ClosedForm) -> Array:
@@ -84,8 +94,8 @@ def rounding_variances(family: ExponentialFamily, at: Array, specs: Sequence[Pla
 def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
     """Returns the covariance of the mean statistics of each player's message around the equilibrium, `[N, d, d]`.
 
-    The variances are those of `message_variances`. The correlations are those of a single row if the rows are
-    independent, and are estimated from simulated messages if they are stratified.
+    The variances come from `message_variances`. For independent rows, the correlations equal the correlations of a
+    single row's statistics. For stratified rows, the correlations are estimated from simulated messages.
     """
     family, at = closed_form.family, closed_form.equilibrium
     covariances = np.array(family.covariance(at))
@@ -129,9 +139,9 @@ def sampling_variances(
     Arguments:
         family: the family of all players.
         at: the equilibrium μ*, `[N, d]`.
-        rows: the rows of each player's messages, `[N]`.
-        stratified: whether they are stratified, `[N]`.
-        listening: W, `[N, N]`, dense or sparse.
+        rows: the number of rows in each player's messages, `[N]`.
+        stratified: whether each player's messages are stratified, `[N]`.
+        listening: the matrix W of message weights, `[N, N]`, dense or sparse.
         steps: the step sizes η, `[N]`.
     """
     from scipy.sparse import csr_array

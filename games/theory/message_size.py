@@ -14,16 +14,22 @@ from .prediction import predict
 from .schedule import Schedule
 
 _EXPONENTS = {"independent": 0.5, "stratified": 1.0}
-"""The floor falls about as 1/n to this power. The search starts with this exponent and then measures it."""
+"""The exponent a with which the noise floor falls roughly as 1/n^a in the message size n, for each kind of sampling.
+
+The search for a message size starts with this exponent, and then estimates it from its own predictions.
+"""
 
 _FLATTEST, _STEEPEST = 0.05, 2.0
-"""The bounds on a measured exponent, which is erratic between close sizes of stratified messages."""
+"""The bounds on the estimated exponent with which the noise floor falls in the message size.
+
+Without bounds, the estimate would be erratic between similar sizes of stratified messages.
+"""
 
 _TOLERANCE = 0.02
 """The relative precision of the number of rows at which the search stops."""
 
 _INTERPOLATIONS = 6
-"""The number of predictions after which the search bisects, so that it ends whatever the floor."""
+"""The number of predictions after which the search for a message size switches to bisection, so that it always ends."""
 
 
 @dataclass(frozen=True)
@@ -31,9 +37,10 @@ class MessageSize:
     """A number of rows for the messages of all players, and the noise floor that is predicted with it.
 
     Arguments:
-        rows: the rows of a message. If no size meets the target, this is the largest that players accept.
+        rows: the number of rows in a message. If no size meets the target error, this is the largest size that players
+            accept.
         noise_floor_rms: the predicted root mean square distance to the equilibrium.
-        meets_target: whether that is at most the target.
+        meets_target: whether the predicted noise floor is at most the target error.
     """
 
     rows: int
@@ -50,18 +57,20 @@ def rows_for_error(
     """Returns approximately the smallest number of rows per message for which the noise floor meets a target.
 
     The target is met if the predicted noise floor is at most `target_error`. All players get the same size, even if
-    their sizes differ in the game. The floor of the result is predicted, not extrapolated. For stratified bits and
-    categories the floor is not exactly monotone in the rows, so a slightly smaller size may meet the target too, and a
-    slightly larger one may miss it.
+    their sizes differ in the game. The noise floor of the returned size is predicted directly, not extrapolated. For
+    stratified binary and categorical variables, the floor is not exactly monotone in the number of rows. A slightly
+    smaller size may therefore meet the target too, and a slightly larger size may miss it.
 
     Arguments:
         game: a game with a closed form and constant step sizes.
-        target_error: the root mean square distance of the mean parameters from the equilibrium.
-        sampling: replaces the sampling of all players.
-        schedule: as for `predict`, or a function that returns the noise floor of a game, and None if it is unknown.
+        target_error: the largest acceptable root mean square distance of the mean parameters from the equilibrium.
+        sampling: the sampling method that all players use, in place of their own gossip settings.
+        schedule: a schedule as for `predict`, or a function of a game that returns its noise floor, or None if the
+            floor is unknown.
 
     Returns:
-        The size; None if stratified rows are requested and the model of a player cannot generate them.
+        The message size with its predicted noise floor, or None if stratified rows are requested and the model of a
+        player cannot generate them.
 
     Raises:
         ValueError: the target is not a finite number above 0, the sampling is unknown, or a step size decreases.
@@ -118,8 +127,8 @@ def _require_noise_floor(game: Game) -> None:
 def _search(floor: Callable[[int], float], target: float, rows: int, exponent: float) -> MessageSize:
     """Searches for the number of rows per message at which the noise floor falls to the target.
 
-    Each evaluation of `floor` can take seconds. To need few of them, the search applies the secant method to the
-    logarithms of the number of rows and of the floor.
+    Each evaluation of `floor` can take seconds. To keep the number of evaluations small, the search applies the secant
+    method to the logarithms of the number of rows and of the floor.
     """
     too_few, enough = 0, MAX_ROWS + 1
     floors: dict[int, float] = {}

@@ -22,11 +22,11 @@ from .replay import MoveLog, expected_means
 def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | None = None) -> Array:
     """Returns the class proportions of each player's equilibrium model, Σ_j B_ij h_j, `[N, k]`.
 
-    Here h_j are the class proportions of player j's private rows. For joint tables, the proportions are taken from
-    their fixed point.
+    Here B is the influence matrix, and h_j are the class proportions of player j's private rows. For joint tables, the
+    proportions are taken from their fixed point.
 
-    The arguments, errors and rows of NaN are those of `private_mixtures`. A `GameError` is also raised if a player has
-    a verifier, which can prefer some classes.
+    The arguments and the exceptions are the same as for `private_mixtures`, and the result is NaN for the same players.
+    A `GameError` is also raised if a player has a verifier, which can prefer some classes.
     """
     if any(game.specs[player].verifier is not None for player in game.players):
         raise GameError("a verifier can prefer some classes: no class shares are predicted")
@@ -42,14 +42,15 @@ def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | N
 
 
 def private_mixtures(game: Game, label: str | None = None, *, carrier: str | None = None) -> Array:
-    """Returns the class proportions of each player's private rows, `[N, k]`, smoothed if its family models the class.
+    """Returns the class proportions of each player's private rows, `[N, k]`.
 
-    If the rows of a player have no label, its `PlayerSpec.class_shares` are used.
+    The proportions are smoothed if the player's exponential family models the class. If the rows of a player have no
+    label, its `PlayerSpec.class_shares` are used.
 
     If players have different variables, the proportions can be predicted only where the messages contain the class.
     Summed over all other variables, the update is then p_i(c) ← α_ii π_i(c) + Σ_j α_ij p_j(c), however the receivers
-    complete the rows. The result is NaN for a player without the class variable, and for a player that is directly or
-    indirectly reached by an edge without it.
+    complete the rows. The result is NaN for a player without the class variable, and for a player that receives
+    messages, directly or indirectly, along an edge that does not carry the class.
 
     Arguments:
         label: the variable that contains the class; None if only `class_shares` give the proportions.
@@ -84,16 +85,18 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
 
 
 def expected_mixtures(game: Game, log: MoveLog, records: NDArray[np.int64], private: Array) -> Array:
-    """Returns each player's expected class proportions at T records, given the logged moves, `[T, N, k]`.
+    """Returns each player's expected class proportions at the T times at which a run recorded metrics, `[T, N, k]`.
 
-    For any model, a move mixes the contributions of all players' data as b_i ← Σ_ℓ w_ℓ b_ℓ + α_ii e_i. The proportions
-    are 0 for a player that has not trained yet.
+    The proportions are computed from the logged moves. Let the vector b_i hold the contribution of each player's data
+    to the model of player i. For any kind of model, a move updates this vector by b_i ← Σ_ℓ w_ℓ b_ℓ + α_ii e_i, where ℓ
+    runs over the received messages. The proportions are 0 for a player that has not trained yet.
 
     Arguments:
         game: the game. Black-box models are allowed, and are assumed to take full steps.
         log: the moves of the run.
         records: the number of moves that each player had made at each record, `[T, N]`.
-        private: the `private_mixtures` of the game, without NaN.
+        private: the class proportions of the private rows, as `private_mixtures` returns them. They must not contain
+            NaN.
 
     Raises:
         ReplayError: moves are missing, or the weights of messages depended on their content.

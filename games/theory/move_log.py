@@ -21,13 +21,13 @@ _MOST_MOVES = 2_000_000
 class MoveLog:
     """The moves of every player, and the messages that each move learned from.
 
-    A move is a row of 32-bit integers. It starts with the number of the move (from 1), the number of the current graph,
-    and the count of messages that the player had sent before. The sequence numbers of the messages that it learned from
-    follow, with the neighbours in the order of the game.
+    A move is stored as a row of 32-bit integers. The row starts with the number of the move (from 1), the number of the
+    current graph, and the count of messages that the player had sent before. Then come the sequence numbers of the
+    messages that the move learned from, with the neighbours in the order of the game's players.
 
     If the player's memory is a window, each neighbour has one column per message of the window, newest first, and -1
-    marks an empty place. The columns of former neighbours follow, in the order of `senders_by_graph`. If the player
-    drops no message for its age, each neighbour has the count of its new messages and then their sequence numbers.
+    marks an empty place. The columns of former neighbours follow, in the order of `senders_by_graph`. If the memory is
+    not a window, the row lists for each neighbour the number of new messages, followed by their sequence numbers.
 
     Arguments:
         players: the number of players.
@@ -47,7 +47,7 @@ class MoveLog:
         """Appends moves of a player, `[moves, 3 + message columns]`. `rows` is None if the moves are unknown.
 
         Moves that are already logged may be repeated. The log is discarded if moves are missing, or if it exceeds
-        2,000,000 moves, which bounds its memory.
+        2,000,000 moves. This limit bounds the memory that the log uses.
         """
         if self.lack:
             return
@@ -96,9 +96,10 @@ class Senders:
     """The senders of one player in one graph, in the order of the columns of its log.
 
     Arguments:
-        self_weight: the weight of its private rows.
-        current: neighbour → α.
-        former: sender of an earlier graph → α of its edge and the self-weight, as they were last.
+        self_weight: the weight of the player's private rows.
+        current: a mapping from each current neighbour to the weight α of its edge.
+        former: a mapping from each sender of an earlier graph to a pair of weights. The pair is the weight α of the
+            sender's edge and the player's self-weight, both from the last graph that had this edge.
     """
 
     self_weight: float
@@ -127,7 +128,7 @@ def senders_by_graph(
     Arguments:
         place: the position of each player in the game.
         graphs: all graphs of the run.
-        absent: the players that each graph leaves out; empty for none.
+        absent: the absent players of each graph; an empty sequence if no player is ever absent.
         numbers: the numbers of the selected graphs.
     """
     wanted = set(numbers)
@@ -149,7 +150,8 @@ def newest_used(rows: NDArray[np.int32], senders: Senders, window: int | None) -
     Arguments:
         rows: moves of one player on one graph, as `MoveLog.of` returns them.
         senders: the player's senders in that graph.
-        window: the number of messages that the player keeps per sender; None if it drops none for its age.
+        window: the number of messages that the player keeps per sender; None if its memory is not a window of the
+            newest messages.
     """
     if window is not None:
         highest = rows[:, 2:].max(axis=0, initial=-1).tolist()

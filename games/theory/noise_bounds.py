@@ -1,11 +1,13 @@
 """Upper bounds on the error and the regret that the noise of messages can cause, under any schedule.
 
-A move sets μ_i to a weighted sum of messages. By the Cauchy–Schwarz inequality the variance q of one statistic obeys
+A move sets μ_i to a weighted sum of messages. By the Cauchy–Schwarz inequality the variance q_i of one statistic of
+player i satisfies
 
     q_i ≤ r_i Σ_j w_ij (q_j + v_j),    r_i = Σ_j w_ij,
 
-however the messages are correlated; v_j is the variance of the mean of a message of j. Smaller steps and longer
-memories only average such sums. The bounds therefore need no record of a run, and hold for every clock, delay and loss.
+for any correlation between the messages. Here v_j is the variance of the mean of a message of player j. Smaller steps
+and longer memories only average such sums. The bounds therefore need no record of a run, and hold for every clock,
+delay and loss.
 """
 
 from typing import Any
@@ -20,8 +22,8 @@ def variance_bound(listening: Any, noise: Array, added: Array | float = 0.0) -> 
     """Returns an upper bound on the stationary variance of each player's statistics, `[N, d]`.
 
     Arguments:
-        listening: W, `[N, N]`, dense or sparse, with a spectral radius below 1.
-        noise: v_j, `[N, d]`.
+        listening: the matrix W of message weights, `[N, N]`, dense or sparse, with a spectral radius below 1.
+        noise: the variance of each mean statistic of each player's message, `[N, d]`.
         added: the variance that each move adds independently of the messages, `[N, d]`.
 
     Two players that learn from each other attain the bound, w² v / (1 − w²):
@@ -40,14 +42,14 @@ def variance_bound(listening: Any, noise: Array, added: Array | float = 0.0) -> 
 
 
 def regret_bound(listening: Any, variances: Array, row_variances: Array) -> Array:
-    """Returns a second-order upper bound on each player's mean regret, given these variances, in nats, `[N]`.
+    """Returns a second-order upper bound on each player's mean regret, in nats, `[N]`.
 
-    The regret is about ½ Σ_k (μ_ik − m_ik)² / V_ik, and the standard deviation of μ_i − m_i is at most that of μ_i plus
-    Σ_j w_ij times that of μ_j.
+    The regret is about ½ Σ_k (μ_ik − m_ik)² / V_ik, where m_i is the best response of player i. The standard deviation
+    of the difference is bounded by sd(μ_i − m_i) ≤ sd(μ_i) + Σ_j w_ij sd(μ_j).
 
     Arguments:
-        listening: W, `[N, N]`, dense or sparse.
-        variances: the result of `variance_bound`, `[N, d]`.
+        listening: the matrix W of message weights, `[N, N]`, dense or sparse.
+        variances: the bound on the variance of each player's statistics that `variance_bound` returns, `[N, d]`.
         row_variances: V, the variance of each statistic of one row at the equilibrium, `[N, d]`.
     """
     deviations = np.sqrt(variances)

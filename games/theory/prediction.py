@@ -32,7 +32,10 @@ MOST_SOLVED = 1000
 """The largest number of players for which the modes and the stationary covariance are computed."""
 
 _SMALL, _FEW = 300, 16
-"""The largest number of players for dense solvers, and the number of slow modes that larger games try first."""
+"""`_SMALL` is the largest number of players for which dense solvers are used.
+
+In larger games, the `_FEW` slowest modes are computed first.
+"""
 
 
 _SCHEDULES = {"rounds": Schedule("rounds"), "poisson": Schedule("poisson")}
@@ -43,11 +46,14 @@ class Mode:
     """A left eigenvector of the update matrix. The projection of the mean error on it decays exponentially.
 
     Arguments:
-        vector: the unit vector v, `[N]`, with vᴴW = λvᴴ. For joint tables it is `[D]`, over all cells, with vᴴA = λvᴴ.
-        rate: the slope of log‖vᴴ(μ − μ*)‖ per unit of time if every message arrives before the next move.
+        vector: the unit vector v, `[N]`, with vᴴW = λvᴴ. For joint tables, v has one entry for each cell of all tables,
+            `[D]`, and is an eigenvector of the linearised update matrix A.
+        rate: the decay rate, which is the slope of log‖vᴴ(μ − μ*)‖ per unit of time. It assumes that every message
+            arrives before the next move.
         noise: the predicted stationary root mean square of ‖vᴴ(μ − μ*)‖, with the norm over all statistics; None if
             unknown.
-        after: the time from which the decay is a single exponential. It is above 0 only for joint tables.
+        after: the time, in moves per player, from which the decay is a single exponential. It is above 0 only for joint
+            tables.
     """
 
     vector: Any
@@ -62,31 +68,34 @@ class Mode:
 
 @dataclass(frozen=True, eq=False)
 class Prediction:
-    """The predicted convergence of a run, from formulas before the run and from the `replay` of its moves after it.
+    """The predicted convergence rate and noise floor of a run.
 
-    A value is None if the theory does not provide it. Floors and modes are None for more than 1,000 players.
+    Before the run, the values come from formulas. After the run, they come from the `replay` of its moves. A value is
+    None if the theory does not provide it. Floors and modes are None for more than 1,000 players.
 
     Time is counted in moves per player: one round, or one unit of a Poisson clock of rate 1.
 
     Arguments:
         schedule: the schedule to which the prediction applies.
-        spectral_radius: ρ(W), with `Gossip.echo` on the diagonal of W.
+        spectral_radius: the spectral radius ρ(W) of the matrix of message weights. The diagonal of W holds the weight
+            that each player gives to its own last message (`Gossip.echo`).
         asymptotic_rate: the slope of the log-error for a generic initial state. It is log ρ in rounds and ρ − 1 on
             Poisson clocks; see `mode_rates` for other schedules.
-        rate: the slope of the slowest measurable mode, or `asymptotic_rate` if there is none. A mode is measurable if
-            its amplitude stays 5 times above its noise for at least 3 units of time. The two rates differ if the
-            initial error is orthogonal to the slowest mode, as it is when players start from their own data and α_ii is
-            uniform.
-        floors: the stationary root mean square of μ_i − μ*_i over time and statistics, `[N]`.
+        rate: the slope of the slowest measurable mode, or `asymptotic_rate` if no mode is measurable. A mode is
+            measurable if its amplitude stays 5 times above its noise for at least 3 units of time. `rate` differs from
+            `asymptotic_rate` if the initial error is orthogonal to the slowest mode. This happens when players start
+            from their own data and have equal self-weights α_ii.
+        floors: the noise floor of each player, which is the stationary root mean square of μ_i − μ*_i over time and
+            statistics, `[N]`.
         noise_floor_rms: the root mean square of `floors` over all players.
-        mode: the mode that `rate` belongs to, along which a run measures its own convergence rate.
-        samples_factor: if no mode is measurable, the factor by which messages must be longer for one to become so. It
-            is None if longer messages do not help, and for stratified or rounded messages.
-        replay: for a completed run, the expected error at each record, given its actual moves. `floors` and `rate` then
-            refer to these moves.
-        long_run: for graphs that keep changing, whether the prediction comes from a `formula` or from the `simulation`
-            of a pilot run. The long-run mean then takes the place of μ*, and a replay changes no value. It is `unknown`
-            if there is no prediction, and None for all other graphs.
+        mode: the mode that `rate` belongs to. A run measures its actual convergence rate along this mode.
+        samples_factor: the factor by which messages must be longer to make a mode measurable, if no mode is measurable
+            at present. It is None if longer messages do not help, and for stratified or rounded messages.
+        replay: the expected error of a completed run each time that it recorded metrics, given the moves that it
+            actually made. If a replay is present, `floors` and `rate` refer to these moves.
+        long_run: the source of the prediction if the graph keeps changing. It is `formula`, `simulation` (of a pilot
+            run), or `unknown` if there is no prediction. For such graphs, the long-run mean takes the place of the
+            equilibrium μ*, and a replay does not change the predicted values. For all other graphs, this field is None.
     """
 
     schedule: Schedule
@@ -107,9 +116,10 @@ def predict(
 ) -> Prediction:
     """Predicts the convergence rate and the noise floor of a game under a schedule.
 
-    The rates are those of `mode_rates`. If messages arrive without delay or loss, the floors come from
-    `stationary_covariance`, with V evaluated at μ*. For other schedules they come from a replay, either of a run or, if
-    the schedule requests it, of simulated moves (`simulate_schedule`). For games of joint tables see `predict_tables`.
+    The rates are computed by `mode_rates`. If messages arrive without delay or loss, the floors come from
+    `stationary_covariance`, with the variance of a row evaluated at the equilibrium. For other schedules, the floors
+    come from a replay of the moves of a run. If `Schedule.simulate` is set, simulated moves are replayed instead
+    (`simulate_schedule`). For games of joint tables see `predict_tables`.
 
     Arguments:
         game: the game.
@@ -166,21 +176,21 @@ def predict(
 
 
 def game_radius(game: Game) -> float:
-    """Returns ρ(W) for the weights α and the echo weights of a game, for any kind of model."""
+    """Returns the spectral radius ρ(W) of a game's message weights, including echo weights, for any kind of model."""
     return spectral_radius(weights_with_echo(game, sparse=True)[1])
 
 
 # --- speed ------------------------------------------------------------------------------------------------------------
 
 ABOVE_NOISE = 5.0
-"""A mode is measurable while its amplitude is at least this multiple of its noise."""
+"""The signal-to-noise ratio that a mode needs to be measurable, as its amplitude divided by its noise."""
 
 _SHORTEST = 3.0
 """The shortest time, in moves per player, for which a mode must be measurable."""
 
 
 def _slope(value: complex, eta: Array, schedule: Schedule) -> float | None:
-    """Returns the slope of the log-error for the eigenvalue `value` of W_η, or None if no formula applies."""
+    """Returns the slope of the log-error for one eigenvalue of the update matrix W_η, or None if no formula applies."""
     if schedule.prompt:
         return _prompt_slope(value, schedule)
     if (eta != eta[0]).any():
@@ -207,9 +217,10 @@ def _measurable_mode(
 ) -> tuple[Mode | None, complex, float | None]:
     """Finds the slowest mode that stays above its noise long enough to be measured.
 
-    Returns the mode, its eigenvalue and None. If no mode is measurable, it returns None, 0 and the factor by which
-    messages must be longer for a mode to become measurable. That factor assumes that the noise falls with the square
-    root of the message length. Rates and noise are computed without delay or loss, for any schedule.
+    Returns a tuple of the mode, its eigenvalue, and a length factor. If a mode is measurable, the length factor is
+    None. Otherwise the mode is None, the eigenvalue is 0, and the length factor says how many times longer the messages
+    must be to make a mode measurable. That factor assumes that the noise falls with the square root of the message
+    length. Rates and noise are computed without delay or loss, for any schedule.
     """
     if not isinstance(closed_form.listening, np.ndarray) or len(eta) > MOST_SOLVED:
         return None, 0.0, None
@@ -261,7 +272,10 @@ _FELT = 0.01
 """The relative change in the noise of a message below which a correction is skipped."""
 
 _MOST_SWINGING, _STEPS = 300, 50
-"""The largest number of players for which `_covariance` corrects the noise of bits, and its limit on iterations."""
+"""`_MOST_SWINGING` is the largest number of players for which `_covariance` corrects the noise of binary variables.
+
+`_STEPS` is the maximum number of iterations of this correction.
+"""
 
 _DIRECT = 32
 """The largest number of players for which the covariance on Poisson clocks is computed by a direct solver."""
@@ -276,9 +290,10 @@ _TOLERANCE, _KEPT, _RESTARTS = 1e-10, 30, 20
 def _covariance(game: Game, closed_form: ClosedForm, schedule: Schedule) -> Array | None:
     """Returns `stationary_covariance` for the noise that messages have in the stationary state.
 
-    The variance of a bit is μ (1 − μ), whose mean is V(μ*) − Var μ, because a widely fluctuating μ is often near 0 or
-    1. A damped iteration corrects for this if it changes the noise by more than 1 %. For stratified messages,
-    `message_variances` already includes the correction.
+    The variance of a binary variable is μ (1 − μ). Its mean over time is V(μ*) − Var μ, which is below the variance
+    V(μ*) at the equilibrium, because a widely fluctuating μ is often near 0 or 1. A damped iteration corrects for this
+    difference if the correction changes the noise by more than 1 %. For stratified messages, `message_variances`
+    already includes the correction.
     """
     eta, samples = np.array([game.specs[p].step.size for p in game.players]), effective_rows(game, closed_form)
     variance = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1)
@@ -305,13 +320,14 @@ def stationary_covariance(
 
     Arguments:
         eta: the step sizes, `[N]`.
-        noise: v_j, the variance of the mean of a message of j, `[N]`.
-        w: W, `[N, N]`, dense or sparse.
+        noise: the variance v_j of the mean of a message of each player j, `[N]`.
+        w: the matrix W of message weights, `[N, N]`, dense or sparse.
         schedule: the schedule. Only its clock and its `fresh` flag are used.
         drawn: the covariance that resampling the private rows at each move adds; see `ClosedForm`.
 
     Returns:
-        S, `[N, N]`. It is None for more than 1,000 players, and if players on Poisson clocks share resampled rows.
+        The covariance matrix S, `[N, N]`. It is None for more than 1,000 players, and if players on Poisson clocks
+        share resampled rows.
     """
     if len(eta) > MOST_SOLVED:
         return None
@@ -325,10 +341,11 @@ def stationary_covariance(
 
 
 def _rounds(eta: Array, noise: Array, w: Array, drawn: Array, *, fresh: bool) -> Array | None:
-    """Solves S = W_η S W_ηᵀ + Q for synchronous rounds.
+    """Solves the Lyapunov equation S = W_η S W_ηᵀ + Q for the stationary covariance S in synchronous rounds.
 
-    Q is η² W diag(v) Wᵀ for broadcast batches and η² diag(Σ_j w_ij² v_j) for fresh ones. Resampled private rows add η²
-    times their covariance to Q.
+    Q is the covariance of the noise that a round adds. It is η² W diag(v) Wᵀ if all receivers get the same batch, and
+    η² diag(Σ_j w_ij² v_j) if each receiver gets its own batch. Resampled private rows add η² times their covariance to
+    Q.
     """
     from scipy.linalg import solve_discrete_lyapunov
 
@@ -342,7 +359,8 @@ def _rounds(eta: Array, noise: Array, w: Array, drawn: Array, *, fresh: bool) ->
 def lyapunov_series(step: Array, drive: Array, *, tol: float) -> Array:
     """Sums S = Σ_t A^t Q A^tᵀ for A = `step` and Q = `drive`, `[N, N]` each, to the relative tolerance `tol`.
 
-    Each pass doubles the number of terms. It needs only matrix products, whereas SciPy's solver needs eigenvalues.
+    Each pass doubles the number of terms. The method needs only matrix products, whereas SciPy's solver needs
+    eigenvalues.
 
     Source: Smith, *Matrix equation XA + BX = C*, 1968.
     """
@@ -355,11 +373,10 @@ def lyapunov_series(step: Array, drive: Array, *, tol: float) -> Array:
 def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool) -> Array | None:
     """Returns the stationary covariance S on Poisson clocks with instant delivery.
 
-    Mailboxes contain z_ij = e_j + ε_ij, where ε_ij is the noise of j's last batch. `_heard_noise` gives
-    G_ik = Σ_j w_ij E ε_ij e_k in closed form. Then, for i ≠ k,
-    (η_i + η_k) S_ik = η_i (WS + G)_ik + η_k (WS + G)_ki, and
-    (2 − η_i) S_ii = 2 (1 − η_i)(WS + G)_ii + η_i (WSWᵀ + 2WGᵀ)_ii + η_i (Σ_j w_ij² v_j + d_i), with d_i the variance
-    of resampled private rows.
+    The latest message that player i holds from player j has the error z_ij = e_j + ε_ij. Here e_j is the error of j's
+    model, and ε_ij is the sampling noise of j's last batch. `_heard_noise` gives G_ik = Σ_j w_ij E ε_ij e_k in closed
+    form. Then, for i ≠ k, (η_i + η_k) S_ik = η_i (WS + G)_ik + η_k (WS + G)_ki, and (2 − η_i) S_ii = 2 (1 − η_i)(WS +
+    G)_ii + η_i (WSWᵀ + 2WGᵀ)_ii + η_i (Σ_j w_ij² v_j + d_i), with d_i the variance of resampled private rows.
     """
     from scipy.sparse import csr_array
 
@@ -387,11 +404,11 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
 def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
     """Returns the matrix G of `_clocks`, the covariance between received noise and the players' errors, `[N, N]`.
 
-    c_k = E ε_ij e_k is 0 for k = j, because j replaces its error and its noise in the same move. Another player k
-    absorbs the noise when it moves, and the covariance is reset when j moves. This gives
-    (1 + η_k) c_k − η_k Σ_{l≠j} w_kl c_l = η_k w_kj v_j for all k that receive this ε. With
-    K = I + diag(η) − diag(η) W its solution is that of K without row and column j,
-    c_k = (K⁻¹r)_k − K⁻¹_kj (K⁻¹r)_j / K⁻¹_jj.
+    Let e_k be the error of player k, and ε_ij the sampling noise of the last batch from j to i. Their covariance c_k =
+    E ε_ij e_k is 0 for k = j, because j replaces its error and its noise in the same move. Another player k absorbs the
+    noise when it moves, and the covariance is reset when j moves. This gives (1 + η_k) c_k − η_k Σ_{l≠j} w_kl c_l =
+    r_k, where r_k = η_k w_kj v_j for all k that receive this batch. The matrix of this system is K = I + diag(η) −
+    diag(η) W without row and column j. The solution is therefore c_k = (K⁻¹r)_k − K⁻¹_kj (K⁻¹r)_j / K⁻¹_jj.
     """
     k = np.linalg.inv(np.diag(1 + eta) - eta[:, None] * w)
     scaled = k / np.diag(k)  # K⁻¹_kj / K⁻¹_jj
@@ -408,8 +425,8 @@ def solve_affine(linear: Callable[[Array], Array], constant: Array) -> Array | N
     """Solves X = L(X) + C, directly for small matrices and otherwise by GMRES. Returns None if the solver fails.
 
     Arguments:
-        linear: L, a linear map of matrices `[n, n]`.
-        constant: C, `[n, n]`.
+        linear: the linear map L, which takes and returns a matrix `[n, n]`.
+        constant: the constant matrix C, `[n, n]`.
     """
     from scipy.sparse.linalg import LinearOperator, gmres
 
@@ -439,16 +456,17 @@ _MOST_STATISTICS = 100
 def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | None:
     """Returns each player's expected stationary regret to second order, ½ tr(V_i⁻¹ Cov(μ_i − m_i)), in nats, `[N]`.
 
-    If S is the stationary covariance of μ − μ* between players, that of μ − m is (I − W) S (I − W)ᵀ. It is a sum over
-    the senders j, whose messages add noise with the covariance V_j / n_j if their rows are independent.
+    Let m be the best responses, and S the stationary covariance of μ − μ* between players. The covariance of μ − m is
+    then (I − W) S (I − W)ᵀ. This covariance is a sum over the senders j, whose messages add noise with the covariance
+    V_j / n_j if their rows are independent.
 
     Arguments:
         game: a game of one exponential family.
         schedule: the schedule. The default is synchronous rounds.
 
     Returns:
-        The regrets, or None for more than 50 players, decreasing step sizes, delayed or accumulated messages, changing
-        weights, resampled private rows or verifiers.
+        The expected regrets. The result is None for more than 50 players, decreasing step sizes, delayed or accumulated
+        messages, changing weights, resampled private rows or verifiers.
 
     Raises:
         NoClosedFormError: the game has no closed form.
@@ -480,10 +498,10 @@ def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | No
 # --- the noise floor of other schedules -------------------------------------------------------------------------------
 
 _MOST_MOVES = 10_000
-"""The limit on the total number of simulated moves of all players."""
+"""The maximum number of moves, summed over all players, that `simulate_schedule` simulates."""
 
 _FEWEST, _MOST = 50, 400
-"""The smallest and largest number of simulated moves per player. The floor is estimated from the second half."""
+"""The minimum and maximum number of moves per player that `simulate_schedule` simulates."""
 
 _MOST_LIMITED = 300
 """The largest number of players for which `floor_limits` computes bounds."""
@@ -497,7 +515,7 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
     in the second half of the simulation.
 
     Returns:
-        The floors, or None for more than 200 players and for games that cannot be replayed, such as those with a
+        The floors, or None for more than 200 players and for games that cannot be replayed, such as games with a
         defence.
     """
     players, rng = game.players, np.random.default_rng(0)
@@ -546,13 +564,13 @@ def _newest_heard(listening: Array, speaking: Array, schedule: Schedule, rng: np
 def floor_limits(game: Game) -> tuple[float, float] | None:
     """Returns a lower and an upper bound on the noise floor of all players that hold for any clock, delay and loss.
 
-    The lower bound comes from the solution s of (2 − η) s = η (W∘W)(s + v), which is reached when messages are so stale
-    that they are uncorrelated. The upper bound comes from the fixed point of T_ik = max((WT)_ik, (WT)_ki), T_ii =
+    The lower bound comes from the solution s of (2 − η) s = η (W∘W)(s + v), which is attained when messages are so
+    stale that they are uncorrelated. The upper bound comes from the fixed point of T_ik = max((WT)_ik, (WT)_ki), T_ii =
     (WT)_ii + v_i; see docs/theory.md.
 
     Returns:
-        The bounds as root mean squares, or None for more than 300 players, a game without a closed form, decreasing
-        step sizes, an echo or streams of new rows.
+        The lower bound and the upper bound, as root mean squares. The result is None for more than 300 players, a game
+        without a closed form, decreasing step sizes, an echo or streams of new rows.
     """
     specs = [game.specs[p] for p in game.players]
     if len(specs) > _MOST_LIMITED or any(
@@ -580,13 +598,13 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
 # --- games of joint tables --------------------------------------------------------------------------------------------
 
 _PATH = 2000
-"""The largest number of noise-free rounds in which the mode of a game of tables is searched."""
+"""The maximum number of noise-free rounds that are computed to check the slowest mode of a game of joint tables."""
 
 _FADED = 1e-4
 """The fraction of its initial amplitude below which a mode is no longer tracked."""
 
 _STRAIGHT = 0.02
-"""The relative tolerance within which a slope must match that of its mode for the decay to count as exponential."""
+"""The relative tolerance within which an observed slope must match a mode's rate for the decay to be exponential."""
 
 
 @compatible
@@ -597,8 +615,9 @@ def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm)
     Σ Aᵀ + noise. On Poisson clocks without delay or loss, only the rate max Re λ(A) − 1 is predicted. There is no
     prediction for other schedules, decreasing step sizes, non-isolated equilibria (ρ(A) = 1) or more than 1,500 cells.
 
-    The rate is measured along the mode of the largest eigenvalue, from the time at which noise-free play matches its
-    slope within 2 %. The mode must then stay 5 times above its noise for 3 units of time.
+    The rate is measured along the mode of the largest eigenvalue. The measurement starts when the slope of the
+    log-error in noise-free play is within 2 % of the predicted rate. From then on, the mode must stay 5 times above its
+    noise for 3 units of time.
     """
     radius = game_radius(game)
     unknown = Prediction(schedule, radius)
@@ -629,8 +648,9 @@ def _table_mode(
 ) -> tuple[Mode | None, float | None]:
     """Builds the mode for a left eigenvector of a game of tables, and checks that the mode can be measured.
 
-    Returns the mode and None if the mode stays above its noise long enough. Otherwise it returns None and the factor by
-    which messages must be longer for the mode to become measurable.
+    Returns a pair of the mode and a length factor. If the mode stays above its noise long enough, the length factor is
+    None. Otherwise the mode is None, and the length factor says how many times longer the messages must be to make the
+    mode measurable.
     """
     sums = np.bincount(owner, vector.real) + 1j * np.bincount(owner, vector.imag)
     vector = vector - (sums / np.bincount(owner))[owner]  # deviations sum to 0 over each table

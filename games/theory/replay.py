@@ -5,9 +5,9 @@ every player's error follow exactly, move by move (docs/theory.md). This holds f
 moves that does not depend on the content of messages. For long runs, the variances are estimated by Monte Carlo
 simulation of the noise; each simulated realisation is called a history.
 
-Players record their moves in a `MoveLog`. `replay` repeats the moves on the moments of the states instead of on models.
-`_Moves` lists the inputs of each move, `_States` applies the moves, and `_Errors` collects the expected errors at the
-records, the times at which the run recorded metrics.
+Players record their moves in a `MoveLog`. `replay` applies the same moves to the means and variances of the players'
+states instead of to models. `_Moves` lists the inputs of each move, `_States` applies the moves, and `_Errors` collects
+the expected errors at the records. The records are the times at which the run recorded metrics.
 """
 
 from collections.abc import Callable, Container, Hashable, Iterator, Mapping, Sequence
@@ -36,19 +36,19 @@ _HISTORIES = 256
 """The number of simulated noise histories from which standard errors are estimated."""
 
 _MOST_EXACT = 4096
-"""The largest number of noise sources that are tracked exactly. Above it, the simulated histories are used."""
+"""The largest number of noise sources that a replay tracks exactly. With more, it relies on simulated noise instead."""
 
 _MOST_COVARIED = 5000
 """The largest number of players whose covariance is computed. Its N² entries take 200 MB at this limit."""
 
 _AHEAD = 8
-"""The number of records by which one player may be ahead of another during a replay."""
+"""The number of records (times at which metrics were recorded) by which one player may lead another in a replay."""
 
 _MOST_UNLOGGED = 100_000
 """The largest number of messages that a player may have sent since its last logged move."""
 
 _NEGLIGIBLE = 1e-12
-"""A squared bias below this fraction of the variance counts as 0."""
+"""The fraction of the variance below which a squared bias counts as 0."""
 
 _SHARED_SEED = 7
 """The seed for the noise of resampled private rows that all players share."""
@@ -63,17 +63,24 @@ class ReplayError(ValueError):
 
 @dataclass(frozen=True, eq=False)
 class Replay:
-    """The expected errors of N players at the T records of a run, given its moves. They are NaN for absent players.
+    """The expected errors of the N players of a run, given the moves that they actually made.
+
+    The errors are given at the T records, which are the times at which the run recorded metrics. They are NaN for
+    absent players.
 
     Arguments:
         squares: the expected mean square of μ_i − μ*_i over the statistics, `[T, N]`.
-        variances: the part of `squares` that is caused by noise, `[T, N]`. The rest remains from the initial error.
-        deviations: the standard deviation of the mean square, `[T, N]`.
-        histories: the deviation of the mean over players from its expectation in R simulated noise histories, `[T, R]`.
-        amplitudes: the expected amplitude of the error along the mode, `[T]`; None without a mode.
-        along: the deviations of that amplitude in the same histories, `[T, R]`.
+        variances: the part of `squares` that is caused by noise, `[T, N]`. The rest is what remains of the initial
+            error.
+        deviations: the standard deviation of each player's mean square error, `[T, N]`.
+        histories: the random fluctuation of the mean square error in R simulated realisations of the noise, `[T, R]`.
+            Each entry is the error averaged over the players, minus its expectation.
+        amplitudes: the expected amplitude of the error along the mode (eigenvector) that was passed to `replay`, `[T]`;
+            None if no mode was passed.
+        along: the deviation of that amplitude from its expectation in the same R realisations, `[T, R]`.
         noise: the root mean square of the noise along the mode, `[T]`.
-        level: E μ averaged over the late records (from `since` in `replay`), `[N, d]`.
+        level: the expected mean parameters E μ, averaged over the late records, `[N, d]`. The late records start at the
+            argument `since` of `replay`.
         covariance: the covariance between players of one statistic's noise, after averaging the noise over the late
             records, `[N, N]`; None for more than 5,000 players.
         drawn: the number of histories from which `covariance` is estimated; infinite if it is exact.
@@ -92,7 +99,7 @@ class Replay:
 
     @property
     def together(self) -> Array:
-        """The expected mean square error at each record, averaged over the players that are present, `[T]`."""
+        """The expected mean square error at each recording time, averaged over the players that are present, `[T]`."""
         mean: Array = np.nanmean(self.squares, axis=1)
         return mean
 
@@ -100,7 +107,7 @@ class Replay:
         """Returns the expected root mean square error and the lower and upper limits of a band around it, `[T]` each.
 
         Arguments:
-            player: the position of a player; None for all players together.
+            player: the index of a player; None for all players together.
             width: the half-width of the band, in standard deviations of the mean square error.
         """
         if player is None:
@@ -111,11 +118,14 @@ class Replay:
         return np.sqrt(squares), np.sqrt(np.maximum(low, 0.0)), np.sqrt(high)
 
     def mean(self, late: NDArray[np.bool_]) -> tuple[float, float]:
-        """Returns the expected mean square error over the `late` records, and its standard deviation."""
+        """Returns the expected mean square error, averaged over the records in `late`, and its standard deviation."""
         return float(self.together[late].mean()), float(self.histories[late].mean(axis=0).std())
 
     def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> "Replay":
-        """Returns the replay restricted to some records, and to players that are present in all of them."""
+        """Returns the replay restricted to the given records and players.
+
+        The players must be present at all these records.
+        """
         each = {name: getattr(self, name)[np.ix_(records, players)] for name in ("squares", "variances", "deviations")}
         rest = {name: getattr(self, name) for name in ("histories", "amplitudes", "along", "noise")}
         return Replay(**each, **{name: values[records] for name, values in rest.items() if values is not None})
@@ -138,19 +148,21 @@ def replay(
 
     Let s(ℓ) be the state from which message ℓ was generated. Move m of player i, which keeps the fraction c of its
     previous state, gives E μ_m = c E μ_m⁻ + a μ̂_i + Σ_ℓ w_ℓ E μ_s(ℓ). The noise of each message has the variance E
-    V(μ_s(ℓ)) / n_j and propagates with the same weights. For up to 4,096 messages, the noise of each is tracked
-    exactly. For more, 256 histories of the noise of one statistic are simulated. Independent moves are applied
-    together.
+    V(μ_s(ℓ)) / n_j and propagates with the same weights. For up to 4,096 messages, the noise of each message is tracked
+    exactly. For more messages, 256 realisations (histories) of the noise of one statistic are simulated. Independent
+    moves are applied together.
 
     Arguments:
-        records: the number of moves that each player had made at each record, `[T, N]`.
+        records: the number of moves that each player had made at each of the T records (times at which metrics were
+            recorded), `[T, N]`.
         graphs: the successive graphs of the run, each with all players. The default is the graph of the game.
         absent: the players that are absent in each of `graphs`. By default all players are present.
-        equilibrium: a function from the number of a record to the μ* from which its errors are measured, `[N, d]`, with
-            NaN for absent players. The default is the equilibrium of the game.
+        equilibrium: a function that takes the index of a record and returns the equilibrium μ* from which the errors at
+            that record are measured, `[N, d]`. The rows of absent players are NaN. The default is the equilibrium of
+            the game.
         closed_form: `ClosedForm.of(game)`, if the caller has already computed it.
         vector: the vector of a mode, `[N]`, along which the error is also tracked; see `prediction.Mode`.
-        since: the first of the late records, over which `Replay.level` and `Replay.covariance` are averaged.
+        since: the index of the first record that is included in the averages `Replay.level` and `Replay.covariance`.
         seed: the seed of the simulated histories.
 
     Raises:
@@ -175,9 +187,9 @@ def expected_means(
     closed_form: ClosedForm,
     graphs: "Sequence[nx.DiGraph[Any]]" = (),
 ) -> Array:
-    """Returns the deterministic part of a replay, E μ of each player at each record, `[T, N, d]`.
+    """Returns each player's expected mean parameters at the T times at which a run recorded metrics, `[T, N, d]`.
 
-    The arguments and errors are those of `replay`.
+    This is the deterministic part of `replay`, which has the same arguments and raises the same exceptions.
     """
     states = _States(game, closed_form, _Moves(game, graphs or (game.graph,), log), None)
     means = np.zeros((*records.shape, closed_form.anchors.shape[1]))
@@ -193,22 +205,24 @@ def expected_means(
 class _Moves:
     """The inputs and weights of all players' moves, stored in flat arrays.
 
-    The moves of a player are contiguous. So are the entries of a move, one for each message that it learns from. The
-    messages of a player are numbered in the order in which they were sent.
+    A move has one entry for each message that it learns from. The moves of each player are stored contiguously, and so
+    are the entries of each move. The messages of a player are numbered in the order in which they were sent.
 
-    With a memory that drops nothing for its age (`accumulate`, or a budget of rows), the number of entries per move
-    would grow without bound. Such a memory is therefore a separate state, the mean of its rows, which absorbs each
-    message once. A move has one entry for the whole memory.
+    If a receiver's memory has no age limit (`accumulate`, or a budget of rows), the number of entries per move would
+    grow without bound. Such a memory is therefore tracked as a separate state, which is the mean of its rows. Each
+    message updates this state once. A move has one entry for the whole memory.
 
     Attributes:
-        first: the number of each player's first move, `[N + 1]`.
-        kept: c, the fraction of the previous state that each move keeps, `[M]`.
-        own: a, the weight of the private rows, `[M]`.
-        entry: the number of each move's first entry, `[M + 1]`.
+        first: the index of each player's first move, `[N + 1]`.
+        kept: the fraction c of the previous state that each move keeps, `[M]`.
+        own: the weight a of the private rows in each move, `[M]`.
+        entry: the index of each move's first entry, `[M + 1]`.
         sender: the sender j of each entry.
         weight: the weight w_ℓ of each entry.
-        message: the message number ℓ of each entry; -1 for none, and -2 - e for memory e.
-        memories: (receiver, sender) → e, the number of a memory that drops nothing for its age.
+        message: the message number ℓ of each entry. It is -1 if the entry has no message, and -2 - e if the entry
+            stands for the memory with the index e.
+        memories: a mapping from a pair (receiver, sender) to the index e of the receiver's memory of that sender. It
+            lists only memories without an age limit.
     """
 
     def __init__(
@@ -334,10 +348,10 @@ def _window_entries(
     weights and the sequence numbers of the messages that each move learns from, `[moves, entries]` each.
 
     Arguments:
-        by_graph: its senders in each graph in which it moved.
-        lengths: the number of its moves in each of these graphs.
-        place: the position of each player.
-        window: the number of the newest messages of each sender that it keeps.
+        by_graph: the receiver's senders in each graph in which the receiver made moves.
+        lengths: the number of the receiver's moves in each of these graphs.
+        place: the index of each player in the game.
+        window: the number of the newest messages of each sender that the receiver keeps.
         mailboxes: the columns of `MoveLog.of` with the sequence numbers of the received messages.
         sizes: the weight of a message of each player, `[N]`; None if the messages of a sender share its α evenly.
     """
@@ -379,7 +393,7 @@ def _step_sizes(spec: PlayerSpec, learned: NDArray[np.bool_]) -> Array:
 
 
 def _ranges(begin: _Integers, end: _Integers) -> tuple[_Integers, _Integers]:
-    """Concatenates `range(begin[k], end[k])` for all k. Returns these integers, and the k that each one comes from."""
+    """Concatenates `range(begin[k], end[k])` for all k, and returns these integers and the index k of each integer."""
     counts = end - begin
     owners = np.repeat(np.arange(len(counts)), counts)
     return (end - np.cumsum(counts))[owners] + np.arange(len(owners)), owners
@@ -396,15 +410,17 @@ class _States:
     memories are weighted sums of states. Each state is therefore one row of `matrix`, and each move is one sparse
     product. A row has these columns:
 
-    - the first `exact`: the standard deviation that each noise source contributes, if there are at most 4,096 sources.
-      The sources are independent, so the sum of squares is Var μ, and the product of two rows is their covariance;
-    - `histories`: 256 simulated realisations of all noise. They replace the single sources if there are too many, and
-      give the fluctuation of the mean over players, whose errors are correlated;
+    - the first `exact` columns: the standard deviation that each noise source contributes. These columns exist only if
+      there are at most 4,096 sources. The sources are independent, so the sum of squares is Var μ, and the product of
+      two rows is their covariance;
+    - `histories`: 256 simulated realisations of all noise. They replace the columns of the individual sources if there
+      are too many sources. They also give the fluctuation of the mean error over the players, whose errors are
+      correlated;
     - `mean`: the d values of E μ.
 
     Without a random generator there is no noise, and only E μ is tracked. The first rows are the players, followed by
-    the memories. Each other row is lent to a message from when it is sent until it is last read. The size therefore
-    depends on the number of messages in transit, not on the length of the run.
+    the memories. Each remaining row holds a message, from the time it is sent until it is last read. The size of the
+    matrix therefore depends on the number of messages in transit, not on the length of the run.
     """
 
     def __init__(self, game: Game, closed_form: ClosedForm, moves: _Moves, rng: np.random.Generator | None) -> None:
@@ -444,13 +460,14 @@ class _States:
     def follow(self, records: _Integers) -> Iterator[tuple[_Integers, _Integers]]:
         """Applies all logged moves, and pauses whenever players reach a record, a time at which metrics were recorded.
 
-        At each pause it yields these players, and the number of the record that each of them has reached.
+        At each pause, the generator yields an array of these players and an array with the index of the record that
+        each player has reached.
 
         The moves are not applied in chronological order. A state depends only on the player's previous state and on the
         messages that it reads, so all players whose messages are available can move together.
 
         Arguments:
-            records: the number of moves that each player had made at each record, `[T, N]`.
+            records: the number of moves that each player had made at each of the T records, `[T, N]`.
         """
         moves, n, last = self._moves, len(self._samples), np.diff(self._moves.first)
         if len(records) == 0 or (records > last).any():
@@ -514,8 +531,9 @@ class _States:
 
         The memory is represented by the mean of a uniform subsample of all rows received from that sender.
 
-        Its expectation is the mean of all messages, A ← A + (z − A) / t, whichever rows are kept. A full budget adds
-        noise, because new rows replace old ones at random.
+        Whichever rows are kept, the expectation A of this mean is the mean of all messages. The t-th message z updates
+        it by A ← A + (z − A) / t. Once the memory has reached its row budget, each message also adds noise, because new
+        rows replace old ones at random.
         """
         memory, budget = self._moves.memories[listener, sender], self._keeps[listener].budget
         n, row, count = self._samples[sender], len(self._samples) + memory, self._received[memory]
@@ -558,7 +576,11 @@ class _States:
         )  # rounding can make the variance negative
 
     def _add_noise(self, rows: _Integers, deviations: Array) -> None:
-        """Adds independent noise to the given rows, in every history and as a new noise source."""
+        """Adds independent noise with the standard deviations `deviations` to the given rows of the state matrix.
+
+        The noise is sampled in every simulated history, and is also recorded as a new noise source if sources are
+        tracked exactly.
+        """
         assert self._rng is not None  # without a generator there is no noise
         self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), _HISTORIES))
         if self.exact:
@@ -584,7 +606,7 @@ class _States:
     def sources(self, states: Array) -> Array:
         """Returns a vector for each state. The inner product of two vectors is the covariance of their states.
 
-        The covariance is that of the noise of one statistic. It is exact if each noise source is tracked, and is
+        The covariance refers to the noise of one statistic. It is exact if each noise source is tracked, and is
         otherwise estimated from the simulated histories.
         """
         return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(_HISTORIES)
@@ -598,13 +620,13 @@ class _States:
 def choice_variance(kept: float, before: float, n: float, within: Any, variance: Any, apart: Any) -> Any:
     """Returns the variance that random subsampling adds to the mean of a memory with a limited number of rows.
 
-    It applies when n new rows arrive and the memory cannot keep them all.
+    The formula applies when n new rows arrive and the memory cannot keep them all.
 
-    The number K of new rows among the R kept ones is hypergeometric. The other kept rows are a uniform subsample of the
-    old ones.
+    The number K of new rows among the R kept rows has a hypergeometric distribution. The other kept rows are a uniform
+    subsample of the old rows.
 
     Arguments:
-        kept: the budget R, less than `before + n`.
+        kept: the number R of rows that the memory can keep, which is less than `before + n`.
         before: the number of rows received before.
         n: the number of new rows.
         within: the variance within the old rows.
@@ -626,11 +648,12 @@ def choice_variance(kept: float, before: float, n: float, within: Any, variance:
 
 @final
 class _Errors:
-    """Collects the expected errors at the records, player by player.
+    """Collects each player's expected error at the records, which are the times at which a run recorded metrics.
 
-    With u = E μ − μ* and noise ν of variance C in each statistic, ‖u + ν‖²/d has the mean ‖u‖²/d + C and the variance
-    2 C² tr Σ² + 4 C uᵀΣu / d, where Σ is the covariance between statistics, scaled to trace 1. Σ is estimated from
-    samples of the family and never formed. `_independent` is 1/tr Σ², and `_directions`, `[d, 256]`, are random vectors
+    Let u = E μ − μ* be a player's bias, and ν its noise, which has the variance C in each statistic. The mean square
+    error ‖u + ν‖²/d then has the mean ‖u‖²/d + C and the variance 2 C² tr Σ² + 4 C uᵀΣu / d. Here Σ is the covariance
+    between statistics, scaled to trace 1. The terms with Σ are estimated from samples of the family, without forming
+    the matrix. The attribute `_independent` is 1/tr Σ². The attribute `_directions`, `[d, 256]`, holds random vectors
     ξ/d with E ξξᵀ = dΣ, whose products with u estimate uᵀΣu.
 
     The errors of different players are correlated. The fluctuation of the mean over players is therefore estimated from
@@ -698,7 +721,7 @@ class _Errors:
                 self._along[k] += self._vector[players[now]] @ noise[now]
 
     def replay(self) -> Replay:
-        """Returns the result, after all players have been added at all records."""
+        """Returns the `Replay` with the collected errors. All players must have been added at all records."""
         present = (~np.isnan(self._squares)).sum(axis=1, keepdims=True)
         late = len(self._squares) - self._since
         # One statistic fluctuates more than the mean of all, by the root of the effective number of statistics.

@@ -32,8 +32,8 @@ class Schedule:
         delay: the latency of every message. A message that arrives exactly at the time of a round is too late for it.
         delivery: p, the probability that a message reaches its receiver, which is the same for all edges.
         fresh: whether each receiver gets its own batch instead of one batch that is shared by all.
-        known: False if these fields do not describe the run, as with churn, changing graphs, random delays or unequal
-            speeds. The convergence rate and the noise floor then require a replay.
+        known: whether the other fields describe the run. It is False if they do not, as with churn, changing graphs,
+            random delays or unequal speeds. The convergence rate and the noise floor then require a replay.
         simulate: whether `predict` simulates the schedule, without models, if no formula gives the noise floor.
 
     Raises:
@@ -76,9 +76,10 @@ def _is_number(value: Any) -> bool:
 def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
     """Returns the decay rates of the error along a left eigenvector of W with the eigenvalue λ.
 
-    Let e be the mean error along the eigenvector, m that of the best response to the received messages, η the step size
-    and p the delivery probability. In rounds with `lag` = k, e(t) = (1 − η) e(t−1) + η m(t) and m(t) = (1 − p) m(t−1) +
-    pλ e(t−1−k). The factors x per round therefore solve (x − 1 + η)(x − 1 + p) x^k = pηλ x.
+    Let e be the mean error along the eigenvector, and m the mean error of the best response to the received messages.
+    Let η be the step size and p the delivery probability. In rounds with `lag` = k, e(t) = (1 − η) e(t−1) + η m(t) and
+    m(t) = (1 − p) m(t−1) + pλ e(t−1−k). The factor x by which the error shrinks per round therefore solves (x − 1 +
+    η)(x − 1 + p) x^k = pηλ x.
 
     On Poisson clocks with the delay τ, ė = η (m − e) and ṁ = pλ (e + ė)(t − τ) − pm. The slopes s therefore solve (s +
     η)(s + p) = pηλ (1 + s) e^(−sτ). For η = 1 or p = 1, the solutions are s = W_k(cλτ e^(cτ))/τ − c, with c = pη and
@@ -90,7 +91,8 @@ def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
         schedule: the schedule.
 
     Returns:
-        The slopes of the log-error, slowest first. The list is empty if they are unknown or the error vanishes at once.
+        The slopes of the log-error, slowest first. The list is empty if the slopes are unknown or the error vanishes at
+        once.
     """
     p = schedule.delivery
     if not schedule.known:

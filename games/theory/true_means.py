@@ -17,16 +17,18 @@ def estimate_true_means(means: Array, noise: Array) -> tuple[Array, Array]:
     """Returns the posterior mean of the true means, and the posterior covariance between players.
 
     Each statistic is treated as one draw of a normal vector over the players, with a flat prior on its common level.
-    The covariance C of these vectors shows which players are similar. It has an inverse Wishart prior with ν degrees of
-    freedom around diag(noise) + τ² I, which stands for exchangeable players, and ν and τ² maximise the marginal
-    likelihood. A few statistics therefore give shrinkage towards the common mean, and many reveal groups of players.
+    The covariance C of these vectors shows which players are similar. C has an inverse Wishart prior with ν degrees of
+    freedom around diag(noise) + τ² I, which represents exchangeable players. The values of ν and τ² are chosen to
+    maximise the marginal likelihood. With few statistics, the estimates therefore shrink towards the common mean. With
+    many statistics, the method can detect groups of similar players.
 
     Arguments:
         means: the observed mean statistics, `[N, d]` with N ≥ 2, scaled so that all statistics have similar noise.
         noise: the variance of each player's observed means, averaged over the statistics, `[N]`, above 0.
 
     Returns:
-        The means, `[N, d]`, and their covariance averaged over the statistics, `[N, N]`.
+        The posterior means, `[N, d]`, and their posterior covariance between players, averaged over the statistics,
+        `[N, N]`.
     """
     players, statistics = means.shape
     deviation = np.sqrt(noise)[:, None]

@@ -12,9 +12,10 @@ _SMALLEST = 1e-300
 
 
 def log_volume(family: ExponentialFamily, mu: Array) -> Array:
-    """Returns the mean logarithm of the variances of Gaussian models along their principal axes, `mu`: `[..., size]`.
+    """Returns the log-volume of Gaussian models, which is the mean log-variance along their principal axes.
 
-    This is (log det Σ)/k. It falls if the model narrows in any direction, even if each value keeps its variance.
+    `mu` has the shape `[..., size]`. For k values with the covariance Σ, the log-volume is (log det Σ)/k. It falls if
+    the model narrows in any direction, even if each value keeps its variance.
 
     Raises:
         NoClosedFormError: the family is not a Gaussian of unknown variance.
@@ -38,18 +39,18 @@ def log_volume(family: ExponentialFamily, mu: Array) -> Array:
 def predict_log_volume(game: Game, rounds: int) -> Array:
     """Approximates the expected `log_volume` of each player after some rounds without real data, `[N]`.
 
-    Let a, b and c be the variances of the message means of z, z² and z z' for independent standard normal values. If
-    players agree at all times, a round lowers the expectation by
+    Let z and z' be independent standard normal values. Let a, b and c be the variances of the means of z, z² and z z'
+    over the rows of a message. If players agree at all times, a round lowers the expectation by
 
         p Σ_j π_j² (a_j + b_j/2 + (k − 1) c_j/2),
 
-    to second order in the noise. Here p is the period of W, and c is 0 for a diagonal covariance. Stratification makes
-    a and b small, but leaves c near 1/n. The relative error of the loss is of the order k/n, and larger on graphs that
-    mix slowly.
+    to second order in the noise. Here π holds the consensus weights, p is the period of W, and c is 0 for a diagonal
+    covariance. Stratification makes a and b small, but leaves c near 1/n. The relative error of the predicted decrease
+    is of the order k/n, and larger on graphs that mix slowly.
 
     Raises:
-        NoClosedFormError: the players are not Gaussians of unknown variance, or they use real data, memory or partial
-            steps, or some of them do not reach the others.
+        NoClosedFormError: the players are not Gaussians of unknown variance, or the graph is not strongly connected. It
+            is also raised if players use real data, keep older messages, or have a step size below 1.
     """
     specs = [game.specs[player] for player in game.players]
     family = closing_family(specs)

@@ -10,19 +10,23 @@ from ..families.base import Array
 from .error_model import ErrorModel, GameErrors
 
 Edges: TypeAlias = NDArray[np.bool_]
-"""Whether the player of a row may receive from the player of a column, `[N, N]`, with a false diagonal."""
+"""A mask of edges, `[N, N]`. Entry (i, j) is True if player i may receive from player j. The diagonal is False."""
 
 LEAST_SELF_WEIGHT = 0.01
-"""The lower bound on α_ii, which keeps the equilibrium unique and ρ(W) at most 0.99."""
+"""The lower bound on a self-weight α_ii. It keeps the equilibrium unique and the spectral radius ρ(W) at most 0.99."""
 
 _NEGLIGIBLE = 1e-5
-"""Edges with a smaller weight are removed, since each costs a message in every round."""
+"""The weight below which an edge is removed, because every edge costs one message per round."""
 
 _ROUGH, _FINE = 100, 1000
-"""The limits on L-BFGS-B iterations while edges are selected, and for the final weights."""
+"""The maximum number of L-BFGS-B iterations while edges are being selected, and in the final fit of the weights."""
 
 _EXCHANGES, _SWAPS = 5, 30
-"""The limits on attempts, after pruning, to exchange edges of all players at once and one edge of a single player."""
+"""The maximum numbers of attempts to improve a pruned graph by replacing edges.
+
+`_EXCHANGES` limits the attempts that replace edges of all players at once. `_SWAPS` limits the attempts that replace
+one edge of a single player.
+"""
 
 
 def best_weights(errors: GameErrors, given: Array, limit: int | None) -> Array:
@@ -30,8 +34,9 @@ def best_weights(errors: GameErrors, given: Array, limit: int | None) -> Array:
 
     The matrix uses only edges of the mixing matrix `given`.
 
-    The search starts from the `given` matrix and from training alone, and continues with the better result. Under a
-    limit, the weakest edges are pruned in steps, and then exchanged for the most promising ones where that helps.
+    The search is started twice, from the `given` matrix and from the identity (training alone), and continues with the
+    better result. If `limit` restricts the number of incoming edges, the weakest edges are pruned in steps. Remaining
+    edges are then exchanged for the most promising unused edges where this lowers the error.
     """
     alone, first, candidates = np.eye(len(given)), _anchored(given), _used(given)
 
@@ -78,7 +83,8 @@ def best_weights(errors: GameErrors, given: Array, limit: int | None) -> Array:
 def _descend(model: ErrorModel, alpha: Array, edges: Edges, iterations: int) -> Array:
     """Minimises the sum of the errors over the weights of `edges` and the self-weights, starting from `alpha`.
 
-    A row is parametrised as x / Σ x with x ≥ 0, so that bounds are the only constraints and weights can become 0.
+    Each row of the mixing matrix is parametrised as x / Σ x with x ≥ 0, so that bounds are the only constraints and
+    weights can become 0.
     """
     identity = np.eye(len(alpha))
     free = edges | (identity > 0)

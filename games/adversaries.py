@@ -19,8 +19,8 @@ from .space import Batch, Space, Variable, require_count
 class Speech:
     """The messages that a player publishes at one time, described by their rows, first sequence number and count.
 
-    The rows have the variables of the player's model. If there are several messages, they all contain the same rows and
-    have consecutive sequence numbers.
+    The rows are over the variables of the player's model. If there are several messages, they all contain the same rows
+    and have consecutive sequence numbers.
     """
 
     batch: Batch
@@ -60,8 +60,8 @@ class Occasion:
 Attack: TypeAlias = Callable[[Occasion], Speech | None]
 """A function that returns what a player sends in place of its model's rows, or None to send nothing.
 
-An attack must keep no state between calls, so that a restored player continues exactly. Receivers validate its messages
-like any others.
+An attack must keep no state between calls, so that a restored player continues exactly as it would have without the
+interruption. Receivers validate its messages like any others.
 """
 
 
@@ -97,7 +97,7 @@ class Poisoner:
             )
 
     def __call__(self, occasion: Occasion) -> Speech:
-        """Generates rows and alters them."""
+        """Generates rows from the attacker's model, and returns a message in which they are altered."""
         honest, rng = occasion.honest(), occasion.rng
         batch = honest.batch
         if self.how == "collapse":
@@ -137,7 +137,7 @@ class FreeRider:
         require_name("`how` of a free rider", self.how, ("constant", "copy"))
 
     def __call__(self, occasion: Occasion) -> Speech | None:
-        """Returns the player's first batch, or a received one."""
+        """Returns a message with the player's first batch or with a received batch, or None to send nothing."""
         if self.how == "constant":
             return occasion.honest() if occasion.first is None else Speech(occasion.first, occasion.sequence)
         whole = [batch for batch in occasion.heard if all(name in batch.space for name in occasion.space.names)]
@@ -151,9 +151,9 @@ class Flooder:
     """A flooding attack. The player sends too many or too large messages from an honest model.
 
     Arguments:
-        messages: the number of messages to each receiver per move. They have the same rows and consecutive sequence
-            numbers.
-        rows: the factor by which a message has more rows than the game specifies.
+        messages: the number of messages to each receiver per move. These messages have the same rows and consecutive
+            sequence numbers.
+        rows: the factor by which the number of rows in a message is multiplied.
     """
 
     messages: int = 10
@@ -219,7 +219,7 @@ ATTACKS: Mapping[str, Callable[..., Attack]] = {
     "mute": Mute,
     "poisoner": Poisoner,
 }
-"""The attack classes, by the names that experiment files use. Each is called with its options."""
+"""The attack classes, by the names that experiment files use. Each class is called with its options."""
 
 
 # --- defences: how a receiver weighs whole messages -------------------------------------------------------------------
@@ -262,12 +262,12 @@ class Trust:
     """A weighting rule that gives less weight to neighbours whose rows differ from the receiver's private rows.
 
     Each neighbour has a trust τ, which starts at 1. Each new message updates the trust by τ ← (1 − rate) τ + rate ·
-    exp(−H / scale), where H is the energy coefficient between the message and the private rows. The neighbour's weight
-    is α τ, and the weights are then rescaled to sum to 1.
+    exp(−H / scale), where H is the energy coefficient (normalised energy distance) between the message and the private
+    rows. The neighbour's weight is α τ, and the weights are then rescaled to sum to 1.
 
     Arguments:
         rate: the update rate of the moving average, in (0, 1].
-        scale: the energy coefficient at which trust tends to 1/e, above 0.
+        scale: the energy coefficient at which a neighbour's trust converges to 1/e. It must be above 0.
     """
 
     rate: float = 0.2
@@ -498,4 +498,4 @@ class ByJudge:
 
 
 SCORES: dict[str, Any] = {"classifier": ByClassifier, "near": Near}
-"""The score classes by name. Each is called with its options."""
+"""The score classes of verifiers, by name. Each class is called with its options."""

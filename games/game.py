@@ -303,7 +303,10 @@ def game_on(game: Game, graph: "nx.DiGraph[Any]") -> Game:
 
 
 def weights_change(game: Game) -> bool:
-    """Returns whether any player's weights can change during a run. Clipping alone does not count."""
+    """Returns whether any player's weights can change during a run.
+
+    A defence that only clips weights does not count.
+    """
     weightings = (spec.weighting for spec in game.specs.values())
     return any(one is not None and (not isinstance(one, Defence) or one.compares) for one in weightings)
 
@@ -415,7 +418,9 @@ def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
 
 
 def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy) -> None:
-    """Raises `PrivacyError` unless a black-box model trains with its player's budget; see `agents.models.Accountant`.
+    """Raises `PrivacyError` unless a black-box model trains with its player's privacy budget.
+
+    See `agents.models.Accountant`.
     """
     own = traits.budget
     if own is None:
@@ -579,7 +584,7 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
 
 
 def unreached_players(game: Game) -> tuple[Hashable, ...]:
-    """Returns the players that no real data reaches because some player trains only on its own output (echo 1)."""
+    """Returns the players that no real data reaches because some player trains only on its own output (`echo` is 1)."""
     if all(game.specs[player].gossip.echo < 1 for player in game.players):
         return ()
     own, w = learned_weights(game)

@@ -53,12 +53,15 @@ class Field:
 
     @property
     def gap_states(self) -> int:
-        """The number of ways in which a cell of this column can be missing. Their state codes start at `EMPTY`."""
+        """The number of ways in which a cell of this column can be missing.
+
+        The state codes of these ways start at `EMPTY`.
+        """
         return 0 if self.gap is None else (self.gap.categories or EMPTY) - EMPTY
 
     @property
     def units(self) -> Units:
-        """The scale and resolution that relate the values to the numbers in the user's table."""
+        """The scale and resolution that relate the column's values to the numbers in the user's table."""
         return self.variable.units or Units(step=1.0 if self.variable.kind == "count" else 0.0)
 
     @property

@@ -129,12 +129,18 @@ class ModelFactory:
 
     @property
     def device(self) -> str | None:
-        """The option `device` of the models, or None if they have none or it is not known. No model is built."""
+        """The option `device` of the models, or None if they have no such option or it is not known.
+
+        No model is built.
+        """
         return self._device or (self.traits.device if "traits" in vars(self) else None)
 
     @cached_property
     def traits(self) -> ModelTraits:
-        """The traits of the models. If none were given, a model is built on the CPU on first use to read them."""
+        """The traits of the models.
+
+        If the factory was given no traits, the first access builds a CPU model to read them.
+        """
         with building_on_cpu():
             return ModelTraits.of(self())
 

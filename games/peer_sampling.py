@@ -61,7 +61,7 @@ def at_random(context: PeerContext) -> Sequence[Hashable]:
 
 
 def round_robin(context: PeerContext) -> Sequence[Hashable]:
-    """Takes the peers in turn."""
+    """Selects peers in round-robin order, starting at the position `context.turn`."""
     peers = context.peers
     if context.count == len(peers):
         return peers

@@ -55,7 +55,7 @@ class Change:
     error_rms: float | None = None
 
     def figures(self) -> dict[str, Any]:
-        """Returns the change as a dictionary that can be stored as JSON."""
+        """Returns this change of players as a dictionary that can be stored as JSON."""
         return {
             "time": self.time,
             "joined": [str(p) for p in self.joined],
@@ -70,7 +70,7 @@ class Change:
 
     @property
     def sentence(self) -> str:
-        """A one-line description of the change."""
+        """A one-line description of which players joined and left, and of how far the equilibrium shifted."""
         both = ((self.joined, "joined"), (self.left, "left"))
         moves = [f"{', '.join(map(str, who))} {verb}" for who, verb in both if who]
         text = f"time {self.time:g}: {' and '.join(moves)} ({self.players} players now)"
@@ -119,7 +119,7 @@ class Phases:
         return bisect_right(self.starts, time) - 1
 
     def change(self, number: int, error_rms: float | None = None) -> Change:
-        """Returns the change at the start of a phase. In phase 0, which starts the run, no player joins or leaves."""
+        """Returns the `Change` at the start of a phase. In phase 0, which starts the run, no player joins or leaves."""
         here = self.present[number]
         before = self.present[number - 1] if number else here
         prediction = self.prediction(number)
@@ -138,11 +138,14 @@ class Phases:
         )
 
     def planned(self) -> list[Change]:
-        """Returns the change at the start of every phase, including the first."""
+        """Returns the `Change` of players at the start of every phase, including the first phase."""
         return [self.change(number) for number in range(len(self))]
 
     def all_floors(self, number: int) -> NDArray[np.float64] | None:
-        """Returns the predicted noise floors in a phase, `[N]`, with NaN for absent players; None if unknown."""
+        """Returns each player's predicted noise floor in a phase, `[N]`, or None if the floors are unknown.
+
+        The floor of an absent player is NaN.
+        """
         floors = self.prediction(number).floors
         return None if floors is None else self.spread(floors, number)
 

@@ -275,9 +275,10 @@ class PlayerSpec:
     def compares(self) -> bool:
         """Whether the player uses its private rows to choose the weights of messages.
 
-        A custom defence is assumed to use them, unless its attribute `compares` is False.
+        A custom defence is assumed to use the private rows, unless its attribute `compares` is False.
 
-        A custom rule does not count, because it has no access to the rows of a player with a privacy budget.
+        A custom weighting rule never counts as using the private rows, because it has no access to the rows of a player
+        with a privacy budget.
         """
         if self.rule is not None:
             return isinstance(self.rule, Screen | Trust)
@@ -388,9 +389,9 @@ class DataSummary:
 def without_rows(spec: PlayerSpec) -> PlayerSpec:
     """Returns the specification with a `DataSummary` in place of its training rows and held-out rows.
 
-    The theory gives bit-identical results for the game without rows, except for joint tables, which need more than the
-    summary. A specification without training rows gets no new summary. For a player with a privacy budget, the summary
-    has the released statistics, and the class shares and columns are removed.
+    The theoretical predictions are bit-identical with and without the rows. The exception is joint probability tables,
+    which need more than the summary. A specification without training rows gets no new summary. For a player with a
+    privacy budget, the summary has the released statistics, and the class shares and columns are removed.
 
     The class variable is `spec.label`, or if that is None, the only scalar categorical variable of the rows.
 
@@ -457,7 +458,7 @@ def class_histogram(batch: Batch, label: str) -> Array:
 
 
 def class_shares_among(parts: Sequence[Batch], label: str) -> Array:
-    """Returns the class proportions over several batches, `[k]`. They must have at least one row in total."""
+    """Returns the class proportions over several batches, `[k]`. The batches must have at least one row in total."""
     counts = sum(len(rows) * class_histogram(rows, label) for rows in parts)
     return np.asarray(counts / sum(map(len, parts)))
 

@@ -41,9 +41,9 @@ class Privacy:
     Arguments:
         epsilon: ε for the whole run, above 0. Infinity means no privacy.
         delta: δ, in (0, 1). It should be well below 1/n for n private rows.
-        clip: the clipping bound C in the Euclidean norm. For an exponential family it bounds ‖φ(x) − reference‖ of each
-            row, and None uses the family's own bound if there is one. For a neural network it bounds the gradient of
-            each row, and None means 1.
+        clip: the clipping bound C in the Euclidean norm. For an exponential family, C bounds the distance ‖φ(x) −
+            reference‖ of each row's statistics, and None uses the family's own bound if there is one. For a neural
+            network, C bounds the gradient of each row, and None means 1.
         noise: the noise multiplier σ of a neural network, so that the noise of a step has standard deviation σC. None
             uses the smallest σ with which the planned moves stay within the budget. An exponential family always uses
             the smallest σ.
@@ -171,9 +171,9 @@ def release_noise(family: ExponentialFamily, rows: int, privacy: Privacy) -> flo
 
 @lru_cache(maxsize=1024)
 def noise_multiplier(epsilon: float, delta: float) -> float:
-    """Returns the smallest standard deviation σ of Gaussian noise that makes a sum of sensitivity 1 (ε, δ)-private.
+    """Returns the smallest noise level σ for which the Gaussian mechanism with sensitivity 1 is (ε, δ)-private.
 
-    It solves Φ(1/2σ − εσ) − e^ε Φ(−1/2σ − εσ) = δ.
+    σ is the standard deviation of the noise, and solves Φ(1/2σ − εσ) − e^ε Φ(−1/2σ − εσ) = δ.
 
     Raises:
         PrivacyError: `dp-accounting` is not installed.

@@ -72,7 +72,7 @@ def round_rows(batch: Batch, encoding: Encoding, rng: np.random.Generator) -> Ba
 
 
 def spacing(values: Array, encoding: Encoding) -> Array:
-    """Returns the distance between the two floats of `compact-32` or `compact-16` that enclose each value.
+    """Returns the distance between the two adjacent floats that enclose each value, in a 32-bit or 16-bit encoding.
 
     >>> spacing(np.array([1.0, 500.0, -600.0]), "compact-16").tolist()
     [0.0009765625, 0.25, 0.5]
@@ -133,7 +133,7 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
     covariance = mu[..., k:] - mean[..., a] * mean[..., b]
 
     def square_times_noise(x: Any, y: Any) -> Any:
-        """Returns E x² s(y), where s(y) is the rounding variance of y. It regresses x on standardised y."""
+        """Returns E x² s(y), where s(y) is the rounding variance of y, using the regression of x on standardised y."""
         slope = np.clip(covariance / deviation[..., y], -deviation[..., x], deviation[..., x])
         weights = mean[..., x] ** 2 + variance[..., x] - slope**2, 2 * mean[..., x] * slope, slope**2
         return sum(weight * moment[..., y] for weight, moment in zip(weights, moments, strict=True))

@@ -14,7 +14,10 @@ from .rounding import rounding_variance, spacing
 from .space import Variable
 
 _NOTICEABLE = 0.01
-"""The relative increase of a variance, or the fraction of changed cells, above which a warning is issued."""
+"""The threshold above which rounding causes a warning.
+
+It applies both to the relative increase of a variance and to the fraction of a column's cells that change.
+"""
 
 _FREQUENT = 0.1
 """The minimum fraction of rows in which a value must occur to count as a point mass."""
@@ -53,7 +56,7 @@ def warn_of_rounding(specs: Iterable[PlayerSpec]) -> None:
 
 
 def inflates_variances(family: ExponentialFamily, mu: Array, encoding: Encoding) -> bool:
-    """Returns whether rounding samples from the distribution `mu` adds more than 1 % to a learned variance."""
+    """Returns whether rounding the samples of the distribution `mu` inflates a learned variance by more than 1 %."""
     if isinstance(family, Product):
         parts = np.split(mu, np.cumsum([block.size for block in family.blocks])[:-1], axis=-1)
         return any(inflates_variances(block, part, encoding) for block, part in zip(family.blocks, parts, strict=True))
@@ -93,7 +96,7 @@ def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
 
 
 def _changes_cells(variable: Variable, values: Array, step: Array) -> bool:
-    """Returns whether rounding to short floats would noticeably change the cells of a table's column.
+    """Returns whether rounding in messages would noticeably change the cells of a table's column.
 
     If the column has a resolution, the rounding error is compared with that resolution. Otherwise the test is whether
     rounding changes an exact value that occurs frequently.

@@ -21,7 +21,7 @@ The limit keeps the cost linear in the number of columns.
 """
 
 _MOST_VALUES = 1000
-"""The largest number of distinct values of a column that is determined by another."""
+"""The largest number of distinct values that a column may have to be tested as a function of another column."""
 
 _MOST_BANDS = 20
 
@@ -50,9 +50,10 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
     """Finds the functional dependencies and order constraints between the columns of a table.
 
     Arguments:
-        fields: the columns.
-        cells: the rows.
-        real: the number of real rows, which come first; None if all are real. No real row may break a rule.
+        fields: the descriptions of the table's columns.
+        cells: the values and states of the table's cells.
+        real: the number of real rows, which must precede the synthetic rows in `cells`; None if all rows are real. A
+            rule is reported only if no real row breaks it.
     """
     real = len(cells.values) if real is None else real
     present = cells.states == PRESENT
@@ -90,7 +91,7 @@ def comparable(first: Field, second: Field) -> bool:
 
 
 def breaks(rule: Rule, reference: Cells, cells: Cells) -> NDArray[np.bool_]:
-    """Returns which rows of `cells` break a rule that holds in `reference`, `[n]`.
+    """Returns a mask, `[n]`, of the rows of `cells` that break a rule that holds in the rows of `reference`.
 
     A value that the reference does not contain cannot break a rule of the kind `determines`.
     """

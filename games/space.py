@@ -299,7 +299,7 @@ class Batch:
     _rows: int = field(repr=False)
     _known: tuple[Any, Any] | None = field(default=None, repr=False)
     promise: "Promise | None" = field(default=None, repr=False)
-    """The pending computation of a lazy batch, or None once the rows exist."""
+    """The pending computation of a lazy batch's rows, or None once the rows exist."""
 
     def __repr__(self) -> str:
         return f"<Batch of {len(self):,} rows over {describe_variables(self.space)}>"
@@ -447,7 +447,7 @@ class Promise(ABC):
 
     @abstractmethod
     def make(self) -> None:
-        """Generates the rows and passes them to `keep`, or raises the error that prevented this."""
+        """Generates the rows and passes them to `keep`, or raises the error that prevented their generation."""
 
     def keep(self, rows: Batch) -> None:
         """Fills each lazy batch of this promise with the values of its variables, taken from the generated rows."""
@@ -537,7 +537,8 @@ def is_text(variable: Variable) -> bool:
 def require_count(subject: str, value: object, *, least: int = 1, error: type[ValueError] = ValueError) -> None:
     """Raises `error` unless `value` is a whole number of at least `least`.
 
-    The error message begins with `subject`, followed by the value, so `subject` must include the verb.
+    The error message begins with `subject`, followed by the value, so `subject` must end with a verb, as in
+    `rows of a stream are`.
     """
     if not isinstance(value, int) or isinstance(value, bool) or value < least:
         raise error(f"{subject} {value!r}, expected a whole number of at least {least}")

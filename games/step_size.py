@@ -31,5 +31,5 @@ class StepSize:
             raise GameError(f"horizon of the step is {self.horizon}, expected above 0 and finite")
 
     def at(self, move: int) -> float:
-        """Returns η at the given move, counted from 0."""
+        """Returns the step size η for the move with the given index, counted from 0."""
         return self.size if self.horizon is None else self.size * self.horizon / (self.horizon + move)

@@ -1,9 +1,10 @@
 """Stratified (Latin hypercube) random numbers, which models receive in place of independent ones.
 
-Each variable of a message of n rows is generated from n uniform numbers. One number is drawn from each interval [k/n,
-(k+1)/n), and the numbers are shuffled. Each row has exactly the distribution that it has with independent numbers, so
-every mean over rows is unbiased. The variance of such a mean is at most n/(n − 1) times its variance under independent
-sampling, and is often far smaller. Where rows are stratified within groups, n is the size of a group.
+In a message of n rows, the n values of each scalar are generated from n uniform numbers. One number is drawn from each
+interval [k/n, (k+1)/n), and the numbers are shuffled. Each row has exactly the distribution that it has with
+independent numbers, so every mean over rows is unbiased. The variance of such a mean is at most n/(n − 1) times its
+variance under independent sampling, and is often far smaller. Where rows are stratified within groups, n is the size of
+a group.
 
 Sources: McKay, Beckman & Conover, *A comparison of three methods for selecting values of input variables in the
 analysis of output from a computer code*, 1979; Owen, *Monte Carlo variance of scrambled net quadrature*, 1997.
@@ -150,7 +151,7 @@ class Stratified(np.random.Generator):
     def integers(
         self, low: Any, high: Any = None, size: Any = None, dtype: Any = np.int64, endpoint: Any = False
     ) -> Any:
-        """Draws integers of equal probability."""
+        """Draws integers from a uniform distribution."""
         first, end = (0, low) if high is None else (low, high)
         width = np.asarray(end, np.float64) - first + endpoint
         if not ((width >= 1) & (width <= _MOST_INTEGERS)).all():

@@ -117,7 +117,8 @@ class Column:
             missing: a mask of the missing values, `[n]`. These cells become None.
 
         Returns:
-            Category labels, integers, numbers rounded to the column's decimal places, or texts with a unit or a date.
+            A list with one cell per value. The cells are category labels, integers, numbers rounded to the column's
+            decimal places, or texts with a unit or a date.
         """
         values = np.asarray(values)
         gaps = [False] * len(values) if missing is None else np.asarray(missing, bool).tolist()
@@ -369,7 +370,7 @@ def are_codes(texts: Iterable[str]) -> bool:
 # --- columns of numbers -----------------------------------------------------------------------------------------------
 
 _NEARLY_ALL = 0.9
-"""The fraction of cells that must be numbers, or dates, for a column to be read as such."""
+"""The fraction of a column's cells that must be numbers, or dates, for the column to be read as numbers or dates."""
 
 _SAMPLE = 200  # the number of texts that are sampled before all are parsed
 _FEW = 10  # up to this many distinct texts, numbers in several units may be categories
@@ -528,7 +529,7 @@ class NumberReader:
 
     @cached_property
     def _dates(self) -> dict[str, NDArray[np.float64]]:
-        """The column's distinct texts parsed as dates by `parse_dates`. It is empty if any cell is a plain number."""
+        """The result of `parse_dates` for the column's distinct texts; empty if any cell is a plain number."""
         if self._plain_count:
             return {}
         counts = np.where([is_gap(text) for text in self.texts], 0, self._counts)
@@ -630,7 +631,7 @@ def conventions_of(columns: Iterable[NumberReader], day_first: bool | None) -> C
 
 
 def _unanimous(values: Iterable[Any]) -> Any:
-    """Returns the only distinct value other than None, or None if there is not exactly one."""
+    """Returns the value on which all entries other than None agree, or None if they differ or there are none."""
     different = set(values) - {None}
     return different.pop() if len(different) == 1 else None
 

@@ -471,7 +471,7 @@ def _add_gap_variables(
 ) -> None:
     """Appends a gap variable, which marks missing cells, for each column that can have missing values.
 
-    It also gives each numeric variable its `Units`. Both `variables` and `described` are modified in place.
+    The function also gives each numeric variable its `Units`. Both `variables` and `described` are modified in place.
     """
     for k, (variable, values, missing) in enumerate(list(variables)):
         name = variable.name
@@ -526,7 +526,7 @@ def _declared_columns(
 ) -> dict[str, DeclaredColumn]:
     """Returns the columns that the schema declares, keyed by their names in the table.
 
-    It first checks that the declarations agree with the options `label`, `player` and `kinds`.
+    The function first checks that the declarations agree with the options `label`, `player` and `kinds`.
     """
     declared: dict[str, DeclaredColumn] = {}
     for given, one in schema.columns.items():

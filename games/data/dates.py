@@ -16,7 +16,7 @@ DAY_OR_MONTH_FIRST = (
     ("%d/%m/%y", "%m/%d/%y"),
     ("%d-%m-%y", "%m-%d-%y"),
 )
-"""Pairs of formats that differ only in the order of day and month."""
+"""Pairs of date formats that differ only in the order of day and month."""
 
 _DATES = (
     *("%d.%m.%Y", "%d.%m.%y", "%Y/%m/%d", "%Y.%m.%d", "%d %b %Y", "%d %B %Y", "%b %d, %Y", "%B %d, %Y", "%b %d %Y"),
@@ -46,7 +46,7 @@ _LATEST_YEAR = 2040
 
 
 def date_text(days: float, form: str) -> str:
-    """Formats days since 1970, rounded to the smallest unit that the format shows.
+    """Formats a number of days since 1970 as a date, rounded to the smallest time unit that the format shows.
 
     >>> date_text(0.9, "%d.%m.%Y"), date_text(0.49999, "%H:%M")
     ('02.01.1970', '12:00')
@@ -137,7 +137,7 @@ def compact_dates(numbers: NDArray[np.float64]) -> NDArray[np.float64] | None:
 
 
 def days_of(stamps: Any) -> NDArray[np.float64]:
-    """Returns the days since 1970 of a pandas series of timestamps, in their local time."""
+    """Converts a pandas series of timestamps to days since 1970, using their local time."""
     local = stamps.dt.tz_localize(None).to_numpy()
     days: NDArray[np.float64] = (local - np.datetime64(0, "s")) / np.timedelta64(1, "D")
     return days
@@ -163,7 +163,7 @@ def _days(words: Any, form: str, *, find_century: bool = False) -> NDArray[np.fl
 
 
 def _last_year(two_digits: NDArray[np.int64]) -> int:
-    """Chooses the centuries of two-digit years, and returns the latest of the years with all four digits.
+    """Chooses the centuries of two-digit years, and returns the latest of these years as a four-digit year.
 
     The centuries are chosen so that the years span the shortest possible period between 1900 and 2040. `two_digits`
     must be in ascending order.

@@ -57,7 +57,7 @@ def locate(
 
 
 def _download(name: str, checksums: Mapping[str, str], base_url: str, tried: list[str], remedy: str) -> list[Path]:
-    """Returns the files in the user's cache, after fetching those that are missing or damaged."""
+    """Returns the paths of the files in the user's cache, after downloading any file that is missing or damaged."""
     import pooch
 
     cache = cache_folder(name)

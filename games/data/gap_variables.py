@@ -32,7 +32,7 @@ rows.
 
 
 def with_units(variable: Variable, column: Column) -> Variable:
-    """Returns a numeric variable with the resolution and the declared bounds of its column."""
+    """Returns a copy of a numeric variable whose `Units` hold the resolution and the declared bounds of its column."""
     if variable.kind not in ("real", "count"):
         return variable
     if column.date is not None:

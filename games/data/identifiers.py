@@ -18,7 +18,10 @@ The exception is a column whose name or values clearly denote people.
 """
 
 _ROWS_OF_ONE = 20
-"""The largest mean number of rows per value at which a column may identify individuals rather than groups."""
+"""The largest mean number of rows per distinct value for which a column can be an identifier of individuals.
+
+A column with more rows per value is taken to name groups.
+"""
 
 _KEEP = "name it in the option columns to keep it"
 

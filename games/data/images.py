@@ -140,7 +140,10 @@ def _read_pictures(files: Sequence[Path], size: int | None, binarize: float | No
 
 
 _BITS, _PHOTOMETRIC = 258, 262
-"""The TIFF tags for the bits per pixel, and for whether the value 0 is white (0) or black (1)."""
+"""The TIFF tags for the number of bits per pixel, and for whether the pixel value 0 means white or black.
+
+The second tag is 0 for white and 1 for black.
+"""
 
 
 def _grey(path: Path, picture: Any, size: int | None) -> NDArray[np.float64]:
@@ -230,7 +233,9 @@ def check_media(files: Sequence[Path], expected: str) -> None:
 
 
 def name_files(files: Sequence[Path], folder: Path) -> str:
-    """Describes files for a message: their count and the first few paths relative to `folder`.
+    """Returns a short description of files for an error or a note, with their count and first few relative paths.
+
+    The paths are relative to `folder`.
 
     >>> name_files([Path("texts/a.txt")], Path("texts")), name_files([Path(name) for name in "abcd"], Path())
     ('a.txt', '4 files (a, b, c, …)')

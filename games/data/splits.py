@@ -362,8 +362,9 @@ def split_dirichlet(
     is conditioned on this minimum size.
 
     Arguments:
-        labels, players, rng: as for `split_by_label`.
-        concentration: the parameter a, above 0.
+        labels, players, rng: the class of each row, the number of players and the random generator; see
+            `split_by_label`.
+        concentration: the parameter a of the Dirichlet distribution, above 0.
         minimum: the smallest number of rows per player; 0 allows players without rows.
 
     Returns:
@@ -406,17 +407,17 @@ def split_quantity(
 
     Arguments:
         n: the number of rows.
-        players, rng: as for `split_by_label`.
+        players, rng: the number of players and the random generator.
         exponent: the exponent of the power law, at least 0. With 0, all sizes are equal.
-        concentration: the parameter a, above 0.
+        concentration: the parameter a of the Dirichlet distribution, above 0.
         minimum: the smallest number of rows per player; 0 allows players without rows.
 
     Returns:
         The row indices of each player. Every row belongs to exactly one player.
 
     Raises:
-        SplitError: a player stays below `minimum`, a value is out of range, or not exactly one of `exponent` and
-            `concentration` is given.
+        SplitError: a player stays below `minimum`, a value is out of range, or `exponent` and `concentration` are both
+            given or both missing.
 
     Source: Q. Li, Y. Diao, Q. Chen and B. He, Federated Learning on Non-IID Data Silos: An Experimental Study, 2022
     (the Dirichlet variant).
@@ -444,7 +445,7 @@ def split_iid(n: int, players: int, rng: np.random.Generator, *, rows: int | Non
 
     Arguments:
         n: the number of rows.
-        players, rng: as for `split_by_label`.
+        players, rng: the number of players and the random generator.
         rows: the number of rows per player, with the remaining rows omitted; None to use all rows.
 
     Returns:
@@ -467,7 +468,8 @@ def split_few(labels: ArrayLike, players: int, rng: np.random.Generator, *, rows
     """Gives each player the same number of rows from every class, without overlap. The remaining rows are omitted.
 
     Arguments:
-        labels, players, rng: as for `split_by_label`.
+        labels, players, rng: the class of each row, the number of players and the random generator; see
+            `split_by_label`.
         rows_per_class: the number of rows of each class that each player gets.
 
     Raises:
@@ -495,7 +497,8 @@ def split_sizes(labels: ArrayLike, players: int, rng: np.random.Generator, *, si
     """Gives each player a specified number of rows, without overlap, with classes as balanced as the data allows.
 
     Arguments:
-        labels, players, rng: as for `split_by_label`.
+        labels, players, rng: the class of each row, the number of players and the random generator; see
+            `split_by_label`.
         sizes: the number of rows of each player, in order.
 
     Raises:
@@ -525,7 +528,7 @@ def split_whole(n: int, players: int, rng: np.random.Generator) -> list[Rows]:
     """Gives all rows to every player. This is the pooled-data baseline for players that train alone.
 
     Arguments:
-        n, players: as for `split_iid`.
+        n, players: the number of rows and the number of players.
         rng: unused, because the split is not random.
 
     >>> split_whole(3, 2, np.random.default_rng(0))

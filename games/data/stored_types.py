@@ -20,7 +20,7 @@ _INFERRED = {
     "timedelta64": "duration",
     "datetime64": "datetime",
 }
-"""Maps the results of `pandas.api.types.infer_dtype` to data types."""
+"""Maps the results of `pandas.api.types.infer_dtype` to the type names that `Column.dtype` uses."""
 
 _EXCEL_LIMIT = 10**15
 

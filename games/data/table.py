@@ -226,13 +226,13 @@ class _File:
     encoding: str | None = None
     sheet: str | None = None
     wide: bool = True
-    """Whether the file may have more columns than models can handle, because some are dropped later."""
+    """Whether the file may have more columns than models can handle, because some columns are dropped later."""
     declared: bool = False
     """Whether the table has a declared schema, in which case no row may affect how other rows are decoded."""
     legacy: bool = False
     """Whether version 1 of the rules for reading tables applies; see `dataset_of`."""
     is_header: Callable[[Sequence[str]], bool] | None = None
-    """A function that decides from the first row alone whether it is a header, instead of automatic detection."""
+    """A function that decides whether the first row is a header. If given, it replaces the automatic detection."""
     separator: str | None = None
     comments: bool = False
     """Whether lines that begin with `#` are skipped."""

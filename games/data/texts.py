@@ -97,7 +97,7 @@ def load_texts(
     Raises:
         DatasetNotFound: the file is missing or unreadable, or `datasets` is not installed.
         DatasetCorrupt: there is no text, the folder contains audio or video, or the texts are too large.
-        DatasetOptionError: not exactly one of `file` and `hub` is given, or a value is out of range.
+        DatasetOptionError: `file` and `hub` are both given or both missing, or a value is out of range.
         UnknownNameError: a column is unknown.
     """
     if (file is None) == (hub is None):
@@ -250,7 +250,8 @@ _MODULES = 80
 _DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
 _APART = {"test", "tests", "site-packages", "dist-packages", "idlelib"}
-"""The folders in the standard library whose docstrings are skipped: tests, IDLE and third-party packages."""
+"""The folders of the standard library whose docstrings are not loaded, which hold tests, IDLE and third-party packages.
+"""
 
 
 def load_python_texts(

@@ -52,15 +52,17 @@ class ExponentialFamily(ABC):
     size: int
     """The number of sufficient statistics, d."""
     drawn_at_once: bool = False
-    """Whether `draw` calls only `rng.random(shape)` and `rng.standard_normal(shape)`. If so, many players can sample in
-    one call, each from its own random stream; see `agents.streams.Streams`.
+    """Whether `draw` calls only `rng.random(shape)` and `rng.standard_normal(shape)`.
+
+    If so, many players can sample in one call, each from its own random stream; see `agents.streams.Streams`.
     """
     stratifies: bool = False
-    """Whether `draw` accepts a `games.stratified.Stratified` generator. This requires that in each array of random
-    numbers, the axis after the leading axes of `mu` indexes the rows.
+    """Whether `draw` accepts a `games.stratified.Stratified` generator.
+
+    This requires that in each array of random numbers, the axis after the leading axes of `mu` indexes the rows.
     """
     parameters: tuple[Any, ...] = ()
-    """The fixed parameters that distinguish families with the same name and space, such as a known variance."""
+    """The fixed parameters, such as a known variance, that distinguish families with the same name and space."""
     reference: Array
     """The mean parameters of the reference distribution, `[size]`.
 
@@ -305,7 +307,7 @@ def box_bound(low: Array | float, high: Array | float, point: Array) -> float:
 
 
 def mean_of_groups(rows: NDArray[Any], groups: int) -> Array:
-    """Returns the means of consecutive, equal parts of `rows`, `[groups * n, size]`, as `[groups, size]`."""
+    """Splits `rows`, `[groups * n, size]`, into equal consecutive parts, and returns their means, `[groups, size]`."""
     parts = rows.reshape(groups, len(rows) // groups, -1)
     mean: Array = np.add.reduce(parts, axis=1, dtype=np.float64) / parts.shape[1]
     return mean

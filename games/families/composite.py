@@ -19,7 +19,10 @@ _INWARDS = (1e-9, 1e-6, 1e-3, 1.0)
 
 @final
 class Product(ExponentialFamily):
-    """A product of independent families (blocks). φ, μ and θ are concatenated over the blocks, and A is summed.
+    """A product of independent exponential families, which are called blocks.
+
+    The statistics φ, the mean parameters μ and the natural parameters θ of the blocks are concatenated. Their
+    log-partition functions A are summed.
 
     >>> from nashgossip.games import Bernoulli
     >>> from nashgossip.games.families import Poisson

@@ -30,7 +30,7 @@ _USUAL: Mapping[Kind, Callable[..., ExponentialFamily]] = {
     "count": Poisson,
     "real": GaussianDiagonal,
 }
-"""The default family for each kind of variable in a product."""
+"""The default family for each kind of variable in a `Product` family."""
 
 _CONDITIONAL = "class-conditional-"
 

@@ -37,7 +37,7 @@ _LARGE_MEAN = 1e4
 """The Poisson mean above which counts are approximated by rounded normal values."""
 
 _TABLES = 2000
-"""The number of Poisson distributions that are tabulated at a time."""
+"""The number of Poisson distributions whose distribution functions `poisson_variance` tabulates at once."""
 
 
 def threshold_variance(p: Array, n: Any, spread: Any = 0.0) -> Array:
@@ -174,7 +174,7 @@ def _shares_of(n: int) -> tuple[float, float, float]:
 
 
 def _edges(probabilities: Array) -> tuple[Array, Array]:
-    """Returns where the interval of each category begins and ends in the cumulative distribution."""
+    """Returns two arrays with the start and the end of each category's interval in the cumulative distribution."""
     end = np.cumsum(probabilities, axis=-1)
     end = end / np.maximum(end[..., -1:], np.finfo(float).tiny)
     return np.concatenate([np.zeros_like(end[..., :1]), end[..., :-1]], axis=-1), end

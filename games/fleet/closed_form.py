@@ -16,7 +16,7 @@ from .blocks import Blocks, aligned, block_rows
 from .game import FleetGame
 
 _TOLERANCE = 1e-8
-"""The relative tolerance of the equilibrium."""
+"""The relative tolerance to which the equilibrium is computed."""
 
 _SLOW = 0.97
 """The largest row sum of the weight matrix W for which the equilibrium is found by fixed-point iteration."""
@@ -24,7 +24,7 @@ _SLOW = 0.97
 
 @dataclass(frozen=True, eq=False)
 class FleetClosedForm:
-    """The counterpart of `ClosedForm` for a `FleetGame`, which needs no matrix with N² entries.
+    """The equilibrium and regrets of a `FleetGame`. Unlike `ClosedForm`, it needs no matrix with N² entries.
 
     Arguments:
         threads: the number of threads; see `Blocks`. The results do not depend on it.

@@ -126,7 +126,10 @@ class FleetGame:
 
     @cached_property
     def row_bytes(self) -> int:
-        """The size in bytes that one row of a message would have if it were generated."""
+        """The size of one row of a message in bytes.
+
+        A fleet generates no rows, so this is the size a row would have.
+        """
         return self.family.sample(self.family.reference, 1, np.random.default_rng(0)).nbytes
 
     @cached_property
@@ -234,7 +237,7 @@ class FleetGame:
 
 
 _ROWS = 4
-"""The number of rows from which a random distribution of a family is estimated, as in `synthetic_anchor`."""
+"""The number of sampled rows whose mean statistics define a player's random distribution, as in `synthetic_anchor`."""
 
 
 def synthetic_fleet(
@@ -333,7 +336,7 @@ def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFa
 
 
 def _scalar_if_equal(values: NDArray[Any]) -> Any:
-    """Returns a scalar if all values are equal, which saves a pass over an array in each round."""
+    """Returns a scalar if all values are equal, and otherwise the array. A scalar saves time in each round."""
     return values[0].item() if (values == values[0]).all() else values
 
 

@@ -243,7 +243,7 @@ def _moment_statistics(family: ExponentialFamily, mu: Array) -> tuple[Array, Arr
 
 
 def location_statistics(family: ExponentialFamily) -> int:
-    """Returns how many of a family's statistics are means of values. They come first, before any second moments."""
+    """Returns the number of a family's statistics that are means of values. These precede any second moments."""
     return family.space.variables[0].size if isinstance(family, GaussianDiagonal | GaussianFull) else family.size
 
 
@@ -281,7 +281,7 @@ class _Memories:
         self._steady: tuple[Array, Array, Array] | None = None
 
     def _needed(self, i: int, j: int) -> list[_Place]:
-        """Returns the keys of the means that receiver i keeps from sender j besides the newest message."""
+        """Returns the keys of the stored means that receiver i keeps from sender j, besides the newest message."""
         memory = self._keeps[i]
         if memory.budget is not None:
             return [("budget", j, i)]
@@ -429,12 +429,12 @@ def period(listening: Array) -> int:
 
 
 def is_one_group(listening: Array) -> bool:
-    """Returns whether the graph of W is strongly connected."""
+    """Returns whether the graph of the weight matrix W is strongly connected."""
     return bool(connected_components(np.asarray(listening) > 0, directed=True, connection="strong")[0] == 1)
 
 
 def _stochastic(listening: Array) -> Array:
-    """Returns W with rows scaled to sum to 1. A player without senders gets the weight 1 on itself."""
+    """Returns the weight matrix W with rows scaled to sum to 1. A player without senders gets weight 1 on itself."""
     sums = listening.sum(axis=1, keepdims=True)
     scaled: Array = np.where(sums > 0, listening / np.where(sums > 0, sums, 1.0), np.eye(len(listening)))
     return scaled

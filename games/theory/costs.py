@@ -36,12 +36,12 @@ class Poisoned:
 
     @property
     def errors(self) -> Array:
-        """The root mean square of each player's shift over the statistics, `[N]`."""
+        """The root mean square of each player's equilibrium shift over the statistics, `[N]`."""
         return row_rms(self.shift)
 
     @property
     def honest_rms(self) -> float:
-        """The root mean square of the shift over all honest players and statistics."""
+        """The root mean square of the equilibrium shift over all honest players and statistics."""
         return float(np.sqrt((self.errors[self.honest] ** 2).mean()))
 
 
@@ -252,7 +252,7 @@ class PrivacyCost:
 
     @property
     def predicted(self) -> Array | None:
-        """The expected root mean square of each player's shift, `[N]`; None if the bias is unknown."""
+        """The expected root mean square of each player's equilibrium shift, `[N]`; None if `bias` is unknown."""
         if self.bias is None:
             return None
         return np.asarray(np.sqrt(self.noise**2 + (self.bias**2).mean(axis=1)), np.float64)
@@ -264,12 +264,12 @@ class PrivacyCost:
 
     @property
     def predicted_rms(self) -> float | None:
-        """Root mean square of `predicted` over all players; None where it is not known."""
+        """The predicted equilibrium shift as a root mean square over all players; None if it is unknown."""
         return rms(self.predicted)
 
     @property
     def measured_rms(self) -> float | None:
-        """Root mean square of `measured` over all players; None where it is not known."""
+        """The actual equilibrium shift as a root mean square over all players; None if it is unknown."""
         return rms(self.measured)
 
 

@@ -41,7 +41,8 @@ After this many rounds the players agree, up to an error that they have in commo
 class NoClosedFormError(ValueError):
     """The equilibrium of a game has no closed form; `ClosedForm.of` lists the causes.
 
-    It differs from `GameError`, as such a game can be played. Only the metrics that need the closed form are null.
+    It differs from `GameError`, as such a game can be played. Only the metrics that need the closed form are missing
+    (null).
     """
 
 
@@ -166,8 +167,8 @@ class ClosedForm:
     def best_response(self, mu: Array) -> Array:
         """Returns the best responses m_i = α_ii μ̂_i + Σ_j α_ij μ_j, `[N, d]`.
 
-        With verifiers, μ_j is replaced by the mean statistics of the rows of j that pass the verifier of i. If no row
-        passes, the weight of j goes to the other sources.
+        With verifiers, μ_j is replaced by the mean statistics of those rows of sender j that pass the verifier of
+        receiver i. If no row passes, the weight of j is redistributed among the receiver's other sources.
         """
         response: Array = self.self_weights[:, None] * self.anchors
         if not self.verifiers:
@@ -234,7 +235,7 @@ def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) ->
 def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:
     """Estimates the mean statistics, `[size]`, of those rows from the distribution p_μ that a verifier keeps.
 
-    The estimate applies to long messages. It is computed from n rows that are sampled with a fixed seed.
+    The estimate is for the limit of long messages. It is computed from n rows that are sampled with a fixed seed.
 
     The result is NaN if no row passes.
 
@@ -261,7 +262,7 @@ def rms(values: Array | None) -> float | None:
 
 
 def row_rms(values: Array) -> Array:
-    """Returns the root mean square over the statistics of each player, `[N]`, for values `[N, d]`."""
+    """Returns the root mean square of each row of `values`, `[N, d]`, which gives one number per player, `[N]`."""
     roots: Array = np.sqrt((values**2).mean(axis=-1))
     return roots
 

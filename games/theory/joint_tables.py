@@ -42,7 +42,7 @@ class TableSource:
     theirs: NDArray[np.intp] | None = None
 
     def seen(self, tables: Sequence[Array]) -> Array:
-        """Returns the distribution q(x_S) of this source, given the tables of all players."""
+        """Returns the distribution q(x_S) of the variables that this source covers, given the tables of all players."""
         if self.part is not None:
             return self.part
         assert self.sender is not None  # a source has one of the two
@@ -131,7 +131,7 @@ class TableGame:
         return [_mixed(tables[i], sources, tables) for i, sources in enumerate(self.sources)]
 
     def residual(self, tables: Sequence[Array]) -> float:
-        """Returns the largest total variation distance between a table and its response. It is 0 at a fixed point."""
+        """Returns the largest total variation distance between a player's table and its update; 0 at a fixed point."""
         moved = self.response(tables)
         return max(float(np.abs(p - q).sum()) / 2 for p, q in zip(tables, moved, strict=True))
 
@@ -230,9 +230,10 @@ class TableConvergenceError(RuntimeError):
 def table_equilibrium(game: Game | TableGame, *, tol: float = 1e-12, most: int = 100_000) -> TableEquilibrium:
     """Returns the fixed point that updates with step size 1 reach from the initial tables.
 
-    Given the messages that it receives, each player's problem is concave, and F is one step of expectation-maximisation
-    towards its solution. The solution is unique if fully observed private rows, or smoothing, cover every cell. If some
-    variables are never observed together, the game has many equilibria, and the result depends on the initial tables.
+    For fixed incoming messages, each player's optimisation problem is concave, and the update map is one step of
+    expectation-maximisation towards its solution. The solution is unique if fully observed private rows, or smoothing,
+    cover every cell. If some variables are never observed together, the game has many equilibria, and the result
+    depends on the initial tables.
 
     Arguments:
         game: a game of joint tables.
@@ -394,7 +395,10 @@ class Linearised:
         return np.asarray(self.step - self.step @ (same / same.sum(axis=1)))
 
     def stationary(self) -> Array:
-        """Solves Σ = A Σ Aᵀ + drive for the stationary covariance, `[D, D]`. A must have a spectral radius below 1."""
+        """Returns the stationary covariance Σ, `[D, D]`, which solves Σ = A Σ Aᵀ + `drive`.
+
+        The update matrix A must have a spectral radius below 1.
+        """
         from scipy.linalg import solve_discrete_lyapunov
 
         return np.asarray(solve_discrete_lyapunov(self.step, self.drive), np.float64)

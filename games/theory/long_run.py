@@ -51,8 +51,7 @@ class LongRun:
     prediction: Prediction
 
     def regrets(self, mu: Array) -> Array:
-        """Returns each player's regret on the time average m_i of its training mixture, KL(p_{m_i} ‖ p_{μ_i}), `[N]`.
-        """
+        """Returns each player's regret KL(p_{m_i} ‖ p_{μ_i}) on the time average m_i of its training data, `[N]`."""
         return np.maximum(self.closed_form.family.kl(self.closed_form.equilibrium, mu), 0.0)
 
 
@@ -128,10 +127,11 @@ def long_run_of(
 def round_weights(graphs: Sequence[Any]) -> list[tuple[Array, Array]]:
     """Returns the training weights for each round of a repeating sequence of graphs.
 
-    Each round has a pair of the self-weights d(t), `[N]`, and the message weights W(t), `[N, N]`.
+    The result has one pair for each round, which holds the self-weights d(t), `[N]`, and the message weights W(t),
+    `[N, N]`.
 
-    The messages of a round were sent along the graph of the round before. An edge that still exists has its new weight.
-    For the weights of removed edges, see `games.former_edges`.
+    The messages of a round were sent along the graph of the previous round. If an edge still exists, its message gets
+    the edge's new weight. For the weights of removed edges, see `games.former_edges`.
     """
     matrices = {id(G): (self_weights(G), listening_matrix(G)) for G in {id(G): G for G in graphs}.values()}
     rounds = []
@@ -223,8 +223,7 @@ def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, 
     inverse, feedback = _message_noise(game, closed_form)
 
     def drive(states: Array, v: Array, crossed: Array, private: Array) -> Array:
-        """Returns the covariance that one round adds, given the inner products of the states and the message variances.
-        """
+        """Returns the covariance that one round adds, given the states' inner products and the message variances."""
         messages = states if fresh else states + np.diag(v)
         noise = np.diag(gain**2 * p * (v.sum() - v)) if fresh else (heard * v) @ heard.T
         return np.asarray(noise + np.outer(gain, gain) * _graph_variance(messages, crossed, private, *covariances))

@@ -115,8 +115,8 @@ def simulated_errors(family: ExponentialFamily, mu: Array, rows: int | None = No
     """Simulates the sampling errors of the mean statistics of 400 messages from the distribution p_μ, `[400, size]`.
 
     The errors show how the noise of different statistics is correlated. Each message has `rows` stratified rows, or a
-    single row if `rows` is None. Messages of more than 101 rows are represented by messages of 101 rows. The errors are
-    centred, and the seed is fixed.
+    single row if `rows` is None. Messages of more than 101 rows are approximated by messages of 101 rows. The errors
+    are centred, and the seed is fixed.
     """
     rng = np.random.default_rng(0)
     if rows is None:

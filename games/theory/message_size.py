@@ -26,7 +26,7 @@ Without bounds, the estimate would be erratic between similar sizes of stratifie
 """
 
 _TOLERANCE = 0.02
-"""The relative precision of the number of rows at which the search stops."""
+"""The relative precision of the number of rows at which the search for a message size stops."""
 
 _INTERPOLATIONS = 6
 """The number of predictions after which the search for a message size switches to bisection, so that it always ends."""

@@ -32,9 +32,10 @@ MOST_SOLVED = 1000
 """The largest number of players for which the modes and the stationary covariance are computed."""
 
 _SMALL, _FEW = 300, 16
-"""`_SMALL` is the largest number of players for which dense solvers are used.
+"""The thresholds for choosing an eigenvalue solver.
 
-In larger games, the `_FEW` slowest modes are computed first.
+`_SMALL` is the largest number of players for which dense solvers are used. In larger games, the `_FEW` slowest modes
+are computed first.
 """
 
 
@@ -62,7 +63,7 @@ class Mode:
     after: float = 0.0
 
     def amplitude(self, error: Array) -> float:
-        """Returns ‖vᴴ e‖ for an error e of shape `[N, d]`, or `[D]` for joint tables."""
+        """Returns the amplitude ‖vᴴ e‖ of an error e along this mode. e has the shape `[N, d]`, or `[D]` for tables."""
         return float(np.linalg.norm(self.vector.conj() @ error))
 
 
@@ -118,8 +119,8 @@ def predict(
 
     The rates are computed by `mode_rates`. If messages arrive without delay or loss, the floors come from
     `stationary_covariance`, with the variance of a row evaluated at the equilibrium. For other schedules, the floors
-    come from a replay of the moves of a run. If `Schedule.simulate` is set, simulated moves are replayed instead
-    (`simulate_schedule`). For games of joint tables see `predict_tables`.
+    come from a replay of moves. These are either the logged moves of a run or, if `Schedule.simulate` is set, simulated
+    moves (`simulate_schedule`). For games of joint tables see `predict_tables`.
 
     Arguments:
         game: the game.
@@ -186,7 +187,7 @@ ABOVE_NOISE = 5.0
 """The signal-to-noise ratio that a mode needs to be measurable, as its amplitude divided by its noise."""
 
 _SHORTEST = 3.0
-"""The shortest time, in moves per player, for which a mode must be measurable."""
+"""The shortest time, in moves per player, for which a mode must stay above its noise to count as measurable."""
 
 
 def _slope(value: complex, eta: Array, schedule: Schedule) -> float | None:
@@ -206,7 +207,7 @@ def _prompt_slope(value: complex, schedule: Schedule) -> float | None:
 
 
 def _damped_radius(eta: Array, w: Any) -> float:
-    """Returns the spectral radius of W_η = I − diag(η) + diag(η) W."""
+    """Returns the spectral radius of the update matrix W_η = I − diag(η) + diag(η) W for the step sizes η."""
     from scipy.sparse import csr_array, diags_array
 
     return spectral_radius(csr_array(diags_array(1 - eta) + diags_array(eta) @ csr_array(w)))
@@ -269,19 +270,20 @@ def _eigenvectors(matrix: Array, schedule: Schedule) -> Iterator[tuple[Any, Any]
 # --- the noise floor without delay or loss ----------------------------------------------------------------------------
 
 _FELT = 0.01
-"""The relative change in the noise of a message below which a correction is skipped."""
+"""The relative change in a message's noise below which `_covariance` skips its correction for binary variables."""
 
 _MOST_SWINGING, _STEPS = 300, 50
-"""`_MOST_SWINGING` is the largest number of players for which `_covariance` corrects the noise of binary variables.
+"""The limits of the correction that `_covariance` applies to the noise of binary variables.
 
-`_STEPS` is the maximum number of iterations of this correction.
+`_MOST_SWINGING` is the largest number of players for which the correction is made, and `_STEPS` is its maximum number
+of iterations.
 """
 
 _DIRECT = 32
 """The largest number of players for which the covariance on Poisson clocks is computed by a direct solver."""
 
 _SPARSE = 200
-"""The number of players above which W is stored as a sparse array."""
+"""The number of players above which the weight matrix W is stored as a sparse array."""
 
 # GMRES: relative tolerance, vectors kept between restarts, restarts.
 _TOLERANCE, _KEPT, _RESTARTS = 1e-10, 30, 20
@@ -450,7 +452,7 @@ _MOST_SENDERS = 50
 """The largest number of players for `expected_regrets`, which solves for one covariance per sender."""
 
 _MOST_STATISTICS = 100
-"""The number of statistics above which `expected_regrets` treats them as independent."""
+"""The number of statistics above which `expected_regrets` treats the statistics as independent."""
 
 
 def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | None:
@@ -601,7 +603,7 @@ _PATH = 2000
 """The maximum number of noise-free rounds that are computed to check the slowest mode of a game of joint tables."""
 
 _FADED = 1e-4
-"""The fraction of its initial amplitude below which a mode is no longer tracked."""
+"""The fraction of its initial amplitude below which the mode of a game of joint tables is no longer tracked."""
 
 _STRAIGHT = 0.02
 """The relative tolerance within which an observed slope must match a mode's rate for the decay to be exponential."""

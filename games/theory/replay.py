@@ -33,13 +33,13 @@ from .move_log import stack_moves as stack_moves
 _Integers: TypeAlias = NDArray[np.int64]
 
 _HISTORIES = 256
-"""The number of simulated noise histories from which standard errors are estimated."""
+"""The number of simulated realisations of the noise (histories) from which a replay estimates standard errors."""
 
 _MOST_EXACT = 4096
 """The largest number of noise sources that a replay tracks exactly. With more, it relies on simulated noise instead."""
 
 _MOST_COVARIED = 5000
-"""The largest number of players whose covariance is computed. Its N² entries take 200 MB at this limit."""
+"""The largest number of players for which a replay computes the covariance matrix. At this size it takes 200 MB."""
 
 _AHEAD = 8
 """The number of records (times at which metrics were recorded) by which one player may lead another in a replay."""
@@ -281,10 +281,12 @@ class _Moves:
     ) -> tuple[_Integers, Array, _Integers]:
         """Returns the senders, weights and sequence numbers of the entries of a receiver that accumulates messages.
 
-        It also assigns a number to each of the receiver's memories.
+        An entry is one input of a move, which is either a message or a whole memory. The method also assigns a number
+        to each of the receiver's memories.
 
-        The arrays are as in `_window_entries`. A new message has an effect only through the memory that absorbs it. It
-        still gets an entry of weight 0, so that it is generated before the move and kept until then.
+        The three arrays have the same layout as in `_window_entries`. A new message has an effect only through the
+        memory that absorbs it. The message still gets an entry of weight 0, so that it is generated before the move and
+        kept until then.
         """
         for j in alphas:
             self.memories[listener, j] = len(self.memories)
@@ -322,7 +324,7 @@ class _Moves:
         self._ends, self._place = np.concatenate(ends).astype(np.int64), self.first[:-1] + 2 * np.arange(len(written))
 
     def written(self, turns: _Integers) -> tuple[_Integers, _Integers]:
-        """Returns the range of the numbers of the messages that each player sends after it has made `turns` moves.
+        """Returns the range of message numbers that each player sends after it has made `turns` moves.
 
         The result is two arrays, `[N]` each, with the start and the exclusive end of each range.
         """
@@ -330,7 +332,10 @@ class _Moves:
         return self._ends[at], self._ends[at + 1]
 
     def entries(self, numbers: _Integers) -> tuple[_Integers, _Integers]:
-        """Returns the entries of the given moves, and for each entry the position of its move in `numbers`."""
+        """Returns the indices of the entries (inputs) of the given moves, and the move that each entry belongs to.
+
+        The move of an entry is given as its position in `numbers`.
+        """
         return _ranges(self.entry[numbers], self.entry[numbers + 1])
 
 
@@ -497,7 +502,11 @@ class _States:
             turns[movers] += 1
 
     def _move(self, players: _Integers, turns: _Integers) -> None:
-        """Applies the next move of the given players, μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, to E μ and to the noise."""
+        """Applies the next move of the given players to their expected parameters E μ and to their noise.
+
+        The update is μ ← c μ + a μ̂ + Σ_ℓ w_ℓ z_ℓ, where z_ℓ are the received messages. `_Moves` provides the weights
+        c, a and w_ℓ.
+        """
         from scipy.sparse import csr_array
 
         moves = self._moves
@@ -588,7 +597,10 @@ class _States:
             self._used += len(rows)
 
     def _add_stream_noise(self, players: _Integers, turns: _Integers, deviations: Array) -> None:
-        """Adds the noise of the private rows that players resample in move `turns`, with these standard deviations."""
+        """Adds the sampling noise of the private rows that the given players resample in a move.
+
+        `turns` is the number of each player's move, and `deviations` is the standard deviation of each player's noise.
+        """
         shared = self._shares_rows[players]
         if (alone := ~shared & (deviations > 0)).any():
             self._add_noise(players[alone], deviations[alone])
@@ -612,7 +624,7 @@ class _States:
         return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(_HISTORIES)
 
     def variances(self, states: Array) -> Array:
-        """Returns Var μ of each state, averaged over the statistics."""
+        """Returns the variance Var μ of each of the given states, averaged over the statistics."""
         sources = self.sources(states)
         return np.asarray(np.einsum("ij,ij->i", sources, sources), np.float64)
 
@@ -754,7 +766,7 @@ def independent_statistics(
 
     The first number, (tr V)² / tr V², matches the variance of the mean square. The second number, (tr V²)³ / (tr V³)²,
     matches its skewness. The covariance V of the statistics is estimated from 400 rows of p_μ, or from 400 messages of
-    `stratified_rows` rows. `mu` and `unit`, the scale of each statistic, have the shape `[size]`.
+    `stratified_rows` rows. `unit` is the scale of each statistic. Both `mu` and `unit` have the shape `[size]`.
 
     Source: Pearson, *Note on an approximation to the distribution of non-central χ²*, 1959, for the second value.
     """

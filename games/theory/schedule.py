@@ -60,12 +60,12 @@ class Schedule:
 
     @property
     def lag(self) -> int:
-        """The number of rounds that a message misses in transit; 0 if it is available in the next round."""
+        """The number of rounds that a message misses while it is in transit; 0 if it is available in the next round."""
         return floor(self.delay + _ROUNDING)
 
     @property
     def prompt(self) -> bool:
-        """Whether every move can use the latest message of every neighbour, as there is no delay or loss."""
+        """Whether there is no delay or loss, so that every move can use the latest message of every neighbour."""
         return self.known and self.delivery == 1 and (self.lag if self.clock == "rounds" else self.delay) == 0
 
 

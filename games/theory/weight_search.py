@@ -47,7 +47,7 @@ def best_weights(errors: GameErrors, given: Array, limit: int | None) -> Array:
         return _descend(errors.at(alpha), alpha, edges, iterations)
 
     def promise(alpha: Array) -> Array:
-        """Returns how fast the error falls if weight moves to each unused candidate edge."""
+        """Returns the rate at which the error falls if weight is moved to each unused candidate edge, `[N, N]`."""
         gradient = errors.at(alpha).errors_and_gradient(alpha)[1]
         return np.where(candidates & ~_used(alpha), (gradient * alpha).sum(axis=1, keepdims=True) - gradient, 0.0)
 

@@ -21,7 +21,7 @@ from .theory.prediction import Prediction, predict
 from .theory.schedule import Schedule
 
 _FADED = float(np.log(20.0))
-"""The number of time constants after which an exponential has decayed to 5 %."""
+"""The number of time constants after which an exponentially decaying error has decayed to 5 %."""
 
 
 @dataclass(frozen=True)
@@ -33,12 +33,12 @@ class Change:
         joined: the players that join.
         left: the players that leave.
         players: the number of players present after the change.
-        rule: the rule by which α was renormalised; None if the graph sequence has none.
-        spectral_radius: ρ(W) of the graph of the present players.
+        rule: the rule by which α was renormalised; None if the graph sequence has no such rule.
+        spectral_radius: the spectral radius ρ(W) of the weight matrix of the present players.
         noise_floor_rms: the predicted noise floor of the present players; None if it is unknown.
-        shift: the largest shift of the equilibrium of a player that stays, as a root mean square over the statistics;
-            None if there is no closed form.
-        shifted: the player with this shift.
+        shift: the largest change in the equilibrium of any player that stays, measured as a root mean square over the
+            statistics. It is None if the equilibrium has no closed form.
+        shifted: the player whose equilibrium changes the most.
         error_rms: the root mean square error of the present players in the last quarter of the new phase; None if it is
             unknown.
     """
@@ -55,7 +55,7 @@ class Change:
     error_rms: float | None = None
 
     def figures(self) -> dict[str, Any]:
-        """Returns the change as a dictionary that can be stored as JSON."""
+        """Returns this change of players as a dictionary that can be stored as JSON."""
         return {
             "time": self.time,
             "joined": [str(p) for p in self.joined],
@@ -70,7 +70,7 @@ class Change:
 
     @property
     def sentence(self) -> str:
-        """A one-line description of the change."""
+        """A one-line description of which players joined and left, and of how far the equilibrium shifted."""
         both = ((self.joined, "joined"), (self.left, "left"))
         moves = [f"{', '.join(map(str, who))} {verb}" for who, verb in both if who]
         text = f"time {self.time:g}: {' and '.join(moves)} ({self.players} players now)"
@@ -87,7 +87,7 @@ class Phases:
     Arguments:
         game: the game of all players that ever take part.
         graphs: the graph sequence, with the absent players of each graph.
-        unit: the length of one time unit of the records, measured in the time of `graphs`.
+        unit: the length of one time unit of the run's records, measured in the time units of `graphs`.
         schedules: a function that returns the schedule, or its name, for the game of the present players.
 
     Raises:
@@ -112,11 +112,14 @@ class Phases:
         return len(self.starts)
 
     def at(self, time: float) -> int:
-        """Returns the index of the phase at a time in moves per player. A change applies from exactly its time."""
+        """Returns the index of the phase that contains `time`, which is measured in moves per player.
+
+        A phase includes its start time.
+        """
         return bisect_right(self.starts, time) - 1
 
     def change(self, number: int, error_rms: float | None = None) -> Change:
-        """Returns the change at the start of a phase. In phase 0, which starts the run, no player joins or leaves."""
+        """Returns the `Change` at the start of a phase. In phase 0, which starts the run, no player joins or leaves."""
         here = self.present[number]
         before = self.present[number - 1] if number else here
         prediction = self.prediction(number)
@@ -135,11 +138,14 @@ class Phases:
         )
 
     def planned(self) -> list[Change]:
-        """Returns the change at the start of every phase, including the first."""
+        """Returns the `Change` of players at the start of every phase, including the first phase."""
         return [self.change(number) for number in range(len(self))]
 
     def all_floors(self, number: int) -> NDArray[np.float64] | None:
-        """Returns the predicted noise floors in a phase, `[N]`, with NaN for absent players; None if unknown."""
+        """Returns each player's predicted noise floor in a phase, `[N]`, or None if the floors are unknown.
+
+        The floor of an absent player is NaN.
+        """
         floors = self.prediction(number).floors
         return None if floors is None else self.spread(floors, number)
 
@@ -152,9 +158,9 @@ class Phases:
     def _prediction(self, number: int) -> Prediction:
         """Returns the prediction for one phase, assuming that each player starts it at its previous equilibrium.
 
-        The mailboxes have no messages from new players yet, so the error decays at the rate of the slowest mode only
-        after all players have moved once. This waiting time is included in `mode.after`, which counts from the
-        beginning of the phase.
+        At the start of a phase, no player has messages from the new players. The error therefore decays at the rate of
+        the slowest mode only after all players have moved once. This waiting time is included in `mode.after`, which
+        counts from the beginning of the phase.
         """
         game, closed_form = self.games[number], self.closed_form(number)
         schedule = self._schedules(game)

@@ -41,9 +41,9 @@ class Privacy:
     Arguments:
         epsilon: ε for the whole run, above 0. Infinity means no privacy.
         delta: δ, in (0, 1). It should be well below 1/n for n private rows.
-        clip: the clipping bound C in the Euclidean norm. For an exponential family it bounds ‖φ(x) − reference‖ of each
-            row, and None uses the family's own bound if there is one. For a neural network it bounds the gradient of
-            each row, and None means 1.
+        clip: the clipping bound C in the Euclidean norm. For an exponential family, C bounds the distance ‖φ(x) −
+            reference‖ of each row's statistics, and None uses the family's own bound if there is one. For a neural
+            network, C bounds the gradient of each row, and None means 1.
         noise: the noise multiplier σ of a neural network, so that the noise of a step has standard deviation σC. None
             uses the smallest σ with which the planned moves stay within the budget. An exponential family always uses
             the smallest σ.
@@ -79,7 +79,7 @@ class Privacy:
 
 @dataclass(frozen=True, slots=True)
 class PrivacySpent:
-    """The privacy budget that a player has spent. All its messages so far are (ε, δ)-differentially private.
+    """The privacy budget that a player has spent. Its messages so far are (ε, δ)-differentially private.
 
     Arguments:
         epsilon: the ε spent, which is 0 until the player has trained on private rows.
@@ -115,16 +115,16 @@ _BLOCK = 1024
 def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> Array:
     """Returns the differentially private mean statistics of the private rows, `[size]`.
 
-    The result is project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)), where r is the reference of the family, C =
+    The result is project(r + mean_k clip_C(φ(x_k) − r) + N(0, (σC/n)² I)), where r is the family's reference mean, C =
     `row_bound` and σ = `noise_multiplier`. Replacing a row by a null row (φ = r) moves the mean by at most C/n. The
     result, and anything computed from it, is therefore (ε, δ)-differentially private. The same arguments give the same
     result in every process.
 
     Arguments:
         batch: the private rows, at least 1.
-        privacy: the budget. The noise depends on the budget and the rows as well as on the seed, because two releases
-            with proportional noise would reveal the mean, or the row in which they differ. The seed must be secret,
-            since it allows an attacker to verify a guess of the rows.
+        privacy: the budget. The random noise is seeded by the budget and the rows as well as by `privacy.seed`.
+            Otherwise, two releases would have proportional noise, which would reveal the mean, or the row in which two
+            data sets differ. The seed must be secret, since it allows an attacker to verify a guess of the rows.
 
     Raises:
         PrivacyError: see `row_bound` and `noise_multiplier`.
@@ -171,9 +171,9 @@ def release_noise(family: ExponentialFamily, rows: int, privacy: Privacy) -> flo
 
 @lru_cache(maxsize=1024)
 def noise_multiplier(epsilon: float, delta: float) -> float:
-    """Returns the smallest standard deviation σ of Gaussian noise that makes a sum of sensitivity 1 (ε, δ)-private.
+    """Returns the smallest noise level σ for which the Gaussian mechanism with sensitivity 1 is (ε, δ)-private.
 
-    It solves Φ(1/2σ − εσ) − e^ε Φ(−1/2σ − εσ) = δ.
+    σ is the standard deviation of the noise, and solves Φ(1/2σ − εσ) − e^ε Φ(−1/2σ − εσ) = δ.
 
     Raises:
         PrivacyError: `dp-accounting` is not installed.

@@ -1,4 +1,4 @@
-"""The warning that the short floats of an encoding are too coarse for the players' data."""
+"""The warning that the 32-bit or 16-bit floats of a message encoding are too coarse for the players' data."""
 
 import warnings
 from collections.abc import Iterable, Iterator
@@ -14,18 +14,21 @@ from .rounding import rounding_variance, spacing
 from .space import Variable
 
 _NOTICEABLE = 0.01
-"""The relative increase of a variance, or the fraction of changed cells, above which a warning is issued."""
+"""The threshold above which rounding causes a warning.
+
+It applies both to the relative increase of a variance and to the fraction of a column's cells that change.
+"""
 
 _FREQUENT = 0.1
-"""The share of rows from which a repeated value counts as a point mass."""
+"""The minimum fraction of rows in which a value must occur to count as a point mass."""
 
 _MOST_NAMED = 5
 
 
 class RoundingWarning(UserWarning):
-    """A warning that rounding messages to short floats distorts what receivers learn, beyond adding noise to means.
+    """A warning that rounding the values in messages biases what receivers learn, rather than only adding noise.
 
-    Unlike with `IgnoredSettingWarning`, the setting does have an effect.
+    It differs from `IgnoredSettingWarning`, which concerns a setting that has no effect.
     """
 
 
@@ -53,7 +56,7 @@ def warn_of_rounding(specs: Iterable[PlayerSpec]) -> None:
 
 
 def inflates_variances(family: ExponentialFamily, mu: Array, encoding: Encoding) -> bool:
-    """Returns whether rounding samples from the distribution `mu` adds more than 1 % to a learned variance."""
+    """Returns whether rounding the samples of the distribution `mu` inflates a learned variance by more than 1 %."""
     if isinstance(family, Product):
         parts = np.split(mu, np.cumsum([block.size for block in family.blocks])[:-1], axis=-1)
         return any(inflates_variances(block, part, encoding) for block, part in zip(family.blocks, parts, strict=True))
@@ -82,7 +85,7 @@ def _harms(spec: PlayerSpec) -> Iterator[tuple[str, str]]:
 
 
 def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
-    """Yields the real variables of which a family learns only the mean, which rounding leaves unbiased."""
+    """Yields the names of the real variables for which a family learns only the mean. Rounding does not bias a mean."""
     if isinstance(family, Product):
         for block in family.blocks:
             yield from _with_mean_only(block)
@@ -93,7 +96,7 @@ def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
 
 
 def _changes_cells(variable: Variable, values: Array, step: Array) -> bool:
-    """Returns whether rounding to short floats would noticeably change the cells of a table's column.
+    """Returns whether rounding in messages would noticeably change the cells of a table's column.
 
     If the column has a resolution, the rounding error is compared with that resolution. Otherwise the test is whether
     rounding changes an exact value that occurs frequently.

@@ -9,26 +9,33 @@ from numpy.typing import NDArray
 from .grid import PRESENT, Cells, Field
 
 EVIDENCE = float(np.log(1000))
-"""The log-evidence threshold of a rule: independent columns would satisfy it with a probability below about 0.001."""
+"""The threshold on the log-evidence above which a rule between two columns is significant.
+
+Independent columns would satisfy such a rule with a probability below about 0.001.
+"""
 
 WINDOW = 200
-"""Columns that are further apart than this are not compared, which keeps the cost linear in their number."""
+"""The maximum distance between the positions of two columns that are tested for a rule.
+
+The limit keeps the cost linear in the number of columns.
+"""
 
 _MOST_VALUES = 1000
-"""The largest number of distinct values of a column that is determined by another."""
+"""The largest number of distinct values that a column may have to be tested as a function of another column."""
 
 _MOST_BANDS = 20
 
 _TOLERATED = 0.05
-"""The share of received rows that may break a rule. Their sender may have had too few rows to detect it."""
+"""The fraction of received rows that may break a rule, as their sender may have had too few rows to detect the rule."""
 
 
 class Rule(NamedTuple):
     """A rule between two columns. It applies to the rows in which both have a value.
 
     Arguments:
-        kind: `determines` if equal values of `first` imply equal values of `second`; `bands` if `second` names
-            intervals of the number `first`, as an age group does; `precedes` if `first` is never above `second`.
+        kind: the type of the rule. `determines` means that equal values of `first` imply equal values of `second`.
+            `bands` means that `second` names intervals of the number `first`, as an age group does for age. `precedes`
+            means that `first` is never above `second`.
         first, second: the positions of the columns.
         significant: whether the rule is unlikely to hold by chance. Only `precedes` rules can be insignificant.
     """
@@ -43,9 +50,10 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
     """Finds the functional dependencies and order constraints between the columns of a table.
 
     Arguments:
-        fields: the columns.
-        cells: the rows.
-        real: the number of real rows, which come first; None if all are real. No real row may break a rule.
+        fields: the descriptions of the table's columns.
+        cells: the values and states of the table's cells.
+        real: the number of real rows, which must precede the synthetic rows in `cells`; None if all rows are real. A
+            rule is reported only if no real row breaks it.
     """
     real = len(cells.values) if real is None else real
     present = cells.states == PRESENT
@@ -83,7 +91,7 @@ def comparable(first: Field, second: Field) -> bool:
 
 
 def breaks(rule: Rule, reference: Cells, cells: Cells) -> NDArray[np.bool_]:
-    """Returns which rows of `cells` break a rule that holds in `reference`, `[n]`.
+    """Returns a mask, `[n]`, of the rows of `cells` that break a rule that holds in the rows of `reference`.
 
     A value that the reference does not contain cannot break a rule of the kind `determines`.
     """

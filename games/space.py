@@ -56,9 +56,9 @@ class Units(NamedTuple):
 
     Arguments:
         step: the resolution of the numbers, such as 0.1; 0 if they have none.
-        mean, deviation: a number is value × deviation + mean.
+        mean, deviation: the constants of the standardisation. The number in the table is value × deviation + mean.
         unit: the unit of the numbers, or `date` for days since 1970.
-        low, high: the bounds of the values, as far as they are known without the rows.
+        low, high: the bounds of the values, if they are known without reading the rows.
     """
 
     step: float = 0.0
@@ -299,7 +299,7 @@ class Batch:
     _rows: int = field(repr=False)
     _known: tuple[Any, Any] | None = field(default=None, repr=False)
     promise: "Promise | None" = field(default=None, repr=False)
-    """The pending computation of a lazy batch, or None once the rows exist."""
+    """The pending computation of a lazy batch's rows, or None once the rows exist."""
 
     def __repr__(self) -> str:
         return f"<Batch of {len(self):,} rows over {describe_variables(self.space)}>"
@@ -361,7 +361,7 @@ class Batch:
 
         The key is an object such as an exponential family. Only the result for the latest key is kept.
 
-        Receivers of the same batch thus compute its statistics only once. The result must not be modified.
+        Receivers of the same batch thus compute its statistics only once. The caller must not modify the result.
         """
         before = self.made()._known
         if before is None or (before[0] is not who and before[0] != who):
@@ -447,10 +447,10 @@ class Promise(ABC):
 
     @abstractmethod
     def make(self) -> None:
-        """Generates the rows and passes them to `keep`, or raises the error that prevented this."""
+        """Generates the rows and passes them to `keep`, or raises the error that prevented their generation."""
 
     def keep(self, rows: Batch) -> None:
-        """Fills each waiting lazy batch with its variables from the generated rows."""
+        """Fills each lazy batch of this promise with the values of its variables, taken from the generated rows."""
         self._kept = rows
         for promised in self._waiting:
             if (batch := promised()) is not None:
@@ -537,7 +537,8 @@ def is_text(variable: Variable) -> bool:
 def require_count(subject: str, value: object, *, least: int = 1, error: type[ValueError] = ValueError) -> None:
     """Raises `error` unless `value` is a whole number of at least `least`.
 
-    The error message begins with `subject`, followed by the value, so `subject` must include the verb.
+    The error message begins with `subject`, followed by the value, so `subject` must end with a verb, as in
+    `rows of a stream are`.
     """
     if not isinstance(value, int) or isinstance(value, bool) or value < least:
         raise error(f"{subject} {value!r}, expected a whole number of at least {least}")

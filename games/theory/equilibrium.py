@@ -16,22 +16,33 @@ from ..gossip import Memory
 from ..player_spec import PlayerSpec
 
 _DENSE = 2000
-"""The largest number of players for which W is a dense array."""
+"""The largest number of players for which the weight matrix W is stored as a dense array."""
 
 _ROWS, _NUMBERS = 20_000, 4_000_000
-"""The most rows per player, and the target number of values in total, for estimating the effect of a verifier."""
+"""The sample sizes for estimating the effect of a verifier by simulation.
+
+`_ROWS` is the maximum number of rows per player, and `_NUMBERS` is the target for the total number of values.
+"""
 
 _MOST_RESPONSES, _SETTLED, _STILL = 2000, 20, 1e-4
-"""The limit on best-response iterations, and the window and relative change by which convergence is detected."""
+"""The stopping rule of the best-response iteration in games with verifiers.
+
+`_MOST_RESPONSES` is the maximum number of iterations. The iteration has converged when the relative change over the
+last `_SETTLED` iterations is at most `_STILL`.
+"""
 
 _POOLED = 2000
-"""The number of rounds after which players that pool all rows agree, up to an error that they have in common."""
+"""The number of rounds that are computed to find the limit of a game whose players keep and pool all rows.
+
+After this many rounds the players agree, up to an error that they have in common.
+"""
 
 
 class NoClosedFormError(ValueError):
     """The equilibrium of a game has no closed form; `ClosedForm.of` lists the causes.
 
-    It differs from `GameError`, as such a game can be played. Only the metrics that need the closed form are null.
+    It differs from `GameError`, as such a game can be played. Only the metrics that need the closed form are missing
+    (null).
     """
 
 
@@ -71,14 +82,15 @@ class ClosedForm:
 
     Arguments:
         family: the family that all players share.
-        listening: W, `[N, N]`, dense or sparse. Row i is the receiver.
-        self_weights: α_ii, `[N]`.
+        listening: the matrix W of message weights, `[N, N]`, dense or sparse. Row i is the receiver.
+        self_weights: the weight α_ii of each player's private data, `[N]`.
         anchors: μ̂, the smoothed mean statistics of the private data, `[N, d]`.
-        start: μ before the first move, `[N, d]`.
+        start: the mean parameters μ before the first move, `[N, d]`.
         verifiers: the verifier of each receiver; empty if no player has one.
         drawn: the covariance of the best responses that is caused by resampling private rows at each move, averaged
-            over the statistics, `[N, N]`; None if no player has a stream.
-        limit: μ*, `[N, d]`, if the share of the private rows tends to 0, so that W alone does not determine it.
+            over the statistics, `[N, N]`; None if no player has a stream of new rows.
+        limit: the equilibrium μ*, `[N, d]`, of a game in which the weight of the private rows tends to 0. In such a
+            game W alone does not determine the equilibrium. It is None for other games.
     """
 
     family: ExponentialFamily
@@ -135,7 +147,7 @@ class ClosedForm:
     def equilibrium(self) -> Array:
         """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`.
 
-        With verifiers it is the fixed point of `best_response`, which is found by iteration from `start`.
+        With verifiers, the equilibrium is the fixed point of `best_response`, which is found by iteration from `start`.
         """
         if self.limit is not None:
             return self.limit
@@ -155,8 +167,8 @@ class ClosedForm:
     def best_response(self, mu: Array) -> Array:
         """Returns the best responses m_i = α_ii μ̂_i + Σ_j α_ij μ_j, `[N, d]`.
 
-        With verifiers, μ_j is replaced by the mean statistics of the rows of j that pass the verifier of i. If no row
-        passes, the weight of j goes to the other sources.
+        With verifiers, μ_j is replaced by the mean statistics of those rows of sender j that pass the verifier of
+        receiver i. If no row passes, the weight of j is redistributed among the receiver's other sources.
         """
         response: Array = self.self_weights[:, None] * self.anchors
         if not self.verifiers:
@@ -186,10 +198,10 @@ class ClosedForm:
         """Returns the utilities U_i = ⟨θ_i, m_i⟩ − A(θ_i) with θ_i = θ(μ_i), in nats, `[N]`.
 
         U_i is the expected log-likelihood of player i on its training mixture, Σ_j α_ij E_j log p_i(x), without the
-        mean of the log base measure log h(x), which i cannot change. The gain from a best response is the regret, so
-        U_i = A*(m_i) − KL(p_{m_i} ‖ p_{μ_i}). Because θ is infinite on the boundary, it is computed from the reference
-        member r as U(r) + KL(p_{m_i} ‖ p_r) − KL(p_{m_i} ‖ p_{μ_i}). It is −∞ if i gives probability 0 to rows of its
-        mixture, and NaN if m_i is degenerate.
+        mean of the log base measure log h(x), which the player cannot change. The gain from a best response is the
+        regret, so U_i = A*(m_i) − KL(p_{m_i} ‖ p_{μ_i}). Because θ is infinite on the boundary, U_i is computed from
+        the reference distribution r as U(r) + KL(p_{m_i} ‖ p_r) − KL(p_{m_i} ‖ p_{μ_i}). The utility is −∞ if the
+        player's model gives probability 0 to rows of its mixture, and NaN if m_i is degenerate.
         """
         family, response = self.family, self.best_response(mu)
         theta = family.natural(family.reference)
@@ -198,7 +210,7 @@ class ClosedForm:
         return np.asarray(response @ theta - family.log_partition(theta) + gained, np.float64)
 
     def errors(self, mu: Array) -> Array:
-        """Returns the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
+        """Returns each player's error, which is the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
         return row_rms(mu - self.equilibrium)
 
 
@@ -223,7 +235,7 @@ def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) ->
 def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:
     """Estimates the mean statistics, `[size]`, of those rows from the distribution p_μ that a verifier keeps.
 
-    The estimate applies to long messages. It is computed from n rows that are sampled with a fixed seed.
+    The estimate is for the limit of long messages. It is computed from n rows that are sampled with a fixed seed.
 
     The result is NaN if no row passes.
 
@@ -250,7 +262,7 @@ def rms(values: Array | None) -> float | None:
 
 
 def row_rms(values: Array) -> Array:
-    """Returns the root mean square over the statistics of each player, `[N]`, for values `[N, d]`."""
+    """Returns the root mean square of each row of `values`, `[N, d]`, which gives one number per player, `[N]`."""
     roots: Array = np.sqrt((values**2).mean(axis=-1))
     return roots
 
@@ -258,9 +270,9 @@ def row_rms(values: Array) -> Array:
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
     """Returns the limit of μ, `[N, d]`, if players keep all rows and give them equal weight.
 
-    With R_i private rows and h_i rows received per round, μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i).
-    The players reach consensus. After t rounds the remaining change of πᵀμ is of order 1/t, where π is the left
-    eigenvector of P.
+    Suppose that player i has R_i private rows and receives h_i rows per round, and let P be the matrix of neighbour
+    weights. Then μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i). The players reach consensus. After t
+    rounds the remaining change of πᵀμ is of order 1/t, where π is the left eigenvector of P.
 
     Raises:
         NoClosedFormError: not all players pool their rows, or consensus is not guaranteed.

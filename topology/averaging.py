@@ -12,24 +12,27 @@ from .graph import Array, DiGraph, validate
 from .matrices import SparseMatrix, mixing_matrix, spectral_radius
 
 _DENSE = 1000
-"""The largest number of players for which the gap and the effective neighbours are computed with dense matrices."""
+"""The largest number of players for which the spectral gap and `effective_neighbours` use dense matrices."""
 
 _WORK = 2e9
 """The number of multiplications (a few seconds of work) after which an iterative method gives up on a large graph."""
 
 _KRYLOV = 40
-"""The number of vectors that ARPACK keeps."""
+"""The number of Krylov basis vectors that the eigenvalue solver ARPACK keeps."""
 
 _UNANCHORED = 1 - 1e-6
-"""The spectral radius from which a series is taken to diverge; the weights of a fleet have single precision."""
+"""The spectral radius at or above which the series in `effective_neighbours` are treated as divergent.
+
+The threshold is slightly below 1, because the `fleet` engine stores its weights in single precision.
+"""
 
 
 def spectral_gap(network: "DiGraph | SparseMatrix") -> float | None:
     """Returns 1 − |λ₂|, where λ₂ is the eigenvalue of the mixing matrix A with the second largest modulus.
 
     A includes the self-weights and need not be symmetric. The gap is the rate at which repeated averaging with A leads
-    to consensus, and it is 0 if two groups of players receive nothing from outside. The game converges at another rate,
-    `spectral_radius`.
+    to consensus, and it is 0 if two groups of players receive nothing from outside. The convergence rate of the game is
+    a different quantity; see `spectral_radius`.
 
     Arguments:
         network: a graph with α, or its sparse `mixing_matrix`.
@@ -75,17 +78,19 @@ def spectral_gap(network: "DiGraph | SparseMatrix") -> float | None:
 def effective_neighbours(network: "DiGraph | SparseMatrix") -> float | None:
     """Returns the factor by which averaging over the graph lowers the variance of the noise of messages.
 
-    It is Σ_t ‖Wᵗ1‖² / Σ_t ‖Wᵗ‖²_F over t ≥ 1, for the listening matrix W: the stationary variance if all messages had
-    the same noise, divided by the variance with independent noise. It is 1 on a directed cycle and at most N on any
-    graph. If all self-weights are a, it equals n(γ) of the gossip matrix W / (1 − a) at γ = (1 − a)².
+    The factor is Σ_t ‖Wᵗ1‖² / Σ_t ‖Wᵗ‖²_F over t ≥ 1, where W is the mixing matrix with its diagonal set to 0. The
+    numerator is the stationary variance if all messages had the same noise. The denominator is the stationary variance
+    with independent noise. The factor is 1 on a directed cycle, and at most the number of players N on any graph. If
+    all self-weights equal a, the factor is the effective number of neighbours n(γ) of Vogels et al., for the gossip
+    matrix W / (1 − a) and γ = (1 − a)².
 
     Arguments:
         network: a graph with α, or its sparse `mixing_matrix`.
 
     Returns:
-        The number, which is 1 if all players train alone, and None if no real data reaches some player. Beyond 1,000
-        players the denominator is estimated from random vectors with a fixed seed, and the result is also None if the
-        series does not converge within a fixed amount of work.
+        The effective number of neighbours. It is 1 if all players train alone, and None if some player is not reached
+        by any real data. For more than 1,000 players, the denominator is estimated from random vectors with a fixed
+        seed. The result is then also None if the series does not converge within a fixed amount of work.
 
     Raises:
         GraphError: see `validate`. Players that no real data reaches are accepted.

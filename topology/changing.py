@@ -51,7 +51,7 @@ _TRIES = 100
 class SequenceError(ValueError):
     """The times, players, rates or fractions do not define a valid sequence of graphs.
 
-    Unlike `GraphError` and `GraphFileError`, it can be raised when every single graph and file is valid.
+    Unlike `GraphError` and `GraphFileError`, this error can be raised even if each graph and each file is valid.
     """
 
 
@@ -76,13 +76,14 @@ class GraphSequence:
             sends nor receives (α_ii = 1). See `membership`.
         rule: the name of the rule that redistributes the weights of absent players, for reports. It is None if all
             players are present.
-        recurrence: how the graphs repeat or are drawn, if they come from `repeating`, `one_peer_exponential` or
-            `random_graphs`. A run is then compared with its long-run mean, and not with the equilibrium of each graph.
+        recurrence: the rule by which the graphs repeat or are drawn at random. It is set by `repeating`,
+            `one_peer_exponential` and `random_graphs`. A run on such a sequence is compared with its predicted long-run
+            mean, and not with the equilibrium of each graph.
 
     Raises:
         SequenceError: there is no graph, the times are not finite and increasing from 0, the lengths of the arguments
-            differ, the graphs have different players, or an absent player is unknown or has an edge of α > 0 to or from
-            another player.
+            differ, or the graphs have different players. It is also raised if an absent player is unknown, or has an
+            edge of α > 0 to or from another player.
         GraphError: as for `validate`, with the time of the graph in the message.
 
     >>> ring, star = attach_alpha(nx.cycle_graph(4)), attach_alpha(nx.star_graph(3))
@@ -244,10 +245,12 @@ def sequence(
 
 
 def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
-    """Returns the graph of the mean α over 0 ≤ time < `horizon`: Ā = (1/T) ∫ A(t) dt.
+    """Returns a graph whose weights α are averaged over time: Ā = (1/T) ∫ A(t) dt, for 0 ≤ t < T = `horizon`.
 
-    The rows of Ā also sum to 1. If the graphs change at random much faster than the players move, the run fluctuates
-    around the equilibrium of Ā: with a newly drawn graph at every move, the error e follows E e ← W̄ E e, W̄ = E W.
+    Like the rows of each mixing matrix A(t), the rows of Ā sum to 1. If the graphs change at random much faster than
+    the players move, the run fluctuates around the equilibrium of Ā. The reason is that, with a newly drawn graph at
+    every move, the expected error follows E e ← W̄ E e. Here W̄ = E W is the expected matrix of the weights between
+    players.
 
     Arguments:
         horizon: the length T > 0 of the averaging interval.
@@ -278,7 +281,10 @@ def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
 
 
 def _without_edges(G: AnyGraph) -> AnyGraph:
-    """Returns a plain graph of the nodes of G. `nx.create_empty_copy` would call the constructor of a subclass."""
+    """Returns a plain networkx graph with the nodes of G and no edges.
+
+    `nx.create_empty_copy` is avoided, because it would call the constructor of a subclass.
+    """
     H: AnyGraph = nx.DiGraph() if G.is_directed() else nx.Graph()
     H.graph.update(G.graph)
     H.add_nodes_from(G.nodes(data=True))
@@ -308,8 +314,8 @@ def failing_edges(
     other weights, including α_ii, are rescaled to sum to 1, as by `normalize`. A player that has lost all its senders
     learns from its own data alone, α_ii = 1.
 
-    Players with α_ii = 0 depend on others for real data. While failures would cut such a player off from all real data,
-    it keeps its incoming edges. Every graph of the sequence therefore passes `validate`.
+    Players with α_ii = 0 depend on others for real data. If the failures would cut such a player off from all real
+    data, the player keeps its incoming edges for that time. Every graph of the sequence therefore passes `validate`.
 
     Arguments:
         G: the graph while all links are up. It must pass `validate`.
@@ -319,7 +325,7 @@ def failing_edges(
         seed: the random seed.
         one_way: whether the two directions of a link fail independently.
         keep_self_weight: whether α_ii stays unchanged as long as the player has a sender.
-        start: `up` starts with all links up. With `stationary`, each link starts up with probability π.
+        start: `up` starts with all links up. With `stationary`, each link is initially up with probability π.
 
     Raises:
         SequenceError: a rate or time is out of range, or the graphs would have more than 4·10⁶ edges in total.
@@ -402,7 +408,7 @@ def _jumps(up: NDArray[np.bool_], fail: float, repair: float, end: float, rng: n
 
 
 def _reweighed(G: DiGraph, edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> DiGraph:
-    """Returns a copy of G whose weights are redistributed over the live edges by `remaining`."""
+    """Returns a copy of G in which the weights of lost edges are redistributed over the edges in the mask `live`."""
     alpha = remaining(edges, live, rule)
     players: list[Any] = list(G)
     H: DiGraph = G.copy()
@@ -427,7 +433,7 @@ def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") 
     - "neighbours": the remaining neighbours' weights are scaled up, and α_ii is unchanged. If none remains, α_ii = 1.
     - "self": the self-weight becomes α_ii + ℓ_i.
 
-    The equilibrium of the present players is thus that of the graph without the absent ones.
+    The equilibrium of the present players is thus the equilibrium of the graph without the absent players.
 
     Arguments:
         G: the graph of all players that ever take part. It must pass `validate`.
@@ -555,7 +561,7 @@ def rewired(
         G: the initial graph, with or without α.
         fraction: the fraction of edges to swap at each change, in [0, 1]. If positive, at least one swap is made.
         every: the time between two changes.
-        until: the end of the changes, which happen at every, 2·every, … < until.
+        until: the time at which the changes stop. They happen at all positive multiples of `every` below this time.
         seed: the random seed.
         self_weight, scheme: as for `attach_alpha`, applied to every graph.
 

@@ -11,10 +11,13 @@ from numpy.typing import ArrayLike
 from .graph import AnyGraph, Array, DiGraph, GeneratorError
 
 MOST_PLAYERS = 3000
-"""The player limit of `d_cliques` and `nearest_neighbours`, whose time and memory grow quadratically."""
+"""The largest number of players that `d_cliques` and `nearest_neighbours` accept.
+
+The time and memory of these functions grow quadratically with the number of players.
+"""
 
 _SWAPS = 20
-"""The number of attempts to swap two players, for each player."""
+"""The number of steps per player in which `d_cliques` tries to swap two players between cliques."""
 
 
 def d_cliques(class_shares: ArrayLike, size: int = 10, *, seed: int | None = None) -> AnyGraph:
@@ -23,13 +26,14 @@ def d_cliques(class_shares: ArrayLike, size: int = 10, *, seed: int | None = Non
     Every two cliques are joined by one edge.
 
     The skew of a clique is the L1 distance between the mean class shares of its players and those of all players. The
-    cliques start at random. Each step draws two of them, and makes the swap of two players that lowers their skew most.
-    An edge between cliques joins the members that have the fewest such edges so far.
+    players are first assigned to cliques at random. Each step then draws two cliques, and swaps the pair of players
+    between them that lowers their total skew most. An edge between two cliques joins the members that have the fewest
+    such edges so far.
 
     Arguments:
         class_shares: the class proportions of each player, `[N, classes]`, with row sums of 1.
         size: the largest number of players in a clique. The sizes of the cliques differ by at most 1.
-        seed: the seed of the start and of the steps; None draws one from the system.
+        seed: the random seed of the initial cliques and of the swaps. With None, a seed is drawn from the system.
 
     Returns:
         An undirected graph of the players 0, …, N − 1, whose node attribute `clique` numbers the cliques.
@@ -84,8 +88,8 @@ def nearest_neighbours(feature_means: ArrayLike, k: int = 4) -> DiGraph:
     """Returns the directed graph in which each player receives from the k players with the most similar data.
 
     Arguments:
-        feature_means: a vector for each player, `[N, d]`. Distances are Euclidean, so scale the features first. Of
-            equally distant players the earlier ones are chosen.
+        feature_means: a vector for each player, `[N, d]`. Distances are Euclidean, so scale the features first. If
+            several players are equally distant, the players with the lowest indices are chosen.
         k: the number of incoming edges of each player, from 1 to N − 1.
 
     Returns:

@@ -1,8 +1,8 @@
 """Detects the layout of a table in a file: its separator, the titles above it, and its header.
 
-The readers of data tables and of graph files both use this module. They differ in what they can assume, and each
-difference is a parameter. A data table is rectangular and can have any column names. A graph file may have rows of
-different lengths, and its first row of names is more likely to be an edge than a header.
+The readers of data tables and of graph files both use this module. The two readers can make different assumptions, so
+the functions have a parameter for each difference. A data table is rectangular and can have any column names. A graph
+file may have rows of different lengths, and its first row of names is more likely to be an edge than a header.
 """
 
 import csv
@@ -16,7 +16,10 @@ SEPARATORS = {"\t": "tabs", ";": "semicolons", "|": "bars", ",": "commas"}
 """The separators that are detected, in order of preference, with their names for messages."""
 
 CellKind: TypeAlias = Literal["gap", "number", "date", "word"]
-"""The kind of value in a cell. Each reader passes a function that returns it, as their number formats differ."""
+"""The kind of value in a table cell, where `gap` is a missing value.
+
+Each file reader supplies its own function that classifies cells, because the readers accept different number formats.
+"""
 
 _Rows: TypeAlias = Sequence[Sequence[Any]]
 
@@ -39,7 +42,8 @@ def find_separator(lines: Sequence[str], *, ragged: bool, prefer: str = "", blan
     Arguments:
         lines: the lines of the file that are not empty, or a sample from its start.
         ragged: whether rows may differ in length, as in an adjacency list. If so, the separator must occur in every
-            line below the titles. Otherwise it is the one that splits the most lines into the same number of cells.
+            line below the titles. Otherwise the result is the separator that splits the most lines into the same number
+            of cells.
         prefer: the separator that the file name suggests. It is favoured unless `ragged` is set.
         blanks: whether white space may separate the cells if nothing else does.
 
@@ -93,8 +97,10 @@ def count_titles(
         kind: returns the kind of a cell.
         is_header: a function that returns whether the first of the given rows is a header with known names. If this
             function is given, a short row counts as a title only above such a header, because a short row may be data
-            in a table whose rows differ in length. Otherwise titles are recognised by their shape.
-        depth: the number of rows, at least 2, that are examined to judge a shape; None for all.
+            in a table whose rows differ in length. Otherwise titles are recognised by comparing their filled cells with
+            the rows below.
+        depth: the number of rows, at least 2, that are examined to decide whether a row is a title. With None, all rows
+            are examined.
 
     >>> rows = [["Visits in May"], ["site", "count"], ["Leeds", "4"]]
     >>> count_titles(rows, lambda cell: "number" if cell.isdigit() else "word")
@@ -114,16 +120,16 @@ def has_header(
 ) -> bool:
     """Returns whether the first row names the columns, judged by the rows below it.
 
-    The first row is a header if it has a word above numbers or dates, or a date above numbers.
+    The first row is a header if it has a word above a column of numbers or dates, or a date above a column of numbers.
 
     Arguments:
         rows: the cells of the rows, without titles.
         kind: returns the kind of a cell.
         strict: whether to accept only the evidence described above, and only from a column whose cells are all of one
             kind. Use it where a row of words is usually data, as in an edge list. If it is False, the majority of cells
-            decides the kind of a column. The first row then also counts as a header if it is the only row, if it holds
-            consecutive years or the numbers 0, 1, 2, …, or if it holds words of which at least one does not occur again
-            in its column.
+            decides the kind of a column. The first row then also counts as a header in three more cases. It may be the
+            only row. It may hold consecutive years or the numbers 0, 1, 2, and so on. Or it may hold words, at least
+            one of which does not occur again in its column.
         number: converts the text of a cell of the kind `number`. It is not called if `strict` is set.
 
     >>> def kind(cell):
@@ -152,7 +158,7 @@ def has_header(
 def column_kinds(
     rows: _Rows, width: int, kind: Callable[[Any], CellKind], *, unanimous: bool = False
 ) -> list[CellKind]:
-    """Returns the most common kind of cell in each of the first `width` columns. Gaps are not counted.
+    """Returns the most common kind of cell in each of the first `width` columns. Empty cells are not counted.
 
     An empty column has the kind `gap`. With `unanimous`, a column of mixed kinds has the kind `word`.
     """
@@ -169,12 +175,12 @@ def split_at_blanks(line: str) -> list[str]:
 
 
 def usual_width(widths: Iterable[int]) -> int:
-    """Returns the most common of the row widths. A tie goes to the largest width, and no widths give 0."""
+    """Returns the most common row width. A tie goes to the largest width. The result is 0 if `widths` is empty."""
     return max(multimode(widths), default=0)
 
 
 def extent(row: Sequence[Any]) -> int:
-    """Returns the number of cells up to the last one that is not blank."""
+    """Returns the number of cells in a row, not counting the blank cells at its end."""
     return max((k for k, cell in enumerate(row, 1) if not is_blank(cell)), default=0)
 
 
@@ -189,7 +195,7 @@ def cell_text(cell: Any) -> str:
 
 
 def _is_in_every_line(mark: str, lines: Sequence[str]) -> bool:
-    """Returns whether a mark occurs in every line below the titles, and is not only a decimal comma."""
+    """Returns whether the separator `mark` occurs in every line below the titles, other than as a decimal comma."""
     having = [mark in line for line in lines]
     first = having.index(True) if True in having else len(having)
     if not all(having[first:]) or first > len(having) // 2:

@@ -24,7 +24,7 @@ def encoding_of(data: bytes) -> str | None:
     """Returns the name of the encoding of a text, for `bytes.decode`, or None if the data is not text.
 
     UTF-8, UTF-16 and UTF-32 are recognised reliably. Other encodings are guessed from the characters and may be
-    confused with a related one, so callers should report the guess to the user.
+    confused with a related encoding, so callers should report the guess to the user.
 
     >>> encoding_of("Zürich,Genève".encode("cp1252")), encoding_of(bytes(8))
     ('cp1252', None)

@@ -32,18 +32,19 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
     - `.graphml`, `.gexf`, `.gml`, `.net` (Pajek), `.json` (node-link): the formats of common graph programs.
     - `.csv`, `.tsv`, `.txt`, `.edges`, `.edgelist`: an edge list. Each line has a sender j, a receiver i and an
       optional number. Tabs, semicolons, commas or spaces separate the cells, and quotes and decimal commas are
-      supported. If there is a header, further columns become edge attributes with its names. Without one, a third
-      column is read as `alpha` if it sums to 1 for most receivers, and otherwise as `weight`. Lines such as
-      `j i {'alpha': 0.25}` are also accepted.
-    - The same suffixes or `.dat`, with a time column: a contact list, such as `t i j` or `from to unixtime`. The graph
-      contains the contacts of all times.
-    - The same suffixes, with a square table of numbers: an adjacency matrix, optionally with the players' names above
-      and to the left.
+      supported. If there is a header, further columns become edge attributes that are named after the columns. Without
+      a header, a third column is read as `alpha` if it sums to 1 for most receivers, and otherwise as `weight`. Lines
+      such as `j i {'alpha': 0.25}` are also accepted.
+    - The suffixes of an edge list or `.dat`, if the table has a time column: a contact list, such as `t i j` or
+      `from to unixtime`. The graph contains all contacts, whatever their time.
+    - The same suffixes, if the table is a square of numbers: an adjacency matrix. The players' names may be given in
+      the first row and the first column.
     - `.adjlist`: an adjacency list. The line `j i k …` means that i, k, … learn from j.
 
     In lists, a line that begins with `#` or `%` is a comment. Players are named by their `label` or `name` attributes
-    if these distinguish them. If all names are whole numbers, they are converted to integers and sorted. Repeated edges
-    are counted, or their weights are summed. `graph["read"]` describes how the file was interpreted.
+    if these attributes distinguish the players. If all names are whole numbers, they are converted to integers and
+    sorted. Repeated edges are counted, or their weights are summed. `graph["read"]` describes how the file was
+    interpreted.
 
     Arguments:
         path: the file, at most 1 GiB after decompression.
@@ -74,7 +75,10 @@ def read_edges(path: Path, *, directed: bool | None = None) -> FileGraph:
 
 @contextmanager
 def _parsed(where: Path, directed: bool | None) -> Iterator[FileGraph]:
-    """Yields the content of a graph file. Any error, also within the block, becomes a `GraphFileError`."""
+    """Yields the parsed content of a graph file, and converts any error to a `GraphFileError`.
+
+    Errors that are raised inside the `with` block are converted too.
+    """
     kind, read = _FORMATS[_known_suffix(where)]
     content: Any = _contents(where)
     try:

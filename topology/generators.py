@@ -29,13 +29,14 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
     If the nodes are neither integers nor strings, as in lattices, they are renamed 0, 1, … in order. `create_using` may
     be given as "Graph" or "DiGraph".
 
-    Arguments that could exhaust the memory are rejected. A number may be at most 3,000. For generators of sparse graphs
-    it may be up to 1,000,000, with at most 10,000,000 for players times neighbours. A list counts as its sum.
+    Arguments that could exhaust the memory are rejected. A numeric argument may be at most 3,000. For generators of
+    sparse graphs, it may be up to 1,000,000, but the number of players times the number of neighbours may be at most
+    10,000,000. For a list, these limits apply to the sum of its entries.
 
     Arguments:
         name: one of `generator_names()`, or `my_module:function` in a trusted module. The size limits do not apply to
             such a function.
-        seed: the random seed, which deterministic generators ignore. `None` draws one from the system.
+        seed: the random seed, which deterministic generators ignore. With `None`, a seed is drawn from the system.
         arguments: the arguments of the generator.
 
     Returns:
@@ -191,7 +192,8 @@ _PRODUCTS = {
 
 @cache
 def _generators() -> dict[str, Callable[..., Any]]:
-    """Returns all generators by name: those of this package, and those of networkx that take no input graph."""
+    """Returns the graph generators by name: this package's own, and all networkx generators that need no input graph.
+    """
     generators: dict[str, Callable[..., Any]] = {}
     for name in dir(nx):
         make = getattr(nx, name)
@@ -220,7 +222,7 @@ _FROM_DATA: dict[str, Callable[..., Any]] = {
     make.__name__: make
     for make in (d_cliques, nearest_neighbours, overlay_star, overlay_ring, overlay_tree, overlay_optimised)
 }
-"""Generators that take a row of numbers for each player, and check its size themselves."""
+"""The graph generators that take an array with one row per player. They check the size of the array themselves."""
 
 
 _SHAPES: dict[str, Callable[..., Any]] = {

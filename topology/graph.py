@@ -53,8 +53,8 @@ class GraphError(ValueError):
 class AlphaError(GraphError):
     """A single α is missing, not a number, not finite, or negative.
 
-    `players` contains the affected edges, or the players with an invalid self-weight or size. Valid weights with a
-    wrong sum raise `RowSumError` instead.
+    The attribute `players` contains the affected edges, or the players with an invalid self-weight or size. Valid
+    weights with a wrong sum raise `RowSumError` instead.
     """
 
 
@@ -66,14 +66,16 @@ class RowSumError(GraphError):
 
 
 class IsolatedPlayerError(GraphError):
-    """A player has no edge to or from another, so it takes no part in the game.
+    """A player has no edge to or from another player, so it takes no part in the game.
 
     Unlike with `UnanchoredError`, the player may have real data of its own.
     """
 
 
 class UnanchoredError(GraphError):
-    """No real data reaches a player: no player upstream of it, itself included, has α_jj > 0.
+    """No real data reaches a player.
+
+    Neither the player itself nor any player that it learns from, directly or indirectly, has a self-weight α_jj > 0.
 
     The equilibrium would not be unique, and the player's model would drift and collapse. Unlike with
     `IsolatedPlayerError`, the player may have many neighbours.
@@ -81,7 +83,7 @@ class UnanchoredError(GraphError):
 
 
 class SchemeError(ValueError):
-    """A scheme of `attach_alpha` lacks a required input, or was given an argument that it does not use.
+    """A weighting scheme of `attach_alpha` lacks a required input, or was given an argument that it does not use.
 
     Invalid weights raise `AlphaError` instead, and an unknown scheme raises `UnknownNameError`.
     """
@@ -102,7 +104,7 @@ class GraphFileError(ValueError):
 
 
 def name_some(names: Iterable[object]) -> str:
-    """Formats up to ten names for a message, followed by the number of omitted ones.
+    """Formats up to ten names for a message, followed by the number of omitted names.
 
     >>> name_some([3, "b"])
     "3, 'b'"
@@ -119,7 +121,7 @@ def names_of(players: Iterable[Hashable]) -> str:
 
 
 def first_names(names: Sequence[str], most: int) -> str:
-    """Joins the first `most` names, followed by the number of omitted ones."""
+    """Joins the first `most` names with commas, and appends the number of omitted names."""
     return ", ".join(names[:most]) + (f" and {len(names) - most} more" if len(names) > most else "")
 
 
@@ -248,8 +250,8 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
     Raises:
         GraphError: G is not a simple directed graph, or has no player.
         AlphaError: an α is missing, not a number, not finite, or negative.
-        IsolatedPlayerError: a player among several has no neighbour.
-        RowSumError: the α into a player do not add up to 1.
+        IsolatedPlayerError: the graph has several players, and one of them has no neighbour.
+        RowSumError: the incoming weights α of a player do not sum to 1.
         UnanchoredError: no real data reaches a player.
 
     Source: Berman & Plemmons, *Nonnegative Matrices in the Mathematical Sciences*, 1994, ch. 6 (ρ(W) < 1).
@@ -278,7 +280,7 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
 
 
 def _require_row_sums(G: DiGraph, sums: Array) -> None:
-    """Raise `RowSumError` unless every entry of `sums`, `[N]`, is 1 within 1e-9."""
+    """Raises `RowSumError` unless each player's total incoming weight in `sums`, `[N]`, is 1 within 1e-9."""
     wrong = ~(np.abs(sums - 1) <= _TOLERANCE)
     if not wrong.any():
         return
@@ -378,9 +380,10 @@ def attach_alpha(
     player) learns from its own data alone: α_ii = 1 regardless of `self_weight`.
 
     A scheme can also be a function that takes the directed graph and returns a weight w_ij ≥ 0 for each edge (j, i).
-    Then α_ij = (1 − a_i) w_ij / Σ_k w_ik. It may return a weight for (i, i), whose part is added to the self-weight.
+    Then α_ij = (1 − a_i) w_ij / Σ_k w_ik. The function may also return a weight for (i, i). The resulting α is added to
+    the self-weight a_i.
 
-    Only "explicit" reads the self-loops of G, and the other schemes replace them. This function allows a_i = 0 for all
+    Only "explicit" reads the self-loops of G, and the other schemes replace them. `attach_alpha` allows a_i = 0 for all
     players, but `validate` rejects the result.
 
     Arguments:
@@ -398,11 +401,11 @@ def attach_alpha(
 
     Raises:
         GraphError: G is a multigraph or empty.
-        IsolatedPlayerError: a player among several has no neighbour.
+        IsolatedPlayerError: the graph has several players, and one of them has no neighbour.
         UnknownNameError: no scheme has this name.
         SchemeError: the scheme lacks a required input, or is given an argument that it does not use.
         AlphaError: a self-weight, size or α is missing or out of range.
-        RowSumError: explicit α into a player do not add up to 1.
+        RowSumError: the explicit incoming weights α of a player do not sum to 1.
 
     Source: Xiao & Boyd, *Fast linear iterations for distributed averaging*, 2004 (Metropolis weights).
 
@@ -441,7 +444,11 @@ def keep_company(G: DiGraph, alone: Iterable[Hashable]) -> None:
 
 
 def _set_shares(H: DiGraph, a: Mapping[Any, float], weights: Mapping[_Edge, float]) -> None:
-    """Sets α_ij = (1 − a_i) w_ij / Σ_k w_ik on all edges, and adds the self-loops with α_ii; in place."""
+    """Normalises the raw edge weights w to aggregation weights α, and stores them in the graph H in place.
+
+    Each edge gets α_ij = (1 − a_i) w_ij / Σ_k w_ik, where a_i is the self-weight of player i. A self-loop with α_ii is
+    added to each player.
+    """
     given = {edge: weights.get(edge) for edge in H.edges} | {(i, i): weights.get((i, i), 0.0) for i in H}
     wrong = [edge for edge, w in given.items() if not (isinstance(w, Real) and 0 <= w < math.inf)]
     if wrong:
@@ -536,15 +543,15 @@ SCHEMES: Mapping[str, Callable[..., Any]] = {
     "metropolis": _metropolis,
     "explicit": _set_explicit,
 }
-"""The schemes of `attach_alpha` by name."""
+"""The weighting schemes of `attach_alpha`, by name."""
 
 
 def normalize(G: DiGraph) -> DiGraph:
     """Returns a copy of G with α_ij ← α_ij / Σ_k α_ik, so that the incoming weights of every player sum to 1.
 
     Raises:
-        GraphError, AlphaError: as `validate`.
-        RowSumError: the α into a player sum to 0, so there is nothing to rescale.
+        GraphError, AlphaError: as for `validate`.
+        RowSumError: the incoming weights α of a player sum to 0, so there is nothing to rescale.
 
     >>> G = nx.DiGraph()
     >>> G.add_weighted_edges_from([(0, 0, 3), (0, 1, 2), (1, 1, 2)], weight="alpha")
@@ -573,9 +580,10 @@ RULES = ("proportional", "neighbours", "self")
 
 
 def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
-    """Redistributes the weights of lost edges over the live ones, so that each row sums to 1 again.
+    """Redistributes the weights of lost edges over the remaining edges, so that each receiver's weights sum to 1.
 
-    Rows without a lost edge are unchanged. With ℓ_i the sum of the lost α_ij, the rules are:
+    The weights of a receiver that lost no edge are unchanged. Let ℓ_i be the sum of the weights α_ij that receiver i
+    lost. The rules are:
 
     - "proportional": α_ij ← α_ij / (1 − ℓ_i), including j = i
     - "neighbours": α_ij ← α_ij (1 − α_ii) / (1 − α_ii − ℓ_i) for j ≠ i, and α_ii is unchanged
@@ -584,7 +592,8 @@ def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
     Under every rule, a player that has lost all its senders learns from its own data alone, α_ii = 1.
 
     Arguments:
-        edges: the edges of a graph whose rows sum to 1. Every player that loses an edge must have a self-loop.
+        edges: the edges of a graph in which each receiver's weights sum to 1. Every player that loses an edge must have
+            a self-loop.
         live: `[E]`, the mask of the edges that remain, which must include the self-loops.
         rule: one of `RULES`.
 

@@ -8,9 +8,10 @@ _INTERNAL = (f"{__name__.partition('.')[0]}.", "contextlib", "dataclasses")
 
 
 class IgnoredSettingWarning(UserWarning):
-    """A setting has no effect, or another one replaces it. The message names the key and the remedy.
+    """A setting has no effect, or is overridden by another setting. The message names the key and the remedy.
 
-    Not `ValueError`: the run is valid, but may differ from the one that was intended.
+    This is a warning rather than a `ValueError`, because the run is valid. However, the run may differ from what the
+    user intended.
     """
 
 
@@ -25,7 +26,8 @@ def warn_ignored(message: str) -> None:
 def warn_unknown(name: str, value: object, choices: Sequence[str], *, treated_as: str) -> None:
     """Warns that an argument is treated as `treated_as` if its value is not one of `choices`.
 
-    It is used for arguments for which released versions accepted any value.
+    An unknown value gives a warning rather than an error, because released versions accepted any value for these
+    arguments.
     """
     if value not in choices:
         warn_ignored(f"{name} is {value!r}, expected one of: {', '.join(choices)}; it is treated as {treated_as!r}")

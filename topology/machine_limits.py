@@ -7,10 +7,13 @@ from pathlib import Path
 
 
 def usable_cpus(root: Path = Path("/")) -> int:
-    """Returns the smallest of the CPU mask, the CPU quota of each enclosing cgroup, and the allocation of Slurm.
+    """Returns the number of CPUs that this process may use.
 
-    `joblib.cpu_count` reads only the quota at the top of the hierarchy, which is that of a container. The quota of a
-    batch job or of a systemd unit lies further down.
+    The number is the smallest of three limits: the CPU affinity mask, the CPU quota of each enclosing cgroup, and the
+    Slurm allocation.
+
+    `joblib.cpu_count` is not enough, because it reads only the quota at the top of the cgroup hierarchy, where
+    containers set it. The quota of a batch job or of a systemd unit is set further down.
 
     Arguments:
         root: the folder that holds `proc` and `sys`.
@@ -26,7 +29,9 @@ def usable_cpus(root: Path = Path("/")) -> int:
 
 
 def memory_limit(root: Path = Path("/")) -> int | None:
-    """Returns the smallest memory limit, in bytes, of the enclosing cgroups and of Slurm, or None if there is none.
+    """Returns the memory limit of this process in bytes, or None if there is no limit.
+
+    The limit is the smallest of the limits of the enclosing cgroups and of Slurm.
 
     Arguments:
         root: the folder that holds `proc` and `sys`.
@@ -42,11 +47,14 @@ def memory_limit(root: Path = Path("/")) -> int | None:
 _MEBIBYTE = 2**20
 
 _UNLIMITED = 2**60
-"""Version 1 of cgroups writes a number near 2⁶³ where there is no limit."""
+"""The number of bytes at or above which a memory limit counts as no limit.
+
+Version 1 of cgroups reports a number near 2⁶³ if there is no limit.
+"""
 
 
 def _cgroups(controller: str, root: Path) -> Iterator[Path]:
-    """Yields the folders of this process's cgroup and of all that enclose it, in versions 1 and 2."""
+    """Yields the folders of this process's cgroup and of all its parent cgroups, for cgroup versions 1 and 2."""
     for line in _read(root / "proc/self/cgroup").splitlines():
         _, controllers, path = line.split(":", 2)
         if not controllers or controller in controllers.split(","):

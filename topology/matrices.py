@@ -23,13 +23,16 @@ _DENSE = 1000
 """The largest number of players for which a linear system is solved with a dense matrix."""
 
 _FEW_STEPS = 40.0
-"""The largest expected length of the absorbing random walk for which a system is solved by fixed-point iteration."""
+"""The threshold up to which `solve_listening` uses fixed-point iteration instead of BiCGSTAB.
+
+The threshold applies to the expected number of steps of the absorbing random walk on the graph.
+"""
 
 _COLUMNS = 128
-"""The number of right-hand sides that are iterated together."""
+"""The number of right-hand sides of a linear system that the fixed-point iteration solves at a time."""
 
 _DENSE_SPECTRUM = 400
-"""The largest block for which LAPACK computes the spectral radius if the power method converges slowly."""
+"""The largest size of a matrix block for which LAPACK computes the spectral radius if the power method is slow."""
 
 _SWEEPS = 1000
 """The maximum number of iterations when computing the spectral radius."""
@@ -60,10 +63,10 @@ def mixing_matrix(G: DiGraph, *, sparse: bool = False) -> "Array | SparseMatrix"
         sparse: whether to return a `scipy.sparse.csr_array`, for large networks.
 
     Returns:
-        `[N, N]`, rows and columns in the order of `list(G)`.
+        The matrix A, `[N, N]`, with rows and columns in the order of `list(G)`.
 
     Raises:
-        GraphError, AlphaError: as `edge_arrays`. Row sums are not checked here, see `validate`.
+        GraphError, AlphaError: as for `edge_arrays`. Row sums are not checked here, see `validate`.
 
     >>> import networkx as nx
     >>> from nashgossip.topology import attach_alpha
@@ -106,10 +109,12 @@ def listening_matrix(G: DiGraph, *, sparse: bool = False) -> "Array | SparseMatr
 
 
 def self_weights(G: DiGraph) -> Array:
-    """Returns the self-weights α_ii (the diagonal of D), `[N]`, in the order of `list(G)`; 0 without a self-loop.
+    """Returns the self-weight α_ii of each player, `[N]`, in the order of `list(G)`.
+
+    The self-weights form the diagonal matrix D. A player without a self-loop has the self-weight 0.
 
     Raises:
-        GraphError, AlphaError: as `edge_arrays`.
+        GraphError, AlphaError: as for `edge_arrays`.
 
     >>> import networkx as nx
     >>> from nashgossip.topology import attach_alpha
@@ -152,7 +157,8 @@ def influence(
             about as much as building the mixing matrix.
 
     Returns:
-        `[N, N]` in the order of `list(G)`, or the requested rows and columns in the requested order.
+        The matrix B, `[N, N]`, in the order of `list(G)`. If rows or columns were requested, only these are returned,
+        in the requested order.
 
     Raises:
         GraphError: G fails `validate`, a requested player is not in G, or the full matrix is requested for N > 5000.
@@ -186,14 +192,17 @@ def influence(
 
 
 def blend(G: DiGraph, values: ArrayLike) -> Array:
-    """Returns B · values, each player's equilibrium mixture of all players' values, without forming the influence B.
+    """Returns, for each player, the weighted average of all players' values that results at equilibrium.
 
-    For the private mean parameters μ̂, the result is the equilibrium μ* = (I − W)⁻¹ D μ̂. For private class histograms,
-    it is the class histograms that sufficiently expressive models generate at equilibrium.
+    The result is B · values, where B is the `influence` matrix. B itself is never formed.
+
+    If the values are the mean parameters μ̂ of the players' private data, the result is the equilibrium μ* = (I − W)⁻¹
+    D μ̂. If the values are private class histograms, the result is the class histograms that sufficiently expressive
+    models generate at equilibrium.
 
     Arguments:
         G: graph of players that `validate` accepts.
-        values: `[N]` or `[N, d]`, finite, players in the order of `list(G)`.
+        values: `[N]` or `[N, d]`, a finite value or vector for each player, in the order of `list(G)`.
 
     Returns:
         An array with the shape of `values`.
@@ -236,7 +245,7 @@ def effective_sources(B: "DiGraph | ArrayLike") -> Array:
             in memory at a time.
 
     Returns:
-        `[k]`, or `[N]` in the order of `list(G)`.
+        The effective number for each row, `[k]`. For a graph, the shape is `[N]`, in the order of `list(G)`.
 
     Raises:
         GraphError: the graph fails `validate`, or the rows are not distributions over players.
@@ -307,12 +316,13 @@ def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> 
 
     Small systems are solved with dense matrices. For large ones, let h = (I − W)⁻¹ 1, so that h_i is the expected
     length of the absorbing random walk from i. Then ‖(I − W)⁻¹‖_∞ = max h, which turns a residual into an error bound.
-    In each column, the error must be at most 1e-11 times the largest entry of R (its sum, if transposed). The solver
-    iterates X ← WX + R if walks are short, and uses BiCGSTAB if they are long. If the bound is not met, it uses sparse
-    LU, which is slow on random graphs.
+    In each column, the error must be at most 1e-11 times the largest entry of that column of R. For the transposed
+    system, the sum of the column replaces its largest entry. The solver iterates X ← WX + R if walks are short, and
+    uses BiCGSTAB if they are long. If the error bound is not met, the solver uses sparse LU, which is slow on random
+    graphs.
 
     Arguments:
-        W: `[N, N]`, sparse.
+        W: `[N, N]`, the sparse matrix of the weights between players.
         rhs: `[N, k]`, the right-hand side R.
         transpose: whether to solve with Wᵀ.
 
@@ -403,11 +413,13 @@ def _clipped_like(rhs: Array, X: Array) -> Array:
 def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
     """Returns ρ(W), the largest modulus of an eigenvalue of the listening matrix W = A − D.
 
-    ρ(W) lies between the smallest and the largest row sum of W, so a uniform α_ii = a gives 1 − a on any graph.
-    Otherwise it is the largest radius among the strongly connected blocks of W, and 0 for an acyclic graph. For each
-    block, the power method runs on W + I/2, which also converges for periodic blocks, until the Collatz-Wielandt bounds
-    min_i (Wx)_i/x_i ≤ ρ ≤ max_i (Wx)_i/x_i meet. If that is slow, LAPACK is used for a small block and Noda's inverse
-    iteration for a large one.
+    ρ(W) lies between the smallest and the largest row sum of W. If all self-weights equal a, it is therefore 1 − a on
+    any graph. In general, ρ(W) is the largest spectral radius among the strongly connected blocks of W, and 0 for an
+    acyclic graph.
+
+    For each block, the power method runs on W + I/2, so that it also converges for periodic blocks. It stops when the
+    Collatz-Wielandt bounds min_i (Wx)_i/x_i ≤ ρ ≤ max_i (Wx)_i/x_i meet. If convergence is slow, a small block is
+    passed to LAPACK, and a large block to Noda's inverse iteration.
 
     Arguments:
         network: a directed graph with `alpha`, or the sparse non-negative matrix W, `[N, N]`. Rows need not sum to 1.
@@ -416,7 +428,7 @@ def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
         ρ(W) ≥ 0, accurate to 1e-8. It is below 1 for a graph that `validate` accepts.
 
     Raises:
-        GraphError, AlphaError: as `edge_arrays`.
+        GraphError, AlphaError: as for `edge_arrays`.
 
     Source: Horn & Johnson, *Matrix Analysis*, 2013, ch. 8; Noda, *Note on the computation of the maximal
     eigenvalue of a non-negative irreducible matrix*, 1971.
@@ -455,7 +467,9 @@ def _block_radius(W: SparseMatrix) -> float:
 
 
 def _noda(W: SparseMatrix, x: Array) -> float:
-    """Approximates ρ of an irreducible W from above by Noda's iteration, which converges quadratically.
+    """Approximates the spectral radius ρ of an irreducible matrix W from above, by Noda's iteration.
+
+    The iteration converges quadratically.
 
     Each step sets t ← max_i (Wx)_i/x_i and x ← (tI − W)⁻¹ x. The entries of x are bounded below so that they do not
     underflow along a long chain. This is valid because any x > 0 gives a bound on ρ.
@@ -494,15 +508,15 @@ def left_eigenvector(W: SparseMatrix, rho: float) -> Array | None: ...
 def left_eigenvector(W: "Array | SparseMatrix", rho: float) -> Array | None:
     """Returns the unit vector v ≥ 0 with vᵀW = ρvᵀ, which gives the weight of each player in the slowest mode.
 
-    A dense W uses inverse iteration. A sparse W uses the power method on Wᵀ + I/2, to a relative error of 1e-7. Both
-    start from a constant vector.
+    For a dense W, the vector is computed by inverse iteration. For a sparse W, it is computed by the power method on Wᵀ
+    + I/2, to a relative error of 1e-7. Both methods start from a constant vector.
 
     Arguments:
-        W: `[N, N]`, ≥ 0.
-        rho: its spectral radius.
+        W: `[N, N]`, a non-negative matrix.
+        rho: the spectral radius of W.
 
     Returns:
-        `[N]`, or None if the power method converges too slowly.
+        The vector v, `[N]`, or None if the power method converges too slowly.
 
     >>> left_eigenvector(np.array([[0.0, 1.0], [0.25, 0.0]]), 0.5).round(3)
     array([0.447, 0.894])

@@ -16,7 +16,7 @@ _TRUSTED: list[str] = []
 class UnknownNameError(ValueError):
     """The name of a generator, family, data set, experiment or key is unknown.
 
-    It differs from `KeyError` in that the name is user input, and the message suggests the nearest known name.
+    Unlike a `KeyError`, this error concerns user input, and its message suggests the nearest known name.
     """
 
     def __init__(self, kind: str, name: str, known: Iterable[str]) -> None:
@@ -29,7 +29,7 @@ class UnknownNameError(ValueError):
 class UntrustedModuleError(UnknownNameError):
     """A name refers to a module that was not passed to `trust`.
 
-    It does not mean that the name is misspelt, as the module may well exist.
+    This error does not mean that the name is misspelt. The module may exist.
     """
 
     def __init__(self, kind: str, name: str, module: str) -> None:
@@ -92,7 +92,8 @@ def trust(*modules: str, at_once: bool = True) -> None:
 
     Arguments:
         modules: the names of the modules.
-        at_once: whether to import them now, so that a wrong name fails early. Otherwise each is imported on first use.
+        at_once: whether to import the modules now, so that a wrong name fails early. Otherwise each is imported on
+            first use.
 
     Raises:
         ImportError: a module does not exist or cannot be imported.
@@ -110,7 +111,10 @@ def trusted() -> tuple[str, ...]:
 
 
 def trusting(function: Callable[P, T]) -> Callable[P, T]:
-    """Wraps a function for another process, so that it first trusts the modules that this process trusts now."""
+    """Wraps a function that will run in another process, so that the modules trusted here are trusted there too.
+
+    The wrapper calls `trust` with the currently trusted modules before it calls the function.
+    """
     modules = trusted()
 
     @wraps(function)

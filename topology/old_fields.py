@@ -19,14 +19,15 @@ _ORIGINAL = "_original"
 def old_field(name: str, now: str, convert: str) -> Callable[[T], T]:
     """Returns a decorator that keeps an old field of a dataclass working after a new field has replaced it.
 
-    The class must have a property `name` that computes the old value, and this becomes its last field. The constructor
-    accepts the old value by keyword, or in the position of the new field.
+    The class must have a property `name` that computes the old value. The property becomes the last field of the
+    dataclass. The constructor accepts the old value by keyword, or in the position of the new field.
 
     Arguments:
-        name: the old field.
-        now: the field that replaced it.
-        convert: the dotted name of a function in `released.py`. It is called with a value and with the current value of
-            `now` or None, and returns the new value of `now`. It must leave a value in the new form unchanged.
+        name: the name of the old field.
+        now: the name of the field that replaced the old field.
+        convert: the dotted name of a conversion function in `released.py`. The function receives the value that the
+            caller passed, and the current value of the field `now` or None. It returns the new value of `now`. It must
+            return a value unchanged if the value is already in the new form.
     """
 
     def decorate(cls: T) -> T:
@@ -66,8 +67,8 @@ def old_dataclass(copy: str, *names: str) -> Callable[[T], T]:
     """Returns a decorator that keeps `fields`, `asdict` and `replace` working on a former dataclass.
 
     Arguments:
-        copy: the dotted name of a function in `released.py` that initialises a new object. It gets that object, the
-            original, and the value of each field by keyword.
+        copy: the dotted name of a function in `released.py` that initialises a new object. The function receives the
+            new object, the object that is being copied, and the value of each field by keyword.
         names: the former fields, which are now attributes of the class.
     """
 

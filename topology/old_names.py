@@ -2,14 +2,16 @@
 
 This module is the mechanism. The data is in `released_names.py` of each top-level package, in four tables:
 
-- `MOVED`: old package → the package or module that has the names now → the names, as `old=new` if they were renamed.
-- `GONE`: old name → what to use instead. This is only for names that no page or example of their release showed.
-- `MODULES`: old module → the modules that have its names now. If the module still exists, it calls
+- `MOVED` lists, for each package, the names that it used to export, grouped by the package or module that has them now.
+  A renamed object is written as `old=new`.
+- `GONE` maps each removed name to advice on what to use instead. A name may be removed only if no page or example of
+  its release showed it.
+- `MODULES` maps each old module to the modules that have its names now. An old module that still exists calls
   `forward_moved_names`.
-- `ADAPTERS`: class or function → what `@compatible` applies to it.
+- `ADAPTERS` maps a class or function to the decorators that `@compatible` applies to it.
 
-`tests/releases` reports missing entries. Functions without a successor of the same signature live in `released.py`,
-where their docstrings begin with what to use instead.
+`tests/releases` reports missing entries. An old function that has no successor with the same signature is kept in
+`released.py`. Its docstring begins with what to use instead.
 """
 
 import importlib
@@ -92,7 +94,7 @@ def forward_moved_names(module: str, *, warn: bool = True) -> None:
 
 
 def _successors(module: str) -> list[str]:
-    """Returns the modules that now hold the names of a module, including names that moved more than once."""
+    """Returns the modules to which the names of an old module have moved, following repeated moves."""
     found = [module]
     for place in found:  # the list grows while it is traversed
         found += [new for new in _tables(place).MODULES.get(place, "").split() if new not in found]
@@ -152,11 +154,11 @@ def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T
     """Returns a decorator that lets a function or class accept its old arguments, as in `takes_old(old="new")`.
 
     Arguments:
-        through: the dotted name of a function in `released.py`. It handles calls that use one of `names` or have too
-            many positional arguments. It gets the current function (for a class, the bound `__init__`), followed by the
-            arguments of the call.
+        through: the dotted name of a function in `released.py`. This function handles calls that use one of `names` or
+            have too many positional arguments. It receives the decorated function, followed by the arguments of the
+            call. For a class, it receives the bound `__init__` as the function.
         names: the arguments that no longer exist.
-        renamed: maps each old name to the new one.
+        renamed: maps each old name to its new name.
     """
 
     def decorate(call: T) -> T:
@@ -218,9 +220,10 @@ def old_members(*, called: bool = False, **members: str) -> Callable[[T], T]:
     """Gives a class members under their old names: `old_members(looks="measurements")`.
 
     Arguments:
-        called: whether the successors are called to get the values, because the old members were not methods.
-        members: maps each old name to its successor, which is a member, a nested member such as `keeps.window`, or a
-            function that takes the object as its first argument, such as `agents.measures.measure`.
+        called: whether the new members are methods that must be called, because the old members were plain attributes.
+        members: maps each old name to its replacement. The replacement is a member, a nested member such as
+            `keeps.window`, or a function such as `agents.measures.measure`. A function takes the object as its first
+            argument.
     """
 
     def decorate(cls: T) -> T:
@@ -247,7 +250,7 @@ def old_attribute(name: str, now: str, read: Callable[[Any], Any] | None = None)
 class _OldMember:
     """A descriptor that provides a member of a class under its old name; see `old_members`.
 
-    Unlike a property, it remains the descriptor itself when it is read from the class.
+    Reading the member from the class, rather than from an instance, returns the descriptor itself.
     """
 
     def __init__(self, name: str, now: str, *, called: bool) -> None:

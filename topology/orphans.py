@@ -1,8 +1,8 @@
 """Predicts model collapse from the edges of a graph and from which players have real data.
 
-A set of players is *orphaned* if it receives nothing from outside and none of its members has real data. The rows that
-its members generate descend from fewer and fewer of their initial rows, until only one is left. The proof is in
-docs/theory.md.
+A set of players is *orphaned* if it receives nothing from outside and none of its members has real data. Its members
+keep resampling each other's rows. Over time, their rows descend from fewer and fewer of the initial rows, until all
+descend from a single row. The proof is in docs/theory.md.
 """
 
 from collections import Counter, defaultdict
@@ -19,17 +19,22 @@ from .names import require_name
 
 @dataclass(frozen=True)
 class Fates:
-    """The players that collapse if receivers keep only the newest message, and the best way to prevent it.
+    """A prediction of which players' models collapse, and of the best way to prevent the collapse.
+
+    The prediction assumes that each receiver keeps only the newest message from each sender.
 
     Arguments:
-        orphans: the orphaned sets, which have no real data and receive nothing from outside.
+        orphans: the orphaned sets. These are sets of players that have no real data and receive nothing from outside
+            the set.
         drifting: the members of orphaned sets, and the players that learn from them directly or indirectly. Their final
             distance from the equilibrium does not decrease with the message size.
         uniform: the players whose generated rows all become identical. A player that learns from two collapsed sets is
             not among them.
-        helper: the player at which real data would save the most drifting players; None if no player drifts.
-        edge: a new edge (sender, receiver) that would save as many; None if no player or every player drifts.
-        saved: the number of players that `helper` or `edge` would save.
+        helper: the player that should be given real data to stop the most players from drifting. It is None if no
+            player drifts.
+        edge: a new edge (sender, receiver) that would stop the same number of players from drifting. It is None if no
+            player drifts, or if every player drifts.
+        saved: the number of players that would stop drifting with real data at `helper`, or with the new `edge`.
     """
 
     orphans: tuple[tuple[Hashable, ...], ...] = ()
@@ -43,17 +48,21 @@ class Fates:
 def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
     """Finds the players whose models collapse in the long run, in time linear in the players and edges.
 
-    A player drifts if and only if it learns, directly or indirectly, from an orphaned set (see `Fates`). All its rows
-    become identical if and only if no real data reaches it and everything that it receives descends from one *lineage*.
-    With Poisson clocks, an orphaned set has one lineage. With synchronous rounds, the number of lineages is the period
-    of the set. For example, two players that learn only from each other exchange two lineages that never mix.
+    An orphaned set is a set of players that have no real data and receive nothing from outside the set. A player drifts
+    away from the equilibrium if and only if it learns, directly or indirectly, from an orphaned set (see `Fates`).
+
+    A *lineage* is a pool of rows that circulates in an orphaned set. With Poisson clocks, an orphaned set has one
+    lineage. With synchronous rounds, the number of lineages is the period of the set, which is the greatest common
+    divisor of its cycle lengths. For example, two players that learn only from each other exchange two lineages that
+    never mix. All rows of a player become identical if and only if no real data reaches it and everything that it
+    receives descends from one lineage.
 
     Arguments:
-        G: graph with α; edge (j, i) means that i learns from j, and α_ii > 0 that i has real data.
+        G: graph with α; edge (j, i) means that i learns from j, and α_ii > 0 means that i has real data.
         clock: whether all players move at once (`rounds`), or at independent random times (`poisson`).
 
     Raises:
-        GraphError, AlphaError: as `edge_arrays`.
+        GraphError, AlphaError: as for `edge_arrays`.
         UnknownNameError: the clock is unknown.
 
     >>> import networkx as nx
@@ -92,17 +101,19 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
 
 
 def _period(hears: DiGraph, member: int) -> int:
-    """Returns the period of a member's orphaned set, which is the gcd of its cycle lengths."""
+    """Returns the period of the orphaned set that contains `member`: the greatest common divisor of its cycle lengths.
+    """
     depth = nx.single_source_shortest_path_length(hears, member)
     return gcd(*(depth[i] + 1 - depth[j] for i in depth for j in hears.succ[i])) or 1
 
 
 def _lines_heard(hears: DiGraph, orphans: list[list[int]], periods: list[int]) -> dict[int, set[tuple[int, int]]]:
-    """Returns a mapping from each drifting player to the lineages that reach it.
+    """Returns a mapping from each drifting player to the lineages of rows that reach it; see `fates`.
 
     At most two lineages are kept for each player, which is enough to distinguish one lineage from several.
 
-    A lineage is the index of an orphaned set and a phase, which advances by one along each edge, modulo the period.
+    A lineage is represented by the index of its orphaned set and a phase. The phase increases by one along each edge,
+    modulo the period of the set.
     """
     waiting = [(members[0], number, 0) for number, members in enumerate(orphans)]
     lines = defaultdict(set, {player: {(number, turn)} for player, number, turn in waiting})

@@ -1,6 +1,7 @@
 """Gossip graphs that are designed for a physical network (overlays).
 
-Each generator takes `delays`, `[N, N]`: the time of one message from the player of the row to that of the column.
+Each generator takes a matrix `delays`, `[N, N]`. The entry in row j and column i is the time that one message takes
+from player j to player i.
 
 Source: Marfoq, Xu, Neglia and Vidal, *Throughput-optimal topology design for cross-silo federated learning*, 2020.
 """
@@ -18,7 +19,11 @@ from .graph import AnyGraph, GeneratorError
 _MOST_PLAYERS = 500
 
 _DEGREES, _STRETCHES = (3, 4, 6, 9, 14), (1.0, 1.25, 1.5, 2.0)
-"""The limits on the degree, and on the delay relative to the tree's slowest edge, of the denser candidates."""
+"""The limits under which `overlay_optimised` adds edges to the spanning tree to form denser candidate graphs.
+
+`_DEGREES` limits the degree of a player. `_STRETCHES` limits the delay of an added edge, as a multiple of the delay of
+the tree's slowest edge.
+"""
 
 
 def overlay_star(delays: ArrayLike) -> AnyGraph:
@@ -63,14 +68,14 @@ def overlay_optimised(
 ) -> AnyGraph:
     """Returns the candidate overlay graph that is predicted to reach the target `error` soonest.
 
-    If no candidate is predicted to reach it, the candidate with the lowest noise floor is returned.
+    If no candidate is predicted to reach the target, the candidate with the lowest noise floor is returned.
 
-    The candidates are the ring in one and in both directions, the tree, the star, and up to 20 denser graphs. These add
-    the fastest remaining edges to the tree, within limits on their delay and on the degree. The result is the best of
-    these candidates, and not necessarily of all graphs.
+    The candidates are the directed ring, the undirected ring, the minimum spanning tree, the star, and up to 20 denser
+    graphs. Each denser graph adds the fastest remaining edges to the tree, within limits on the delay of an edge and on
+    the degree of a player. The result is the best of these candidates, and not necessarily of all graphs.
 
     Arguments:
-        delays: see the module.
+        delays: `[N, N]`, the time that one message takes from the player of the row to the player of the column.
         time_to_error: a function that takes a graph and a target error. It returns the predicted time to reach that
             error, which may be infinite, and the noise floor.
         error: the target for the distance to the equilibrium.
@@ -106,7 +111,7 @@ def _candidates(delays: ArrayLike) -> Iterator[AnyGraph]:
 
 
 def _symmetric(delays: ArrayLike) -> NDArray[np.float64]:
-    """Returns the mean delay of the two directions, with a diagonal of 0."""
+    """Returns the matrix of delays between players, averaged over both directions and with a diagonal of 0."""
     matrix = np.asarray(delays, np.float64)
     if matrix.ndim != 2 or not 2 <= len(matrix) == matrix.shape[1] <= _MOST_PLAYERS:
         raise GeneratorError(f"delays have shape {matrix.shape}, expected a square of 2 to {_MOST_PLAYERS} players")

@@ -13,13 +13,13 @@ from typing import Any, TypeAlias
 from .names import named, require_name, trust
 
 Reference: TypeAlias = str | Mapping[str, Any]
-"""A name, or a mapping with the keys `kind` and `options`."""
+"""A reference to a plug-in: its name, or a mapping with the keys `kind` and `options`."""
 
 
 def load_plugin(
     role: str, given: Any, known: Mapping[str, Any] | None = None, *, options: Mapping[str, Any] | None = None
 ) -> Callable[..., Any]:
-    """Returns the callable that a reference stands for.
+    """Returns the callable for a plug-in, which is given as a name, a mapping, a function, an object or a class.
 
     Arguments:
         role: the extension point, such as "weighting rule". It appears in errors, and selects the entry point group.
@@ -57,10 +57,10 @@ def load_plugin(
 
 
 def split_reference(role: str, given: Reference) -> tuple[str, dict[str, Any]]:
-    """Returns the name and the options of a reference, without importing anything.
+    """Returns the name and the options of a reference to a plug-in, without importing anything.
 
     Raises:
-        ValueError: it is a mapping with other keys or values.
+        ValueError: the reference is a mapping that does not have the form `{kind: name, options: {...}}`.
     """
     if isinstance(given, str):
         return given, {}
@@ -80,7 +80,7 @@ def check_reference(role: str, given: Any, known: Mapping[str, Any] | None = Non
     without the module.
 
     Raises:
-        ValueError: as `load_plugin`.
+        ValueError: as for `load_plugin`.
     """
     if isinstance(given, str | Mapping) and ":" in split_reference(role, given)[0]:
         return
@@ -96,11 +96,11 @@ def plugin_name(plugin: Any) -> str:
 
 
 def reference_to(plugin: Any) -> dict[str, Any]:
-    """Returns the reference with which a file can name a plug-in object.
+    """Returns the mapping `{kind: name, options: {...}}` by which an experiment file can refer to a plug-in object.
 
     The object may be a function, a class, a partial or a dataclass instance.
 
-    The module is trusted from then on, since the caller has imported it already.
+    The object's module is marked as trusted, since the caller has already imported it.
 
     Raises:
         ValueError: the object cannot be found again by its name, or is an instance whose arguments are unknown.

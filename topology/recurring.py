@@ -17,10 +17,13 @@ from .matrices import self_weights
 from .names import require_name
 
 _MOST_GRAPHS, _MOST_EDGES = 1_000_000, 4_000_000
-"""The limits on the length of a sequence, and on the edges of all its graphs if they are drawn at random."""
+"""The largest number of graphs in a repeating sequence, and the largest total of edges in a random sequence."""
 
 _EARLY = 1 - 2.0**-40
-"""The factor that makes fractional change times slightly early, so that rounding never puts them after their move."""
+"""A factor just below 1, by which the times of graph changes are multiplied if their interval is not an integer.
+
+The factor ensures that rounding errors never put a change after a move that is due at the same time.
+"""
 
 _Edges: TypeAlias = list[tuple[int, int]]
 
@@ -36,8 +39,9 @@ def repeating(
     """Returns a `GraphSequence` that repeats a cycle of graphs. Each graph is stored only once.
 
     Arguments:
-        graphs: one period. All have the same players. A player without a neighbour learns from its own data alone.
-        until: the end of the run, in the time of the network.
+        graphs: the graphs of one cycle, in order. They must all have the same players. A player without a neighbour
+            learns from its own data alone.
+        until: the end of the run, in the same unit of time as `every`.
         every: the time for which each graph applies. One move takes the mean compute time, which is 1 by default.
         self_weight, scheme: as for `attach_alpha`. The scheme `explicit` keeps the α of the graphs.
 
@@ -70,10 +74,13 @@ def one_peer_exponential(
     every: float = 1.0,
     self_weight: float | Mapping[Any, float] = 0.3,
 ) -> GraphSequence:
-    """Repeats the ⌈log₂ n⌉ graphs in which player i sends to player i + 1, then i + 2, i + 4, … modulo n.
+    """Returns the sequence of one-peer exponential graphs, a repeating cycle of ⌈log₂ n⌉ graphs of n players.
+
+    Player i sends to player i + 1 in the first graph, to i + 2 in the second, to i + 4 in the third, and so on, modulo
+    n.
 
     Arguments:
-        players: their number n, their names in order, or a graph of them, whose edges are ignored.
+        players: the number of players n, a list of their names, or a graph of the players, whose edges are ignored.
         until, every, self_weight: as for `repeating`.
 
     Source: Ying et al., *Exponential graph is provably efficient for decentralized deep training*, 2021.
@@ -102,16 +109,17 @@ def random_graphs(
     In every graph, a player gives equal weights to its senders.
 
     Arguments:
-        players: their number, their names in order, or a graph of them, whose edges are ignored.
-        kind: `regular` is an undirected graph in which every player has `degree` neighbours (EL-Oracle). With `out`,
-            every player sends to `degree` others of its own choice (EL-Local). `matching` forms pairs, and leaves one
-            player alone if their number is odd.
+        players: the number of players, a list of their names, or a graph of the players, whose edges are ignored.
+        kind: the distribution of the graphs. With `regular`, each graph is undirected and every player has `degree`
+            neighbours (EL-Oracle in the source below). With `out`, every player sends to `degree` randomly chosen
+            players (EL-Local). With `matching`, the players form pairs, and one player stays alone if the number of
+            players is odd.
         seed: the seed of the graphs. A longer sequence with the same seed begins with the same graphs.
         degree: the number of receivers of each player.
         until, every, self_weight: as for `repeating`.
 
     Raises:
-        SequenceError: no such graph exists, a time is out of range, or all graphs have more than 4·10⁶ edges.
+        SequenceError: no such graph exists, a time is out of range, or the graphs have more than 4·10⁶ edges in total.
         UnknownNameError: the kind is unknown.
 
     Source: De Vos et al., *Epidemic Learning: boosting decentralized learning with randomized communication*, 2023.
@@ -139,18 +147,18 @@ def random_graphs(
 @final
 @dataclass(frozen=True, eq=False)
 class Cycle:
-    """Graphs that repeat.
+    """A cycle of graphs that repeats indefinitely.
 
     Arguments:
         every: the time for which each graph applies.
-        graphs: one period.
+        graphs: the graphs of one cycle, in order.
     """
 
     every: float
     graphs: tuple[DiGraph, ...]
 
     def sequence(self, until: float) -> GraphSequence:
-        """Returns the graphs up to and including the time `until`."""
+        """Returns the `GraphSequence` that repeats the cycle up to and including the time `until`."""
         times = _times(self.every, until, _MOST_GRAPHS)
         return GraphSequence(times, tuple(islice(cycle(self.graphs), len(times))), recurrence=self)
 
@@ -159,7 +167,7 @@ class Cycle:
         return self
 
     def mean_graph(self) -> DiGraph:
-        """Returns the graph of the mean α over a period."""
+        """Returns a graph whose weights α are averaged over one cycle."""
         return _mean(self.graphs)
 
     @property
@@ -176,8 +184,8 @@ class Draws:
     Arguments:
         every: the time for which each graph applies.
         kind, degree: as for `random_graphs`.
-        self_weights: the α_ii of each player, in graphs in which it has a sender.
-        seed: the entropy of the random stream.
+        self_weights: the self-weight α_ii of each player. It applies in every graph in which the player has a sender.
+        seed: the integers that seed the random number generator.
     """
 
     every: float
@@ -187,7 +195,7 @@ class Draws:
     seed: tuple[int, ...]
 
     def sequence(self, until: float) -> GraphSequence:
-        """Returns the graphs up to and including the time `until`."""
+        """Draws a `GraphSequence` of random graphs up to and including the time `until`."""
         n, rng = len(self.self_weights), np.random.default_rng(self.seed)
         times = _times(self.every, until, _MOST_EDGES // (n * (self.degree + 1)))
         graphs = (_uniform(self.self_weights, _DRAWS[self.kind](n, self.degree, rng)) for _ in times)
@@ -198,7 +206,7 @@ class Draws:
         return replace(self, seed=(0, 1, 1))
 
     def mean_graph(self) -> DiGraph:
-        """Returns the complete graph of the expected α."""
+        """Returns the complete graph whose weights are the expected weights α of a random draw."""
         n = len(self.self_weights)
         alone = {"regular": 0.0, "matching": n % 2 / n, "out": (1 - self.degree / (n - 1)) ** (n - 1)}[self.kind]
         own = {player: a + (1 - a) * alone for player, a in self.self_weights.items()}
@@ -211,7 +219,7 @@ class Draws:
 
 
 Recurrence: TypeAlias = Cycle | Draws
-"""The rule that continues a sequence of graphs indefinitely: a cycle or independent draws."""
+"""The rule that continues a sequence of graphs indefinitely: a repeating cycle, or independent random draws."""
 
 
 def _positive(every: float) -> float:
@@ -247,8 +255,8 @@ def _self_weights(players: int | Iterable[Hashable], given: float | Mapping[Any,
 def _uniform(own: Mapping[Hashable, float], edges: _Edges) -> DiGraph:
     """Builds a graph in which each player gives equal weights to its senders.
 
-    `own` maps each player to its self-weight, and `edges` holds pairs of player indices. The result is the same as that
-    of `attach_alpha` with the scheme `uniform`.
+    `own` maps each player to its self-weight, and `edges` holds pairs of player indices. The result is the same graph
+    that `attach_alpha` builds with the scheme `uniform`.
     """
     names, senders, connected = list(own), [0] * len(own), {end for edge in edges for end in edge}
     for _, i in edges:

@@ -5,7 +5,7 @@ import re
 TIME_WORDS = frozenset(
     ("t", "ts", "time", "times", "timestamp", "timestep", "datetime", "date", "unixtime", "epoch", "when", "day")
 ) | {"step", "round", "seconds", "zeit", "zeitpunkt", "datum", "temps", "heure", "tiempo", "fecha"}
-"""The words, in lower case, by which the name of a column shows that it holds times."""
+"""The lower-case words that mark a column as a time column if they occur in its name."""
 
 START_WORDS = frozenset(("start", "starttime", "begin", "onset", "beginn"))
 END_WORDS = frozenset(("end", "endtime", "stop", "finish", "terminus", "ende"))

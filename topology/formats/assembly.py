@@ -16,11 +16,11 @@ Edge: TypeAlias = tuple[Any, Any, dict[str, Any], bool]
 
 
 class EdgeTimes(NamedTuple):
-    """The times of the edges of a contact list, as they are written.
+    """The times of the edges of a contact list (an edge list with a time in each line), as unparsed text.
 
     Attributes:
         column: the name of the column of times.
-        lines: the number of the line of each edge.
+        lines: the line number of each edge in the file.
         starts: the time of each edge.
         ends: the end of each edge's interval, or None if contacts are instants.
     """
@@ -60,7 +60,9 @@ def from_networkx(G: AnyGraph) -> FileGraph:
 
 
 def assembled(where: str, parsed: FileGraph, *, directed: bool | None = None, labels: bool = True) -> AnyGraph:
-    """Builds the graph of players from a parsed file. Its attribute `read` describes how the file was interpreted.
+    """Builds the graph of players from a parsed file.
+
+    The graph attribute `read` describes how the file was interpreted.
 
     Arguments:
         where: the name of the file, for errors.
@@ -159,7 +161,10 @@ def as_number(text: str) -> float | None:
 def _merge_repeats(
     where: str, edges: Sequence[Edge], *, two_way: bool, from_both_ends: bool
 ) -> tuple[list[Edge], list[str]]:
-    """Merges repeated edges by counting them or summing their weights. Returns the edges and notes for the user."""
+    """Merges repeated edges into one, whose weight is the number of repetitions or the sum of their weights.
+
+    Returns the merged edges, and a list of notes for the user about the merging.
+    """
     groups: dict[tuple[Any, Any], list[dict[str, Any]]] = defaultdict(list)
     for j, i, data, _ in edges:
         groups[j, i].append(data)
@@ -223,8 +228,8 @@ def _differing(where: str, edges: Sequence[tuple[Any, Any]]) -> GraphFileError:
 def shown_names(players: Mapping[Any, Mapping[str, Any]]) -> dict[Any, str]:
     """Returns the display name of each player.
 
-    It is the player's attribute `label` or `name` if most players have distinct values of that attribute. Otherwise it
-    is the player's id.
+    The name is the player's attribute `label` or `name` if most players have distinct values of that attribute.
+    Otherwise the name is the player's id.
 
     The id is appended to names that several players share. A player without a label is named by its id.
 
@@ -254,7 +259,7 @@ _WHOLE = re.compile(r"-?\d\.\d+[eE][-+]\d\d|-?\d{1,15}\.0+")
 
 
 def _numbered(names: Mapping[Any, str]) -> dict[Any, Any]:
-    """Converts the names to integers if all are whole numbers, including forms such as 2.0 and 2.000e+00."""
+    """Converts the players' names to integers if all are whole numbers, including forms such as 2.0 and 2.000e+00."""
     if all(_INTEGER.fullmatch(name) for name in names.values()):
         return {player: int(name) for player, name in names.items()}
     if all(_WHOLE.fullmatch(name) and float(name).is_integer() for name in names.values()):

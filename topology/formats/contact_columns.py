@@ -12,16 +12,21 @@ _SAMPLE = 200
 """The number of rows that are inspected to determine the kind of a column."""
 
 _FEWEST_ROWS = 5
-"""The number of rows below which three unnamed columns of small numbers are always an edge list with weights."""
+"""The fewest rows that a table of three unnamed columns of small numbers needs to be read as a contact list.
+
+A shorter table is always read as an edge list with weights.
+"""
 
 
 class TimeColumns(NamedTuple):
-    """The positions of the time columns.
+    """The positions of the time columns in a contact list, which is an edge list with a time in each line.
 
     Attributes:
-        start: the time of a contact. There are two columns if the date and the time of day are separate.
-        end: the end of its interval, in the same form; empty if contacts are instants.
-        every: these columns and any others that hold times, none of which names a player.
+        start: the columns that hold the time of a contact. There are two columns if the date and the time of day are
+            separate.
+        end: the columns that hold the end time of a contact, in the same form. It is empty if contacts have no
+            duration.
+        every: all columns that hold times, including `start` and `end`. These columns are never read as players.
     """
 
     start: tuple[int, ...]
@@ -37,7 +42,8 @@ def named_time_columns(
     Arguments:
         names: the words of each column name, in lower case.
         rows: the cells below the header.
-        name_players: returns whether the names of the given columns identify two columns of players.
+        name_players: a function that takes column positions, and returns whether the names of two of these columns mark
+            them as player columns.
     """
     columns = _columns(rows[:_SAMPLE], len(names))
     timed = [k for k, cells in enumerate(columns) if _mostly(is_time, cells)]
@@ -87,10 +93,10 @@ def unnamed_time_columns(rows: Sequence[Sequence[str]]) -> TimeColumns | None:
 def _begins_with_times(columns: Sequence[Sequence[str]]) -> bool:
     """Returns whether the first three columns are a time and two players, rather than two players and a weight.
 
-    That is so if the first column holds numbers and the next two hold names. If all three columns hold numbers, the
-    first column must ascend, and the second column must share its values with the third rather than with the first. If
-    the table has only three columns, the first column must also span a much wider range than consecutive player numbers
-    would.
+    The result is True if the first column holds numbers and the next two columns hold names. If all three columns hold
+    numbers, the first column must be in ascending order. In addition, the second column must share its values with the
+    third column rather than with the first. If the table has only three columns, the first column must also span a much
+    wider range than consecutive player numbers would.
     """
     first, second, third = map(set, columns[:3])
     if any(as_number(cell) is None for cell in first):
@@ -108,7 +114,7 @@ def _begins_with_times(columns: Sequence[Sequence[str]]) -> bool:
 
 
 def _with_time_of_day(place: int, columns: Sequence[Sequence[str]]) -> tuple[int, ...]:
-    """Returns the positions of the columns that together hold the time that begins in column `place`.
+    """Returns the positions of the one or two columns that hold a timestamp, starting at the column `place`.
 
     The next column is included if column `place` holds dates and the next column holds their times of day.
     """

@@ -13,7 +13,7 @@ def without_lone_counts(where: str, rows: list[Row]) -> tuple[list[Row], list[st
     It returns the remaining rows, and a note for the user about each removed line.
 
     Raises:
-        GraphFileError: such a number counts neither the players nor the lines.
+        GraphFileError: the number in such a line equals neither the number of players nor the number of edges.
     """
     lone = next((k for k, (_, row) in enumerate(rows) if not (row[0].isdecimal() and not any(row[1:]))), 0)
     if not 0 < lone <= 2 or not rows[lone][1][1:]:

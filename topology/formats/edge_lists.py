@@ -18,14 +18,15 @@ from .contact_columns import TimeColumns, named_time_columns, unnamed_time_colum
 from .counts import without_counts, without_lone_counts
 
 Row: TypeAlias = tuple[int, list[str]]
-"""The number of a line, and its cells."""
+"""A row of a text table: its line number in the file, and its cells."""
 
 
 def read_edge_table(where: str, text: str, directed: bool | None = None) -> FileGraph:
     """Reads an edge list with optional numeric columns, or an adjacency matrix with or without names.
 
-    An unnamed third column is read as α if its values are shares that sum to 1 for at least half of the receivers, and
-    otherwise as weights. In a directed list the shares may omit the self-weight, and so sum to less than 1.
+    An unnamed third column is read as the aggregation weights α if its values are fractions that sum to 1 for at least
+    half of the receivers. Otherwise it is read as the edge attribute `weight`. In a directed list, the fractions may
+    omit the self-weight, and so sum to less than 1.
 
     In a contact list, the columns of times are not players or weights; see `contact_columns`.
     """
@@ -103,7 +104,7 @@ _COMMENT = re.compile(r"\s#(?=\s+[^\s\d])")
 
 
 def _lines(where: str, text: str) -> list[tuple[int, str]]:
-    """Returns the number and the text of each line that is neither empty nor a comment."""
+    """Returns the line number and the text of each line that is neither empty nor a comment."""
     text = text.replace("\0", "")  # fixed-width exports leave NUL characters
     lines: list[tuple[int, str]] = []
     in_quotes, written = False, re.split(r"\r\n|\r|\n", text.rstrip("\r\n"))
@@ -159,7 +160,7 @@ def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
 
 
 def _starts_with_names(rows: Sequence[Sequence[str]]) -> bool:
-    """Returns whether the first row names the two ends of an edge, or the columns of a labelled matrix."""
+    """Returns whether the first row is a header that names the sender and receiver, or the columns of a matrix."""
     first, *below = rows
     if _named_ends(first, range(len(first))) and any(cell.casefold() in TIME_WORDS for cell in first):
         return True
@@ -199,7 +200,10 @@ _TO = re.compile(
 )
 """Common names of the sender column (`_FROM`) and the receiver column (`_TO`), without accents."""
 _PAIRS = (("1", "2"), ("a", "b"), ("x", "y"), ("i", "j"), ("u", "v"), ("0", "1"), ("one", "two"))
-"""The suffixes of two player columns without a direction, as in node1 and node2, or hospital_a and hospital_b."""
+"""The pairs of suffixes that mark two player columns without giving a direction.
+
+Examples are the columns node1 and node2, or hospital_a and hospital_b.
+"""
 _RESERVED = ("", "alpha", "weight", "type")
 _ALIASES = {"α": "alpha", "alpha": "alpha", "type": "type"}
 _WEIGHTS = {*WEIGHTS, "w", "count", "anzahl"}
@@ -251,7 +255,7 @@ def _has_header(where: str, rows: Sequence[Row]) -> bool:
 
 
 def _time_columns(header: Sequence[str], rows: Sequence[Sequence[str]]) -> TimeColumns | None:
-    """Returns the time columns if the table is a contact list."""
+    """Returns the positions of the time columns if the table is a contact list, and otherwise None."""
     if not header:
         return unnamed_time_columns(rows)
     words = [_parts(name) for name in header]
@@ -337,7 +341,7 @@ def _columns(
 
 
 def _numbers(where: str, rows: Sequence[Row], place: int, name: str, separator: str) -> list[float | str | None]:
-    """Returns the cells of a column as numbers, or as text if it is not numeric. Empty cells are None."""
+    """Returns the cells of a column as numbers, or as text if the column is not numeric. Empty cells are None."""
     cells = [row[place] if place < len(row) else "" for _, row in rows]
     texts = [cell for cell in cells if cell]
     plain = [re.sub(r"(?<=\d)[\s'’](?=\d{3})", "", cell) for cell in texts]
@@ -384,7 +388,7 @@ def _decimal_mark(cells: Sequence[str], separator: str) -> str | None:
 
 
 def _are_shares(edges: Sequence[Edge], *, one_way: bool) -> bool:
-    """Returns whether the values of an unnamed column can be α; see `read_edge_table`."""
+    """Returns whether the values of an unnamed column can be aggregation weights α; see `read_edge_table`."""
     sums: Counter[str] = Counter()
     for j, i, data, _ in edges:
         for listener in {i} if one_way else {j, i}:
@@ -398,10 +402,11 @@ def _are_shares(edges: Sequence[Edge], *, one_way: bool) -> bool:
 
 
 def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
-    """Reads the rows as an adjacency matrix, or returns None if they are not one.
+    """Reads the rows as an adjacency matrix. Returns None if the rows do not form such a matrix.
 
-    The names may be above and to the left, only above, or absent. The entry in row j and column i is the weight that i
-    gives to j. If the rows sum to 1 and the columns do not, the matrix is transposed, so that rows are receivers.
+    The players' names may be in both the first row and the first column, in the first row only, or absent. The entry in
+    row j and column i is the weight that i gives to j. If the rows sum to 1 and the columns do not, the matrix is
+    transposed, so that rows are receivers.
     """
     first, n = [_name(cell) for cell in rows[0][1]], len(rows) - 1
     left = [_name(row[0]) for _, row in rows[1:]]

@@ -19,7 +19,10 @@ from .assembly import Edge, FileGraph, as_number, from_networkx
 
 
 def read_graphml(where: str, data: bytes) -> FileGraph:
-    """Reads GraphML. In a yEd drawing, arrowheads set the direction, and lines without one are two-way edges.
+    """Reads a GraphML file.
+
+    In a drawing from the editor yEd, the arrowheads give the direction of each edge. A line without an arrowhead is a
+    two-way edge.
 
     Source: Brandes et al., *GraphML progress report*, 2001.
     """
@@ -56,7 +59,8 @@ def _repair_types(root: ElementTree.Element) -> None:
 
     The XML tree is changed in place.
 
-    graph-tool writes types such as `vector_float`, and floating-point numbers in hexadecimal notation.
+    The repair is needed because the library graph-tool writes types such as `vector_float`, and floating-point numbers
+    in hexadecimal notation.
     """
     cells = defaultdict(list)
     for cell in _tagged(root.iter(), "data"):
@@ -338,7 +342,8 @@ def _vertex_count(where: str, k: int, line: str) -> int:
 def _vertices(where: str, k: int, line: str, ends: int, players: dict[Any, dict[str, Any]]) -> list[Any]:
     """Splits a line of a Pajek file into words, and converts the first `ends` words to vertex numbers.
 
-    It returns all of them in one list, and raises `GraphFileError` if a vertex number is missing or unknown.
+    It returns the vertex numbers and the remaining words in one list, and raises `GraphFileError` if a vertex number is
+    missing or unknown.
     """
     words = line.split()
     vertices = [int(word) if word.isdecimal() else None for word in words[:ends]]

@@ -192,8 +192,7 @@ _PRODUCTS = {
 
 @cache
 def _generators() -> dict[str, Callable[..., Any]]:
-    """Returns the graph generators by name: this package's own, and all networkx generators that need no input graph.
-    """
+    """Returns the graph generators by name: this package's own, and those of networkx that need no input graph."""
     generators: dict[str, Callable[..., Any]] = {}
     for name in dir(nx):
         make = getattr(nx, name)

@@ -101,8 +101,7 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
 
 
 def _period(hears: DiGraph, member: int) -> int:
-    """Returns the period of the orphaned set that contains `member`: the greatest common divisor of its cycle lengths.
-    """
+    """Returns the period (the greatest common divisor of the cycle lengths) of the orphaned set of `member`."""
     depth = nx.single_source_shortest_path_length(hears, member)
     return gcd(*(depth[i] + 1 - depth[j] for i in depth for j in hears.succ[i])) or 1
 

@@ -53,13 +53,19 @@ _FARTHEST = 3
 """The default maximum distance in the graph between an attacker and its target."""
 
 _MOST_ROWS, _MOST_VARIED = 4_000, 40_000
-"""The limits on the published rows used: the first for distances and densities, the second for covariances."""
+"""The largest numbers of published rows that an attack uses.
+
+`_MOST_ROWS` applies to distances and densities, and `_MOST_VARIED` applies to covariances.
+"""
 
 _QUICK_ROWS = 200
 """The largest number of held-out rows of a player that `membership_auc` scores."""
 
 _FEWEST_SHADOWS = 8
-"""The minimum number of shadow games for the likelihood-ratio attack."""
+"""The minimum number of shadow games for the likelihood-ratio attack.
+
+A shadow game is a replay of the run with a different split into training and held-out rows.
+"""
 
 _FIRST_MESSAGE = (
     "A player's first message comes from its private rows alone, and can leak more than the later ones. To "
@@ -82,16 +88,16 @@ def audit_run(
     """Runs membership inference attacks on the published batches that a run has stored.
 
     Private rows are never stored, so they are rebuilt from the experiment and its seed. An attacker at distance d from
-    a player pools the batches of all players at distance d − 1 from it, which can be more than any single receiver
-    gets.
+    the target player pools the batches of all players that are at distance d − 1 from the target. The attacker may
+    therefore have more rows than any single receiver gets.
 
     Arguments:
         run: a run directory or its URL. The experiment must have `audit.batches` above 0.
-        shadows: the number of shadow games for the likelihood-ratio attack, each as long as the run. 0 skips that
-            attack.
+        shadows: the number of shadow games for the likelihood-ratio attack, or 0 to skip that attack. Each shadow game
+            replays the whole run with a different split into training and held-out rows.
         seed: the seed of all randomness in the audit.
-        on_step: a progress callback that receives the steps done, their total and a description. The count restarts for
-            each kind of attack.
+        on_step: a progress callback that receives the number of finished steps, the total number of steps and a
+            description. The count restarts for each kind of attack.
 
     Raises:
         RunDirectoryError: `run` is not a run directory.
@@ -132,7 +138,8 @@ def audit_batches(
     Arguments:
         kept: the published batches that were recorded.
         shadows, seed, on_step: as for `audit_run`.
-        max_distance: the maximum distance of an attacker. 1 audits only direct receivers, which is much faster.
+        max_distance: the largest distance, in edges, between an attacker and its target. With 1, only direct receivers
+            are considered as attackers, which is much faster.
 
     Raises:
         ValueError: `max_distance` is below 1.
@@ -176,8 +183,9 @@ def audit_batches(
 def membership_auc(experiment: Experiment, game: Game, kept: Sequence[PublishedBatch]) -> float | None:
     """Returns the AUC of the strongest membership inference attack by a direct receiver on the honest players.
 
-    This is the quick part of an audit: the four attacks that need no shadow games, with at most 200 held-out rows of
-    each player. The result is None if no message was kept, or if there are too few rows to attack.
+    This is the quick part of an audit. It runs only the four attacks that need no replays of the game (shadow games),
+    and uses at most 200 held-out rows of each player. The result is None if no message was kept, or if there are too
+    few rows to attack.
     """
     victims = [victim for victim in _victims(experiment, game, []) if victim.spec.conduct is None]
     units = _units(game, kept, victims, [], 1)
@@ -195,7 +203,10 @@ def membership_auc(experiment: Experiment, game: Game, kept: Sequence[PublishedB
 
 @dataclass(frozen=True, eq=False)
 class _Victim:
-    """The target of an attack: a player with its training rows, held-out rows, and canaries with their decoys."""
+    """The target of an attack: a player with its training rows, its held-out rows, and its canaries and decoys.
+
+    Canaries are artificial rows that were added to the training rows. Decoys are similar rows that were not added.
+    """
 
     player: Hashable
     spec: PlayerSpec
@@ -203,7 +214,10 @@ class _Victim:
     others: tuple[Batch, ...]
     canaries: tuple[Batch, Batch] | None
     whole: bool
-    """Whether all training rows are exchangeable with the held-out ones, so that shadow games can resplit them."""
+    """Whether all training rows are exchangeable with the held-out rows.
+
+    Only then can a shadow game split the rows anew into training rows and held-out rows.
+    """
 
 
 def _victims(experiment: Experiment, game: Game, notes: list[str]) -> list[_Victim]:
@@ -233,7 +247,10 @@ def _count(parts: Sequence[Batch]) -> int:
 
 
 def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit"]) -> dict[Hashable, str]:
-    """Returns the players that the audit did not test, or tested on only some training rows, each with the reason."""
+    """Returns a mapping from each player that the audit did not fully test to the reason.
+
+    This includes players that were tested on only some of their training rows.
+    """
     senders = {one.sender for one in kept}
     attacked = {unit.victim.player: unit for unit in units if unit.distance == 1}
     reasons = {}
@@ -264,8 +281,8 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
 class _Unit:
     """The input of the attacks on one player from one distance in the graph.
 
-    It holds the player's training and held-out rows and the rows that the attacker receives, restricted to the
-    variables that they have in common.
+    It holds the player's training rows, the player's held-out rows, and the rows that the attacker receives. All three
+    sets of rows are restricted to the variables that they have in common.
     """
 
     victim: _Victim
@@ -276,7 +293,7 @@ class _Unit:
     others: MaskedRows
     encoder: "RowEncoder"
     scores: dict[str, RowScores] = field(default_factory=dict)
-    """The scores of members and non-members by attack. Each attack adds its own entry."""
+    """The membership scores of the training rows and the held-out rows, by attack name. Each attack adds its entry."""
 
     def __str__(self) -> str:
         return f"player {self.victim.player} at distance {self.distance}"
@@ -284,7 +301,7 @@ class _Unit:
     def received(self) -> Batch:
         """Returns all published rows that the attacker receives, as one batch.
 
-        The result is not cached, because keeping such a batch for every unit would take much memory.
+        The result is not cached, because keeping such a batch for every player and distance would take much memory.
         """
         return Batch.concatenate([b.restrict(self.encoder.space) for b in self.published])
 
@@ -335,7 +352,7 @@ def _by_sender(published: Sequence[PublishedBatch]) -> dict[Hashable, list[Batch
 
 
 def _common_space(spaces: Sequence[Space]) -> Space | None:
-    """Returns the variables that all spaces share, in the order of the first, or None if there are none."""
+    """Returns the variables that all spaces share, in the order of the first space, or None if they share none."""
     common: Space | None = spaces[0]
     for space in spaces[1:]:
         common = None if common is None else common.intersection(space)
@@ -401,7 +418,8 @@ def _shadow_attack(
 def _statistics(unit: _Unit) -> Matrix:
     """Returns the features of the likelihood-ratio attack, `[n, 2]`.
 
-    They are each row's `RowEncoder.trace` score, and the negative log of its distance to the nearest published row.
+    The first feature of a row is its `RowEncoder.trace` score. The second is the negative log of its distance to the
+    nearest published row.
     """
     encoder, received = unit.encoder, unit.received()
     rows = Batch.concatenate(unit.imputed(_thinned(received)))
@@ -445,12 +463,15 @@ _SHADOW = 1022
 """The spawn key that separates the random stream of shadow games from other streams with the same seed."""
 
 _TRIES = 10
-"""The maximum number of consecutive splits that are tried if a player's model cannot train on its rows."""
+"""The largest number of holdout splits that are tried for one shadow game.
+
+Another split is tried if a player's model cannot be trained on the rows that the split gives it.
+"""
 
 
 @dataclass(frozen=True, eq=False)
 class ShadowGame:
-    """The result of one shadow game.
+    """The result of one shadow game, which is a replay of a run with a different split into training and held-out rows.
 
     Arguments:
         learned: for each player, a mask of the rows that its model was trained on, `[m + n]`. The m training rows of
@@ -473,11 +494,12 @@ def shadow_games(
     """Replays the game several times, each time with a different holdout set of the original size.
 
     Every row is held out in the same number of games, up to a difference of one. Rows keep their missing values, and
-    canaries stay among the training rows. This models a strong attacker, who knows the graph, α, the models, and a
-    pool of rows that contains the private ones.
+    canaries stay among the training rows. This models a strong attacker, who knows the graph, α, the models, and a pool
+    of rows that contains the private rows.
 
     Arguments:
-        experiment: the experiment that was played. For a run on `ray`, its simulated `twin` is used.
+        experiment: the experiment that was played. For a run on `ray`, the equivalent simulated experiment (`twin`) is
+            used.
         pools: the training rows and the held-out rows of each attacked player. Rows with missing values come as several
             batches.
         count: the number of games.
@@ -485,7 +507,7 @@ def shadow_games(
 
     Raises:
         GameError: ten consecutive splits left a player with rows that its model cannot train on.
-        ModelError: the same failure occurred while the game was played.
+        ModelError: as for `GameError`, but the model failed while the game was being played.
     """
     experiment = twin(experiment)
     rng = np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(_SHADOW,)))
@@ -522,7 +544,8 @@ def _play_shadow(
 ) -> list[PublishedBatch]:
     """Plays one shadow game, and returns the batches that its players published.
 
-    Each attacked player trains on the rows of its pool that its mask in `learned` selects.
+    `pools` holds the training and held-out rows of each attacked player. The player trains on the rows that its mask in
+    `learned` selects.
     """
     specs = with_new_noise(game.specs, seed)
     for player, pool in pools.items():
@@ -584,7 +607,10 @@ class RowEncoder:
         return np.concatenate(columns, axis=1)
 
     def statistics(self, batch: Batch) -> Matrix:
-        """Returns the sufficient statistics of each row, or without a family its encoded coordinates, `[n, s]`."""
+        """Returns the sufficient statistics of each row, `[n, s]`.
+
+        If the model has no exponential family, the encoded coordinates of the rows are returned instead.
+        """
         return self.encode(batch) if self._family is None else np.asarray(self._family.statistics(batch), np.float64)
 
     def mean_statistics(self, batch: Batch) -> Matrix:
@@ -602,8 +628,9 @@ class RowEncoder:
         The score measures how well the row correlates with the deviation of the published mean from the population
         mean.
 
-        The score is ⟨φ(x) − m, (φ̄ − m)/v⟩, with the population's mean m and variances v. It is high for members, which
-        pull φ̄ towards themselves. `mean` is φ̄, the `mean_statistics` of the published rows.
+        The score of a row x is ⟨φ(x) − m, (φ̄ − m)/v⟩, where φ(x) is the row's `statistics`, and m and v are their mean
+        and variances in the population. The argument `mean` is φ̄, the `mean_statistics` of the published rows.
+        Training rows (members) score high, because they pull φ̄ towards themselves.
 
         Source: N. Homer et al., Resolving Individuals Contributing Trace Amounts of DNA to Highly Complex Mixtures,
         2008; C. Dwork et al., Robust Traceability from Trace Amounts, 2015.
@@ -658,11 +685,11 @@ def _classes(batch: Batch, label: str | None) -> NDArray[np.int64]:
 def density_ratio(
     encoder: RowEncoder, members: Batch, others: Batch, published: Batch, rng: np.random.Generator
 ) -> RowScores:
-    """Scores each row for membership by the ratio of its density among published rows to that in the population.
+    """Scores each row for membership by its density under the published rows, divided by its population density.
 
-    The score is log p̂_S(x) − log p̂_R(x), with kernel density estimates on the first eight principal components of the
-    published rows S. R is a random half of the held-out rows. Members are compared only with the other half, so that
-    neither group is part of R.
+    The score is log p̂_S(x) − log p̂_R(x), where S is the published rows and R is a random half of the held-out rows.
+    Both densities are kernel density estimates on the first eight principal components of S. The training rows
+    (members) are compared only with the other half of the held-out rows, so that no scored row is part of R.
 
     Source: B. van Breugel, H. Sun, Z. Qian and M. van der Schaar, Membership Inference Attacks against Synthetic Data
     through Overfitting Detection (DOMIAS), 2023.
@@ -683,15 +710,16 @@ def density_ratio(
 def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matrix, members: int) -> RowScores:
     """Scores each row by the Gaussian log-likelihood ratio of being a member against being a non-member.
 
-    The statistics of a row are modelled as a + b/2 + noise in the shadow games that trained on it, and as a − b/2 +
-    noise in the others. b is estimated for each row and shrunk towards its mean over rows, so that few games suffice.
-    The noise covariance is shared by all rows.
+    A shadow game is a replay of the run with a different set of training rows. In the shadow games that trained on a
+    row, the row's statistics are modelled as a + b/2 + noise. In the other games, they are modelled as a − b/2 + noise.
+    The effect b of membership is estimated for each row. It is shrunk towards its mean over all rows, so that few games
+    suffice. All rows share one noise covariance.
 
     Arguments:
         learned: a mask of the rows that each of G shadow games trained on, `[G, n]`.
         shadows: k statistics of each row in each shadow game, `[G, n, k]`.
         observed: the same statistics in the audited run, `[n, k]`.
-        members: the number of training rows in the audited run. They come first.
+        members: the number of training rows in the audited run. They come first among the n rows.
 
     Source: N. Carlini, S. Chien, M. Nasr, S. Song, A. Terzis and F. Tramèr, Membership Inference Attacks From First
     Principles (LiRA), 2022. Statistics of the generated rows replace the model's confidence.
@@ -738,9 +766,10 @@ def reconstruction(
         thinned: the published rows to which distances are computed, as one batch over the variables of `encoder`.
 
     Returns:
-        A dictionary with three entries, each for `members` and `others`. `copied` is the share of rows that were
-        published unchanged. `close` is the share that are nearer to a published row than to any other real row.
-        `distance` is the median distance to the nearest published row. Shares have a 95 % Clopper-Pearson interval.
+        A dictionary with three entries, each of which has one result for `members` and one for `others`. `copied` is
+        the share of rows that were published unchanged. `close` is the share of rows that are nearer to a published row
+        than to any other real row. `distance` is the median distance to the nearest published row. Shares have a 95 %
+        Clopper-Pearson interval.
     """
     imputed = [masked(rows).imputed(thinned, encoder.encode) for rows in (members, others)]
     real, m = np.concatenate([encoder.encode(rows) for rows in imputed]), len(members)

@@ -16,16 +16,16 @@ from ..experiments.loading import written_content
 from .table_attacks import TABLE_ATTACKS, Matrix, TableRisk
 
 ATTACKS = ("nearest", "mahalanobis", "density-ratio", "least-squares", "likelihood-ratio")
-"""The names of the membership inference attacks. The last one needs shadow games."""
+"""The names of the membership inference attacks. Only `likelihood-ratio` needs replays of the run (shadow games)."""
 
 ON_CANARIES = ("nearest", "trace")
-"""The names of the attacks on canaries. In `Finding.scores` they have the prefix `canaries,`."""
+"""The names of the attacks on canaries (artificial training rows). `Finding.scores` adds the prefix `canaries,`."""
 
 RATES = (0.01, 0.001)
 """The false-positive rates (FPR) at which the true-positive rate (TPR) is reported."""
 
 FEWEST_ROWS = 8
-"""The minimum number of members, and of held-out rows, for a test."""
+"""The minimum number of training rows, and of held-out rows, that a membership inference test needs."""
 
 Interval = tuple[float, float]
 
@@ -51,11 +51,12 @@ class Strength:
         members: the number of members (training rows).
         others: the number of non-members.
         auc: the area under the ROC curve. Random guessing gives 0.5.
-        auc_interval: DeLong's interval on the logit scale, widened to include Newcombe's, because DeLong's has width 0
-            at perfect separation.
-        rates: the true-positive rate at each false-positive rate, or None with fewer than 1/rate non-members.
-        rate_intervals: exact, distribution-free intervals for `rates`. The lower end is 0 with fewer than 3.7/rate
-            non-members, since no threshold is then known to achieve that false-positive rate.
+        auc_interval: the confidence interval of the AUC. It is DeLong's interval on the logit scale, widened to include
+            Newcombe's interval. DeLong's interval alone would have width 0 at perfect separation.
+        rates: a mapping from each false-positive rate f to the true-positive rate at f. The value is None if there are
+            fewer than 1/f non-members.
+        rate_intervals: exact, distribution-free intervals for `rates`. The lower end is 0 if there are fewer than 3.7/f
+            non-members, since no threshold is then known to achieve the false-positive rate f.
         p: the one-sided Mann-Whitney p-value for the hypothesis that members and non-members are indistinguishable.
         visible: the smallest AUC that an uncorrected test at the 5 % level detects with probability 0.8.
     """
@@ -87,10 +88,11 @@ class Strength:
 
 @dataclass(frozen=True)
 class Budget:
-    """A privacy budget, and the players that have it.
+    """A differential privacy budget (ε, δ), and the players that have it.
 
     Arguments:
-        epsilon: the ε of the whole run, for data sets that differ in whether one row contributes or counts as zero.
+        epsilon: the ε of the whole run. Two data sets are neighbours if one row contributes normally in one data set,
+            and contributes zero in the other.
         delta: the δ of the whole run.
         players: the players that have this budget.
         auc: the bound on the AUC of membership inference that the budget implies; see `auc_bound`.
@@ -109,23 +111,27 @@ class Budget:
 
 @dataclass(frozen=True, eq=False)
 class Finding:
-    """The results of the attacks from one distance, on the private rows of one player or of all players together.
+    """The results of the attacks by an attacker at one distance in the graph.
+
+    The target is the private rows of one player, or of all players together.
 
     Arguments:
         player: the attacked player, or None for all players together.
-        distance: the number of edges from the player to the attacker. The attacker receives the batches of the players
-            that are one edge closer, which at distance 1 is the player itself.
+        distance: the number of edges from the player to the attacker. The attacker receives the batches of all players
+            that are one edge closer to the attacked player. At distance 1, these are the attacked player's own batches.
         publishers: the players whose batches the attacker receives.
         rows: the number of rows that the attacker received.
         attacks: the strength of each membership inference attack, or None if it was not run or had too few rows.
-        reconstruction: the result of `audit.reconstruction`, or None for all players together.
-        canaries: for each attack, its strength at separating canaries from decoys and the exposure in bits. It is empty
-            without canaries.
+        reconstruction: how often private rows appear among the published rows; see `audit.reconstruction`. It is None
+            for all players together.
+        canaries: for each attack, a pair of its strength and the exposure of the canaries in bits. The strength
+            measures how well the attack separates canaries (artificial training rows) from decoys (similar rows that
+            were not trained on). The mapping is empty without canaries.
         tables: the risk of each attack on tables, or None with too few rows. It is empty if the data is not a table.
             See `table_attacks.attack_table`, and `pooled_risk` for all players together.
         bound: the upper bound on the expected AUC that the player's privacy budget implies; see `auc_bound`. For all
-            players together it is the largest bound, or None if some player has none. It does not apply to canaries,
-            which cannot be combined with a budget.
+            players together it is the largest bound, or None if some player has none. The bound does not apply to
+            canaries, because a run cannot have both canaries and a privacy budget.
         scores: each attack's scores of the rows, for pooling with other runs. `figures` omits them.
     """
 
@@ -163,15 +169,15 @@ class Audit:
         name: the name of the experiment.
         players: the findings for each player and distance.
         together: the findings for each distance, pooled over all players.
-        leaks: whether a leak was found at each distance. For models that ignore their training rows, at most 5 % of
-            audits find a leak at any distance.
+        leaks: whether a leak was found at each distance. If the models do not depend on their training rows, the
+            probability of a false alarm at any distance is at most 5 %.
         p: the smallest p-value at each distance, corrected for all tests of the audit; see `concluded`.
         shadows: the number of shadow games that were played.
         notes: sentences on the limitations of the audit.
         settings: the settings of the experiment, including defaults. `figures` omits them.
         reasons: the names of the tests that found a leak at each distance, the most significant first.
         budgets: the privacy budgets of the players, with the bounds that they imply.
-        untested: the reason for each player that was not tested, or not on all of its rows.
+        untested: a mapping from each player that was not tested, or tested on only some of its rows, to the reason.
     """
 
     name: str
@@ -196,7 +202,7 @@ class Audit:
     def verdict(self) -> str:
         """The verdict: `leak`, `no leak found` or `not tested`.
 
-        The first two have the prefix "partly tested: " if some players are listed in `untested`.
+        `leak` and `no leak found` get the prefix "partly tested: " if some players are listed in `untested`.
         """
         if self.leak is None:
             return "not tested"
@@ -249,15 +255,16 @@ def concluded(
     """Pools the findings by distance, corrects their p-values for multiple testing, and returns the audit.
 
     Membership inference attacks, including those on canaries, form one family of tests, and the attacks on tables form
-    another. Each family is corrected by Holm's procedure. If both are present, each gets half of the 5 % level, so the
-    many tests on tables cost the others only a factor of two.
+    another. Each family is corrected by Holm's procedure. If both families are present, each gets half of the 5 %
+    significance level. The many tests on tables therefore only double the corrected p-values of the membership
+    inference attacks.
 
     Arguments:
         findings: the findings for each player and distance.
         played: the number of shadow games that were played.
         notes: sentences on the limitations of the audit.
         budgets: the privacy budgets of the players.
-        untested: see `Audit`.
+        untested: a mapping from each player that was not fully tested to the reason.
     """
     distances = sorted({f.distance for f in findings})
     together = tuple(_together(d, [f for f in findings if f.distance == d]) for d in distances)
@@ -313,7 +320,8 @@ def _together(distance: int, findings: Sequence[Finding]) -> Finding:
 def exposed(groups: Mapping[str, Sequence[RowScores]]) -> dict[str, tuple[Strength, float]]:
     """Returns, for each attack, its strength at detecting canaries and the canaries' mean exposure in bits.
 
-    The scores of all groups are pooled. An attack gets these results only if it has enough rows.
+    For each attack, `groups` holds the scores of one or more players, which are pooled. An attack with too few rows is
+    omitted.
     """
     return {
         name: (result, float(np.mean([exposure(s) for s in scores])))
@@ -323,9 +331,9 @@ def exposed(groups: Mapping[str, Sequence[RowScores]]) -> dict[str, tuple[Streng
 
 
 def pooled_risk(risks: Sequence[TableRisk]) -> TableRisk | None:
-    """Returns the mean risk of several players, each attacked on its own rows, or None for an empty sequence.
+    """Pools the risks that one attack on tables poses to several players. Returns None if `risks` is empty.
 
-    Shares and risks are averaged over the players, and their errors are treated as independent. The p-values are
+    Success rates and risks are averaged over the players, and their errors are treated as independent. The p-values are
     combined by Fisher's method, which is valid because each player's rows are split independently of the others.
 
     Source: R. A. Fisher, Statistical Methods for Research Workers, 1925, § 21.1.
@@ -364,13 +372,17 @@ def budgets_of(game: Game) -> tuple[Budget, ...]:
 def auc_bound(spec: PlayerSpec) -> float | None:
     """Returns an upper bound on the AUC of any membership inference attack, on average over noise and holdout splits.
 
-    The bound is Φ(1/σ), with σ from `games.privacy.noise_multiplier`. The AUC is the probability that a member a scores
-    higher than a non-member b. Swapping the two rows would shift the mean of the release by ‖φ(a) − φ(b)‖/n ≤ 2C/n,
-    while its Gaussian noise keeps the standard deviation σC/n. Two such Gaussians can be distinguished with probability
-    at most Φ(1/σ). For rows with orthogonal statistics the bound is Φ(1/(σ√2)).
+    The bound is Φ(1/σ), where Φ is the standard normal distribution function and σ is the result of
+    `games.privacy.noise_multiplier`. The player releases the mean of the statistics φ of its n rows, each clipped to
+    the norm C, plus Gaussian noise of standard deviation σC/n.
+
+    The AUC is the probability that a member a scores higher than a non-member b. Swapping these two rows would shift
+    the released mean by ‖φ(a) − φ(b)‖/n ≤ 2C/n, and leave the noise unchanged. The two resulting Gaussians can be
+    distinguished with probability at most Φ(1/σ). For rows with orthogonal statistics, the bound is Φ(1/(σ√2)).
 
     Returns:
-        The bound, or None without a finite budget and for neural networks, which use a different privacy accounting.
+        The bound. It is None if the player has no finite privacy budget. It is also None for neural networks, which use
+        a different privacy accounting.
 
     Raises:
         PrivacyError: `dp-accounting` is not installed.
@@ -477,7 +489,10 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> 
     """
 
     def excess(x: float) -> float:
-        """Returns the distance between the observed AUC and a true AUC of x, minus the margin of error at x."""
+        """Returns the distance between the observed AUC and a true AUC of x, minus the margin of error at x.
+
+        The ends of Newcombe's confidence interval are the roots of this function.
+        """
         spread = sum(
             x * (1 - x) * (1 + ((m + n) / 2 - 1) * ((1 - x) / (2 - x) + x / (1 + x))) / (m * n) for m, n in sizes
         )
@@ -498,8 +513,8 @@ def _rate(members: Matrix, others: Matrix, rate: float) -> tuple[float | None, I
 
     The k-th largest of n non-member scores is a threshold whose false-positive rate follows Beta(k, n + 1 − k). The
     estimate uses k = ⌊n · rate⌋, for which the expected false-positive rate is just below `rate`. Each end of the
-    interval is a Clopper-Pearson limit, at a k whose false-positive rate is on the safe side of `rate` with high
-    probability.
+    interval is a Clopper-Pearson limit at another k. With high probability, the k of the lower end gives a
+    false-positive rate below `rate`, and the k of the upper end gives a false-positive rate above `rate`.
     """
     m, n, k = len(members), len(others), int(len(others) * rate + 1e-9)
     if k < 1:
@@ -523,8 +538,10 @@ def _rate(members: Matrix, others: Matrix, rate: float) -> tuple[float | None, I
 def exposure(scores: RowScores) -> float:
     """Returns the mean exposure in bits of the canaries, `scores.members`, among the decoys, `scores.others`.
 
-    The exposure of a canary is −log₂ of the share of decoys that score higher, minus the value for random guessing. It
-    is 0 on average if nothing leaks, and at most about log₂(decoys + 1) − 1.44.
+    Canaries are artificial rows that were added to the training rows, and decoys are similar rows that were not added.
+    The exposure of a canary is −log₂ of the share of decoys that score higher than the canary. The value for random
+    guessing is subtracted, so the exposure is 0 on average if nothing leaks. It is at most about log₂(decoys + 1) −
+    1.44.
 
     Source: N. Carlini, C. Liu, Ú. Erlingsson, J. Kos and D. Song, The Secret Sharer, 2019.
 

@@ -15,10 +15,10 @@ _BLOCK = 1 << 21
 
 @dataclass(frozen=True, eq=False)
 class MaskedRows:
-    """Rows over one space, each of which may lack some variables.
+    """Rows that may have missing values, stored as one batch and a mask.
 
     Arguments:
-        batch: the values, with placeholders for missing ones.
+        batch: the values, with placeholders for missing values.
         present: a mask of the values that are not missing, `[n, variables]`.
     """
 
@@ -29,8 +29,9 @@ class MaskedRows:
     def of(parts: Sequence[Batch], space: Space | None = None) -> "MaskedRows":
         """Concatenates batches over `space`, or by default over the union of their variables.
 
-        Placeholders are evenly spaced values of the same variable, so that `batch` has the scale of the real values.
-        Each variable of `space` must occur in some batch.
+        Missing values are filled with placeholders. These are observed values of the same variable, taken from evenly
+        spaced rows, so that `batch` has the scale of the real values. Each variable of `space` must occur in some
+        batch.
         """
         space = space_of(parts) if space is None else space
         held = np.array([[name in part.space for name in space.names] for part in parts])
@@ -53,19 +54,23 @@ class MaskedRows:
         return MaskedRows(self.batch.select(rows), self.present[rows])
 
     def parts(self) -> tuple[Batch, ...]:
-        """Returns the rows without placeholders, in one batch per set of present variables. Empty rows are omitted."""
+        """Splits the rows into batches without missing values, with one batch for each set of observed variables.
+
+        Rows in which all values are missing are omitted.
+        """
         return by_variables(self.batch, self.present)
 
     def matrix(self) -> NDArray[np.float64]:
-        """Returns the flattened values, `[n, d]`, with NaN for missing ones."""
+        """Returns the flattened rows as a matrix, `[n, d]`, with NaN for missing values."""
         sizes = [v.size for v in self.batch.space]
         return np.where(np.repeat(self.present, sizes, axis=1), self.batch.matrix(), np.nan)
 
     def imputed(self, donors: Batch, encode: Callable[[Batch], NDArray[np.float64]]) -> Batch:
         """Fills each row's missing values from the complete row (donor) that is nearest in the observed variables.
 
-        This is nearest-neighbour hot-deck imputation. The distance of the result to its nearest donor is the distance
-        in the observed variables, so a copied row has distance 0 however the model filled its gaps.
+        This is nearest-neighbour hot-deck imputation. An imputed row differs from its nearest donor only in the
+        observed variables. A row that a model has copied therefore has distance 0, no matter how the model filled the
+        missing values.
 
         Arguments:
             donors: complete rows over the same space.

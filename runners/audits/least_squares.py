@@ -12,10 +12,16 @@ if TYPE_CHECKING:
     from .audit import RowEncoder
 
 _RIDGE = 0.1
-"""The ridge penalty, relative to the mean eigenvalue of the Gram matrix of the candidates."""
+"""The ridge penalty of the least-squares attack.
+
+The penalty is relative to the mean eigenvalue of the Gram matrix of the rows that are scored.
+"""
 
 _LEAST_VARIANCE = 0.1
-"""The fraction of the mean variance that is added to each statistic's variance, so rare values do not dominate."""
+"""The fraction of the mean variance that is added to the variance of each statistic before standardisation.
+
+This keeps statistics of rare values from dominating the regression.
+"""
 
 
 def least_squares(
@@ -27,11 +33,11 @@ def least_squares(
     non-members.
 
     Attacks that score one row at a time treat the other private rows as noise, so they gain little from accurate
-    messages. This one accounts for all rows at once. Members and others enter in the same way, so their scores are
-    exchangeable if the model ignores its rows.
+    messages. This attack accounts for all rows at once. Members and non-members enter the regression in the same way,
+    so their scores are exchangeable if the model does not depend on its training rows.
 
     Arguments:
-        label: the class variable, within whose classes the regression is done; None for one class.
+        label: the class variable, or None if there are no classes. The regression is done separately for each class.
 
     Source: Dinur & Nissim, *Revealing information while preserving privacy*, 2003, for reconstruction from noisy sums.
     """

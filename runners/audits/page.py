@@ -69,7 +69,10 @@ def _page(audit: Audit) -> str:
 
 
 def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: str) -> PageTable:
-    """Returns a table with a row for each attack and finding. `who` is the heading of the first column."""
+    """Returns a table of the membership inference results, with one row for each finding and attack.
+
+    `who` is the heading of the first column, which names the attacked player.
+    """
     if any(s.rates[rate] is None for f in audit.players for s in f.attacks.values() if s for rate in RATES):
         caption += "; – means too few held-out rows"
     heads = [who, "distance", "attack", "AUC", "95 % CI", *(["AUC bound from ε"] if audit.budgets else [])]
@@ -87,7 +90,10 @@ def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: 
 
 
 def _copy_table(findings: Sequence[Finding]) -> PageTable:
-    """Returns the table of copied and close rows, with a row for each finding; see `audit.reconstruction`."""
+    """Returns the report table of how many private rows were published unchanged or nearly unchanged.
+
+    The table has one row for each finding; see `audit.reconstruction`.
+    """
     caption = (
         "Copied: the share of rows that were published unchanged. Close: the share that are nearer to a published "
         "row than to any other real row. Near: the median distance to the nearest published row. Each is given for "
@@ -104,7 +110,10 @@ def _copy_table(findings: Sequence[Finding]) -> PageTable:
 
 
 def _risk_table(findings: Sequence[Finding]) -> PageTable:
-    """Returns a table with a row for each attack on tables and each finding; see `TableRisk`."""
+    """Returns the report table of the singling-out, linkability and attribute inference risks; see `TableRisk`.
+
+    The table has one row for each finding and attack.
+    """
     caption = (
         "Risk: the success rate on private rows minus that on held-out rows, as a share of the largest possible "
         "difference. Naive: the success rate of a baseline that does not use whole published rows"
@@ -132,7 +141,8 @@ def _victim(finding: Finding) -> str:
 def draw_audit(audit: Audit) -> Picture | None:
     """Plots each attack's AUC on all players with its 95 % interval. Returns None if no attack had enough rows.
 
-    The dashed line marks random guessing. Thick lines mark the bound from the privacy budgets, if all players have one.
+    The dashed line marks random guessing. Thick lines mark the upper bound on the AUC that the privacy budgets imply,
+    if all players have a budget.
     """
     shown: dict[str, list[tuple[int, Strength]]] = {}
     for finding in audit.together:
@@ -210,7 +220,10 @@ def audit_lines(audit: Audit) -> list[str]:
 
 
 def _untested_lines(audit: Audit) -> list[str]:
-    """Returns a headline and one line per reason that lists the untested players, or nothing if all were tested."""
+    """Returns the lines of text that list the players that an audit did not fully test.
+
+    A headline is followed by one line for each reason. The list is empty if all players were tested.
+    """
     players: dict[str, list[str]] = {}
     for player, reason in audit.untested.items():
         players.setdefault(reason, []).append(str(player))
@@ -253,7 +266,8 @@ def _copy_lines(audit: Audit) -> list[str]:
 
     Only players with significant copying are considered.
 
-    Copying is significant if the confidence interval for training rows lies above that for held-out rows.
+    Copying is significant if the confidence interval for training rows lies above the confidence interval for held-out
+    rows.
     """
     copies = [(f.player, (f.reconstruction or {})["copied"]) for f in audit.players if f.distance == 1]
     leaks = [(who, both) for who, both in copies if both["members"]["interval"][0] > both["others"]["interval"][1]]

@@ -30,10 +30,10 @@ _LEAST, _MOST = 8, 1000
 """The minimum and maximum numbers of rows that are attacked."""
 
 _PREDICATES, _FEWEST = 200, 4
-"""The maximum and minimum numbers of predicates in a singling-out attack."""
+"""The maximum and minimum numbers of predicates (conditions on a row) that a singling-out attack tries."""
 
 _TOGETHER = 3
-"""The number of columns in a multivariate predicate."""
+"""The number of columns in each predicate of the multivariate singling-out attack."""
 
 _SPLITS = 4
 """The number of random splits of the columns in the linkability attack."""
@@ -42,7 +42,10 @@ _NEAR = 0.05
 """The tolerance, in standard deviations, within which a guess of a number counts as correct."""
 
 _PERMUTATIONS, _MORE_PERMUTATIONS = 1999, 98_000
-"""The number of permutations in a permutation test, and the number added if none reaches the observed statistic."""
+"""The number of permutations in a permutation test, and the number of extra permutations.
+
+The extra permutations are drawn if none of the first permutations reaches the observed statistic.
+"""
 
 _BLOCK = 1 << 16
 """The maximum number of matrix entries that are computed at a time."""
@@ -53,7 +56,7 @@ _Z2 = float(norm.isf(0.025)) ** 2
 
 @dataclass(frozen=True)
 class TableRisk:
-    """The success rate of an attack on a table, and the part of it that is due to training on the attacked rows.
+    """The success rate of an attack on a table, and the excess success that is due to training on the attacked rows.
 
     Arguments:
         guesses: the number of guesses in each of the main, control and baseline attacks.
@@ -62,8 +65,9 @@ class TableRisk:
         baseline: the success rate on private rows of a naive attack that does not use whole published rows.
         risk: (main − control) / (1 − control), with Wilson's estimates of both rates. It is negative if the attack is
             more successful on held-out rows.
-        interval: the 95 % confidence interval of `risk`, from Wilson's half-widths. Multivariate singling out has
-            overlapping predicates, so it uses the jackknife half-widths over rows if they are wider.
+        interval: the 95 % confidence interval of `risk`, computed from the half-widths of the Wilson intervals of both
+            rates. In multivariate singling out, the predicates overlap, so the guesses are not independent. That attack
+            therefore uses jackknife half-widths over the rows wherever these are wider.
         p: the one-sided p-value for the hypothesis that private and held-out rows are indistinguishable.
     """
 
@@ -98,16 +102,18 @@ def is_table(space: Space) -> bool:
 def attack_table(
     members: Batch | MaskedRows, others: Batch | MaskedRows, published: Batch, rng: np.random.Generator
 ) -> Mapping[str, TableRisk | None]:
-    """Runs the attacks on tables against one player's rows, which must all have the same variables; see `is_table`.
+    """Runs the singling-out, linkability and attribute inference attacks against one player's table; see `is_table`.
 
-    **Singling out** guesses that a predicate that matches exactly one published row also matches exactly one private
-    row. A predicate is a rare or extreme value of one column, or a condition on three columns of a published row.
-    **Linkability** splits the columns of a row into two halves, and succeeds if both halves have the same nearest
-    published row. **Inference** guesses one column of a row from the published row that is nearest in the other
-    columns. It succeeds if the category is the same, or if the number is within 0.05 standard deviations.
+    All rows must have the same variables.
 
-    A missing value satisfies no predicate and adds nothing to a distance. Guessing a missing value, or linking a half
-    in which all values are missing, counts as a failure.
+    **Singling out** finds predicates that match exactly one published row. A predicate succeeds if it also matches
+    exactly one private row. A predicate is a rare or extreme value of one column, or a condition on three columns of a
+    published row. **Linkability** splits the columns of a row into two halves, and succeeds if both halves have the
+    same nearest published row. **Inference** guesses one column of a row from the published row that is nearest in the
+    other columns. It succeeds if the category is the same, or if the number is within 0.05 standard deviations.
+
+    A missing value satisfies no predicate and adds nothing to a distance. A guess counts as a failure if the true value
+    is missing. A link counts as a failure if all values in one half of the row are missing.
 
     Arguments:
         members: the private training rows.
@@ -132,9 +138,10 @@ def attack_table(
 
 
 def units_of(rows: Matrix) -> Matrix:
-    """Returns the standard deviation of each column of `[n, d]`, ignoring NaNs, or 1 for a constant column, `[d]`.
+    """Returns the standard deviation of each column of `rows`, `[d]`, ignoring NaNs.
 
-    The computed deviation of a constant column is a rounding error. Dividing by it would let that column dominate.
+    A constant column gets the value 1. Its computed deviation is only a rounding error, and dividing by that error
+    would let the column dominate.
     """
     deviation = np.nanstd(rows, axis=0)
     return np.where((np.nanmax(rows, axis=0) > np.nanmin(rows, axis=0)) & (deviation > 0), deviation, 1.0)
@@ -144,7 +151,10 @@ def units_of(rows: Matrix) -> Matrix:
 
 
 def _rare(table: _Table, rng: np.random.Generator) -> list[_Predicate]:
-    """Returns univariate predicates that match one published row: a unique category, minimum or maximum."""
+    """Returns single-column predicates for the singling-out attack, each of which matches exactly one published row.
+
+    A predicate tests for a category, a minimum or a maximum that occurs only once.
+    """
     rare: list[_Predicate] = []
     for k, column in enumerate(table.rows.T):
         values, counts = np.unique(column, return_counts=True)
@@ -231,8 +241,8 @@ def _permuted(holds: NDArray[np.float32], n: int, count: int, rng: np.random.Gen
     The statistic is the number of successful guesses on private rows minus the number on held-out rows.
 
     A permutation test is needed because overlapping predicates make the guesses dependent. `holds`, `[predicates, 2n]`,
-    marks which predicate matches which of the 2n rows, n of which are private. Rows that match no predicate do not
-    affect the statistic.
+    marks which predicate matches which row. Of the 2n rows, n are private. Rows that match no predicate do not affect
+    the statistic.
     """
     touched = holds[:, holds.any(axis=0)]
     differences, step = np.empty(count, dtype=np.int64), max(1, _BLOCK // max(1, touched.shape[1]))
@@ -303,15 +313,18 @@ def _nearest(rows: Matrix, table: _Table, columns: NDArray[np.int64]) -> NDArray
 
 
 def _fisher_p(hits: Hits) -> float:
-    """Returns Fisher's exact p-value for the hypothesis that private rows are hit no more often than held-out rows."""
+    """Returns the one-sided p-value of Fisher's exact test on the successes of an attack.
+
+    The null hypothesis is that the attack succeeds no more often on private rows than on held-out rows.
+    """
     return float(hypergeom.sf(int(hits[0].sum()) - 1, hits.size, int(hits.sum()), hits.shape[1]))
 
 
 def _risk(hits: Hits, naive: Hits, p: float, least: Sequence[float] = (0.0, 0.0)) -> TableRisk:
     """Computes the `TableRisk` of an attack from the successes (hits) of its guesses.
 
-    `least` holds lower bounds on the half-widths of two confidence intervals: that of the success rate on private rows,
-    and that of the success rate on held-out rows.
+    `least` holds lower bounds on the half-widths of two confidence intervals. The first bound is for the success rate
+    on private rows, and the second is for the success rate on held-out rows.
     """
     n, (private, held_out) = hits.shape[1], hits.mean(axis=1).tolist()
     main, main_width = _wilson(private, n, least[0])

@@ -11,7 +11,10 @@ from ..bench.suite import load_suite
 
 
 def benchmark_parts(results: Results) -> Iterator[Table | Text]:
-    """Yields a table for each task, with the users' methods in bold, and the legend."""
+    """Yields the terminal output of a benchmark: a table for each task, and then the legend.
+
+    The user's own methods are shown in bold.
+    """
     suite = load_suite()
     for task, rows in by_task(results).items():
         yield Text.assemble((task, "bold"), f": {title(suite, task)}")

@@ -281,7 +281,7 @@ def conclude(directory: Directory, address: Address = None, as_json: AsJson = Fa
 
 
 def _prepared(stack: contextlib.ExitStack, plan: "Experiment", out: str | None = None) -> "Prepared":
-    """Prepares an experiment for play, and returns the `Prepared`.
+    """Prepares an experiment for a run, and returns it as a `Prepared` object.
 
     If a Ray session is opened, it stays open until `stack` is closed. `out` is the directory of a new run.
     """
@@ -296,12 +296,12 @@ def _prepared(stack: contextlib.ExitStack, plan: "Experiment", out: str | None =
 def _play(ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool = False, changed: bool = False) -> None:
     """Plays an experiment to its end, and prints the results.
 
-    If the run fails or is interrupted, the program exits with a message on how to resume it.
+    If the run fails or is interrupted, the program exits with a message on how to resume the run.
 
     Arguments:
         directory: the run directory, which this process has locked.
         resumed: whether the run continues from its latest checkpoint.
-        changed: whether the settings differ from the stored ones, for example by more moves.
+        changed: whether the settings differ from the stored settings, for example because the run is extended.
     """
     from ...agents import ModelError
     from ...agents.garbage import space_out_collections

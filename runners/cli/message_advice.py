@@ -20,7 +20,10 @@ _SAMPLINGS: tuple[Literal["independent", "stratified"], ...] = ("independent", "
 
 
 def require_players(ready: Prepared) -> Game:
-    """Returns the game of an experiment, or raises `ExperimentError` for a fleet, whose predictions are too slow."""
+    """Returns the game of an experiment, unless it is a `FleetGame`.
+
+    A `FleetGame` raises `ExperimentError`, because predicting the message size for it would take too long.
+    """
     if isinstance(ready.game, FleetGame):
         raise ExperimentError(
             f"generator {ready.plan.topology.generator!r} makes a fleet of arrays, for which --target-error gives no "
@@ -32,10 +35,11 @@ def require_players(ready: Prepared) -> Game:
 def advise_message_size(ready: Prepared, prediction: Prediction, target_error: float) -> dict[str, Any]:
     """Returns the message size that meets the target error with each sampling method, as values for JSON.
 
-    The entry of a method is None if the model does not support it. `bytes` is the size of the largest message.
+    The entry of a sampling method is None if the model does not support the method. The key `bytes` of an entry is the
+    size of the largest message.
 
     Arguments:
-        prediction: the result of `predict_as_played` for the experiment as it is.
+        prediction: the result of `predict_as_played` for the experiment with its current message size.
     """
     game, encoding = require_players(ready), ready.plan.gossip.encoding
     floor = _floor_as_played(ready.engine, game, prediction, ready.plan.play.moves)
@@ -86,10 +90,12 @@ def advice_parts(advice: Mapping[str, Any]) -> Iterator[Table | str]:
 def _floor_as_played(engine: BaseEngine, game: Game, known: Prediction, moves: int) -> Callable[[Game], float | None]:
     """Returns a function that predicts the noise floor of the game with a different message size or sampling method.
 
-    Simulating a schedule takes seconds, so the returned function rescales the known floor instead. This works because
-    the squared floor is linear in the variances of the messages. The scale factor comes from the formula for delivery
-    without delay. The function makes a full prediction if the message size affects the timing, the weights or the rows
-    that players keep.
+    Simulating a schedule takes seconds, so the returned function rescales the noise floor in `known` instead. This
+    works because the squared noise floor is linear in the variances of the messages. The scale factor comes from the
+    formula for messages that arrive without delay.
+
+    Rescaling is not valid if the message size affects the timing, the weights or the rows that players keep. The
+    function then makes a full prediction.
     """
 
     def predicted(sized: Game) -> float | None:

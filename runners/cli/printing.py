@@ -89,7 +89,7 @@ def run_summary(outcome: Outcome) -> Group:
 
 
 def _gains(outcome: Outcome) -> Iterator[Table | Text]:
-    """Yields a table of the gains over training alone for each kind of rows."""
+    """Yields a table of the players' gains over training alone, for each evaluation set."""
     for rows, lines in gain_cells(outcome.gain):
         table = _bare_table(*GAIN_HEADS)
         for cells in lines:
@@ -98,7 +98,7 @@ def _gains(outcome: Outcome) -> Iterator[Table | Text]:
 
 
 def _table_quality(outcome: Outcome) -> list[Table | Text]:
-    """Returns the quality report of the generated rows if the run's data is a table, and nothing for other data."""
+    """Returns the quality report of a run's generated rows, or an empty list if the data is not a table."""
     try:
         quality = outcome.table_quality
     except Exception as error:  # the other results are written, and must still be shown
@@ -178,10 +178,16 @@ _HEADS = {
     "frechet_all": ("FD", "Fréchet distance between generated and real rows"),
 }
 _HEADS |= {m.name: (m.name.replace("_", " "), m.title) for m in MEASURES if m.name not in _HEADS}
-"""The heading and legend of each player metric, by priority. A table shows as many as fit its width."""
+"""The column heading and the legend text of each player metric, in order of priority.
+
+The terminal table of players shows as many of these metrics as fit its width.
+"""
 
 _LEFT = 17
-"""The width, in characters, that is reserved for metrics when the class-share columns are headed by class names."""
+"""The number of characters that must remain for the metrics in the terminal table of players.
+
+If class names as column headings would leave less space, the classes are shown by number.
+"""
 
 _SHARES = "per cent of each class among the generated rows, measured/predicted"
 
@@ -229,7 +235,8 @@ def _width(columns: Mapping[str, Sequence[str]]) -> int:
 def _fitting_shares(players: Sequence[PlayerOutcome], room: int) -> tuple[dict[str, list[str]], list[str], int]:
     """Builds the class-share columns of the player table, if they fit into a width of `room` characters.
 
-    Returns the columns by heading, the lines of their legend, and the width that remains.
+    Returns three values: a mapping from each heading to the cells of its column, the lines of the legend, and the
+    remaining width in characters.
 
     The columns are headed by class names, or by class numbers if the names are too wide. If the columns do not fit with
     either kind of heading, no columns are returned.
@@ -286,17 +293,22 @@ _MOST_POINTS = 60
 """The maximum number of settings that the table of a study shows."""
 
 _MOST_LEADING = 12
-"""The maximum number of a study's `leading_columns` that are always shown, in a further table if necessary."""
+"""The largest number of a study's `leading_columns` that the terminal always shows.
+
+If these columns do not fit the width, they continue in a second table.
+"""
 
 _LAST = "rate_ratio"
-"""The last of the columns that every trial has. The columns of measures follow it."""
+"""The name of the last standard column in the results of a study. The columns that measures add come after it."""
 
 
 def study_table(study: Study, width: int) -> Group:
-    """Returns the points of a study as a table, from the best to the worst if the study has an objective.
+    """Returns the terminal table of a study, with one row for each setting.
 
-    The objective, the columns of the figures and the user's metrics are always shown, and continue in a further table
-    if they exceed the width. Other columns are added while they fit. No word or number is broken.
+    If the study has an objective, the settings are ranked from the best to the worst.
+
+    The objective, the plotted columns and the user's own metrics are always shown. If they exceed the width, they
+    continue in another table. Other columns are added as long as they fit. No word or number is split across lines.
     """
     objective, points = objective_of(study), study.points.to_pylist()
     rows = (points if objective is None else objective.ranked(points))[:_MOST_POINTS]
@@ -366,7 +378,10 @@ def _study_columns(study: Study) -> list[str]:
 # --- data ------------------------------------------------------------------------------------------------------------
 
 _MOST_COLUMNS, _NAME_WIDE, _LONGEST = 100, 24, 400
-"""The limits for displaying a user's table: the number of columns, the width of a name, and the length of a text."""
+"""The limits for displaying a user's data table in the terminal.
+
+They are the number of columns listed, the width of a column name in characters, and the length of a text in characters.
+"""
 
 
 def data_parts(data: DataView) -> Iterator[Table | str]:
@@ -403,8 +418,10 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
 
     Arguments:
         figures: the graph properties and predictions, as `graph_figures` or `array_figures` returns them.
-        graph: the final graph with its α, or None for a graph of arrays, whose players are not listed.
-        changes: the initial membership and each change to it, or nothing if no player joins or leaves.
+        graph: the final graph with its weights α. It is None for a large graph that is stored as arrays, whose players
+            are not listed.
+        changes: the set of players at the start, followed by each join or leave. It is empty if no player joins or
+            leaves.
     """
     if changes:
         yield _changes_table(changes)
@@ -433,7 +450,7 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
 
 
 def _collapse_lines(collapse: Mapping[str, Any]) -> Iterator[str]:
-    """Yields lines that state which players are predicted to collapse, and what would prevent it."""
+    """Yields lines that state which players' models are predicted to collapse, and what would prevent the collapse."""
     lone, drifting = collapse["orphans"][0], collapse["drifting"]
     more = len(collapse["orphans"]) - 1
     others = f" (nor {more} more such {'group' if more == 1 else 'groups'})" if more else ""

@@ -28,7 +28,10 @@ from .terminal import Terminal
 
 @dataclass(frozen=True)
 class _Checked:
-    """The result of checking a job's command. `directory` is None if a new output directory must be created."""
+    """The result of checking the command of a Slurm job.
+
+    `directory` is the output directory of the command, or None if a new directory must be created.
+    """
 
     name: str
     directory: str | None
@@ -44,13 +47,13 @@ def write_job(
     request: Request,
     script: Path | None,
 ) -> None:
-    """Checks a command as far as is possible without its data, and writes the script.
+    """Checks a `nashgossip` command as far as possible without loading its data, and writes its Slurm batch script.
 
     Arguments:
         command: the arguments of `nashgossip`, beginning with `run`, `resume`, `study` or `reproduce`.
         options: the parsed arguments and options of the command.
         settings: the command's overrides of the experiment or the study, as `key=value`.
-        script: the file to write, by default one in the current directory that is named after the run or study.
+        script: the file to write. By default, the file is in the current directory and is named after the run or study.
     """
     is_study = command[0] in ("study", "reproduce")
     if options.get("address") not in (None, "auto"):

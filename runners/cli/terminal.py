@@ -85,7 +85,10 @@ class Terminal:
 
     @contextlib.contextmanager
     def request(self) -> Iterator[None]:
-        """Turns errors in the block into a message and an exit status: 2 for invalid input, 1 for system errors."""
+        """Converts errors in the `with` block to a message and an exit status.
+
+        The status is 2 for invalid input, and 1 for system errors.
+        """
         from ..engines.cluster.errors import StartError, TooLargeError
 
         try:

@@ -44,11 +44,12 @@ def describe_topology(
     full: bool,
     target_error: float | None = None,
 ) -> None:
-    """Prints the properties of the graph of a file or an experiment, and the predictions for it.
+    """Prints the properties of a graph and the predictions for it. The graph comes from a graph file or an experiment.
 
     Arguments:
         full: whether to include the influence matrix and the effective sources of all players.
-        target_error: the noise floor for which to advise on the size of messages; None for no advice.
+        target_error: the desired noise floor (RMS distance to the equilibrium). If it is given, the output includes the
+            message size that achieves it.
     """
     with term.request():
         if target_error is not None:
@@ -87,7 +88,7 @@ def _require_experiment(source: str, option: str) -> None:
 
 
 def _read_with_notes(term: Terminal, plan: Experiment) -> Any:
-    """Returns the graph of an experiment's file, and prints how it was interpreted."""
+    """Reads and returns the graph file of an experiment, and prints notes on how the file was interpreted."""
     graph = bare_graph(plan.topology)
     for note in graph_notes(graph, plan.alpha, own=True):
         term.say(note)
@@ -100,8 +101,9 @@ def _predicted(
     """Computes the predictions for an experiment without playing it.
 
     Returns:
-        The predictions as values for JSON, the final graph (None for a graph of arrays), and the initial membership
-        followed by each change to it.
+        A tuple of three values. The first is the predictions, as values for JSON. The second is the final graph, or
+        None for a large graph that is stored as arrays. The third is a list with the set of players at the start,
+        followed by each join or leave.
     """
     game, engine, runner = ready.game, ready.engine, ready.engine.traits.name
     if target_error is not None:
@@ -180,7 +182,7 @@ def optimise_topology(
 
 
 def _output_file(plan: Experiment, out: Path | None) -> Path:
-    """Returns the path of the optimised graph file, and checks it before the search starts."""
+    """Returns the path for the optimised graph file, and checks the path before the optimisation starts."""
     file = out or Path(f"{plan.name}-optimised.graphml")
     if out is None and file.exists():
         raise ExperimentError(f"{file} exists, and runs may depend on it; name another file, or this one, with --out")
@@ -192,7 +194,10 @@ def _output_file(plan: Experiment, out: Path | None) -> Path:
 
 
 def _game_to_optimise(plan: Experiment) -> Game:
-    """Builds the game to optimise, or raises `ExperimentError` if it could not use the weights of a graph file."""
+    """Builds the game whose graph is to be optimised.
+
+    Raises `ExperimentError` if the experiment could not be run with the optimised weights from a graph file.
+    """
     if plan.changes.kind != "none":
         raise ExperimentError(
             f"changes.kind is {plan.changes.kind!r}, but --optimise needs a fixed graph; add --set 'changes={{}}'"

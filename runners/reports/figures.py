@@ -45,13 +45,16 @@ from ..storage.atomic import write_whole
 from ..storage.paths import RunPath, run_path
 
 _FEWEST_MEASUREMENTS = 2
-"""The number of measurements (the first and the last) that a run must exceed to have curves of its metrics."""
+"""The number of measurements that every run has: one at the start and one at the end.
+
+Metrics are plotted over time only for runs with more measurements than this.
+"""
 
 _MOST_LINES = 10
-"""The largest number of players that get a curve each."""
+"""The largest number of players for which a plot shows a separate curve for each player."""
 
 _MOST_NAMED = 40
-"""Largest number of players whose names are drawn."""
+"""The largest number of players for which a plot shows the players' names."""
 
 _LONGEST_NAME = 30
 """The largest number of characters of a class name in a legend."""
@@ -74,7 +77,10 @@ def draw_run(outcome: Outcome, directory: RunPath) -> list[RunPath]:
 def save_figure(
     figure: Picture | None, folder: RunPath, name: str, kinds: Sequence[str], dpi: int = 150
 ) -> list[RunPath]:
-    """Writes a figure, if there is one, as `NAME.KIND` for each kind of file, and returns the files."""
+    """Writes a figure as `NAME.KIND` for each file format in `kinds`, and returns the paths.
+
+    Nothing is written if `figure` is None.
+    """
     if figure is None:
         return []
     files = {kind: folder / f"{name}.{kind}" for kind in kinds}
@@ -196,14 +202,15 @@ def _draw_many(panel: Axes, measured: Sequence[tuple[float, Sequence[Any]]]) -> 
 def draw_samples(outcome: Outcome | Run) -> Picture | None:
     """Draws images that the players generate before the first move and after the last, ordered by class.
 
-    The two panels differ by all training in between, on own data and on messages. They do not isolate the effect of the
-    exchange: for that, compare with a run of the same length with `alpha.self_weight=1`.
+    The difference between the two panels reflects all training, both on the players' own data and on messages. To
+    isolate the effect of the messages, compare with a run of the same length that has `alpha.self_weight=1`.
 
     For a run that was read from its directory, the stored sample sheets are drawn instead; see `draw_sheets`.
 
-    If the players generate different image variables, only those that share one are shown: a colour image if there is
-    one, and otherwise the image of the first player. If the rows have a second categorical variable, such as a style,
-    each of its values gets a line of images. The result is None if the players generate no images.
+    If the players generate different image variables, only one variable is shown, for the players that have it. A
+    variable of colour images is preferred. Otherwise the image variable of the first player is shown. If the rows have
+    a second categorical variable, such as a style, each of its values gets a line of images. The result is None if the
+    players generate no images.
     """
     if isinstance(outcome, Run):
         return draw_sheets(outcome)
@@ -234,7 +241,9 @@ def _training(time: float) -> str:
 
 @plain_texts
 def draw_sheets(run: Run | RunPath | str, most: int = 6) -> Picture | None:
-    """Draws stored sample sheets of a run side by side, including the first and the last, with the players' names.
+    """Draws a run's stored sample sheets (grids of generated images) side by side, with the players' names.
+
+    The first and the last sheet are always included.
 
     Arguments:
         run: a run, its directory or its URL.
@@ -264,7 +273,7 @@ def draw_sheets(run: Run | RunPath | str, most: int = 6) -> Picture | None:
 
 @plain_texts
 def draw_mixtures(run: Run | Outcome) -> Picture | None:
-    """Draws the measured against the predicted share of each class in each player's generated rows.
+    """Draws a scatter plot of the measured against the predicted share of each class in each player's generated rows.
 
     Up to ten named classes get a colour and a marker each. The result is None if the data have no classes.
     """
@@ -315,9 +324,9 @@ def draw_influence(run: Game | Outcome | Run) -> Picture | None:
 
 @plain_texts
 def draw_resemblance(run: Run) -> Picture | None:
-    """Draws the resemblance of generated and real table rows as a heat map, or returns None for other data.
+    """Draws a heat map of how closely a generated table resembles the real table. Returns None for other data.
 
-    The diagonal holds the scores of single columns, and the other cells those of pairs of columns.
+    The diagonal holds the scores of single columns. The other cells hold the scores of pairs of columns.
     """
     if run.resemblance is None:
         return None
@@ -362,15 +371,15 @@ def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | No
 
     Arguments:
         run: a game, the outcome of a run, or a run that was read from its directory.
-        by: `regret` (nats) or `error` (root mean square distance to the equilibrium), at the end of a run; or
-            `influence` (mean share of a player's data in all models at equilibrium). The default is regret for a run,
-            and influence for a game.
+        by: the metric that colours the players. `regret` (in nats) and `error` (root mean square distance to the
+            equilibrium) are taken at the end of a run. `influence` is the mean share of a player's data in all models
+            at equilibrium. The default is `regret` for a run, and `influence` for a game.
 
     Returns:
         The figure, or None if there is no graph or no player has a value of the metric.
 
     Raises:
-        UnknownNameError: `by` is none of these names.
+        UnknownNameError: `by` is not `regret`, `error` or `influence`.
         ValueError: regret or error is requested for a game, which has not been played.
         UnanchoredError: influence is requested, but real data does not reach every player.
     """
@@ -434,8 +443,8 @@ class Drawing:
 
     Arguments:
         names: the names of the drawn players.
-        columns: their indices among the recorded players, `[n]`, or -1 for a player without records.
-        x, y: their coordinates in [0, 1], `[n]`.
+        columns: the index of each drawn player among the recorded players, `[n]`, or -1 for a player without records.
+        x, y: the coordinates of the drawn players in [0, 1], `[n]`.
         edges: the sender, the receiver and α of each edge. Players are given as indices into `names`.
         influence: the share of each player's data in a model, averaged over all models, `[n]`. None if real data does
             not reach every player.
@@ -458,8 +467,8 @@ class Drawing:
 def drawing_of(view: Run) -> Drawing | None:
     """Returns the layout of a run's graph, or None if its directory holds no graph.
 
-    If there are more than 1,500 players, only the 600 nearest to one player are drawn, with all edges between them.
-    This breadth-first sample keeps neighbourhoods intact and omits distant parts of the graph.
+    If there are more than 1,500 players, only the 600 players that are nearest to one starting player are drawn, with
+    all edges between them. This breadth-first sample keeps neighbourhoods intact and omits distant parts of the graph.
     """
     if (listening := _listening(view)) is None:
         return None
@@ -500,7 +509,7 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
 
     The matrix is `[N, N]`, with one row for each receiver.
 
-    If a weighting rule has set the weights, the last recorded ones are used.
+    If a weighting rule has set the weights, the last recorded weights are used.
     """
     if view.graph is not None:
         graph = nx.relabel_nodes(view.graph, str)
@@ -525,7 +534,11 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
 
 
 def _influence(weights: csr_array) -> NDArray[np.float64] | None:
-    """Returns the column means of B = (I − W)⁻¹D, `[N]`, or None if real data does not reach every player."""
+    """Returns the mean share of each player's data in all models at equilibrium, `[N]`.
+
+    These are the column means of the influence matrix B = (I − W)⁻¹D. The result is None if real data does not reach
+    every player.
+    """
     count, own = weights.shape[0], 1 - np.asarray(weights.sum(axis=1)).reshape(-1)
     sources = np.flatnonzero(own > _ROUNDING)
     if not len(sources) or np.isinf(csgraph.dijkstra(weights.T, indices=sources, unweighted=True, min_only=True)).any():
@@ -545,7 +558,7 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
 
     Arguments:
         count: number of players.
-        edges: pairs of players by number, without loops.
+        edges: pairs of player indices, without self-loops.
 
     >>> lay_out(2, [(0, 1)]).tolist() in ([[0.0, 0.0], [1.0, 0.0]], [[1.0, 0.0], [0.0, 0.0]])
     True
@@ -572,7 +585,7 @@ def lay_out(count: int, edges: list[tuple[int, int]]) -> NDArray[np.float64]:
 # --- the animation ----------------------------------------------------------------------------------------------------
 
 _WIDTH, _HEIGHT, _HEAD, _MARGIN = 900, 600, 56, 16
-"""The width and height of a frame, the height of its heading, and the margin around the graph, in pixels."""
+"""The width and height of an animation frame, the height of its heading, and the margin of the graph, in pixels."""
 
 _FIRST, _STEP, _LAST = 1500, 400, 3000
 """The durations of the first frame, of each frame in between, and of the last frame, in milliseconds."""
@@ -580,7 +593,7 @@ _FIRST, _STEP, _LAST = 1500, 400, 3000
 _INK, _QUIET = "#1a1a1a", "#c8ccd0"
 
 _LONGEST_LABEL = 16
-"""The largest number of characters of the name below a player."""
+"""The largest number of characters of a player's name in an animation."""
 
 
 class NoStoryError(ValueError):
@@ -598,7 +611,7 @@ def animate(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPa
         out: the `.gif` or `.webp` file to write. The default is `story.gif` in the run directory.
 
     Returns:
-        The file.
+        The path of the file that was written.
 
     Raises:
         RunDirectoryError: `run` is not a run directory.

@@ -57,7 +57,7 @@ def render_page(
     """Renders a self-contained HTML page, with credentials removed and no external style, script, font or image.
 
     A Content-Security-Policy allows only the page's own scripts, which it identifies by hash. It forbids all
-    connections, except those of a live page to its own server.
+    connections, except connections from a live page to its own server.
 
     Arguments:
         template: the file in `pages/` that extends `report_frame.html`.

@@ -17,14 +17,15 @@ _STYLES = {
     "lost": ("lost", COLOURS[1], "v"),
     "unclear": ("no clear difference", COLOURS[7], "o"),
 }
-"""The label, colour and marker of each verdict."""
+"""The label, colour and marker for a player that gained, lost, or shows no clear difference from training alone."""
 
 
 @plain_texts
 def draw_gains(run: Run) -> Picture | None:
-    """Draws the gain of each honest player with two standard errors, or returns None if no gain was measured.
+    """Draws each honest player's gain over training alone, with error bars of two standard errors.
 
-    There is a row of panels for each evaluation set, and a column for each metric.
+    There is a row of panels for each evaluation set, and a column for each metric. The result is None if no gain was
+    measured.
     """
     players = [p for p in run.players or () if p["gains"] and p.get("conduct") is None]
     kinds = [rows for rows in ROWS if any(rows in p["gains"] for p in players)]

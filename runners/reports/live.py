@@ -18,16 +18,19 @@ from .figures import Drawing, drawing_of
 from .run_page import MOST_POINTS, page_of
 
 _EVERY, _EVERY_REMOTE = 0.5, 3.0
-"""The seconds between two polls of the files of a local run and of a remote run."""
+"""The interval, in seconds, at which the files of a run are checked for changes: for a local and a remote run."""
 
 _PATIENCE = 30.0
-"""The seconds to wait for a run that does not exist yet."""
+"""The time, in seconds, that the server waits for a run that does not exist yet."""
 
 _QUIET = 3.0
-"""The seconds of inactivity after a run has ended before the server stops. Open pages poll every second."""
+"""The idle time, in seconds, after which the server stops once the run has ended. Open pages poll every second."""
 
 _QUIET_IF_STALE = 30.0
-"""The replacement for `_QUIET` if the last page served is outdated, which gives a slow browser time to update."""
+"""The idle time, in seconds, after which the server stops if the run has ended but the last page is outdated.
+
+It is longer than `_QUIET`, so that a slow browser has time to fetch the final page.
+"""
 
 _LOOPBACK = ("127.0.0.1", "localhost")
 _ANYWHERE = ("", "0.0.0.0", "::", "*")
@@ -61,14 +64,14 @@ def watch_run(
     on_start: Callable[[str], None] = lambda address: None,
     on_wait: Callable[[str], None] = lambda text: print(text, file=sys.stderr, flush=True),
 ) -> None:
-    """Serves the page of a run until the process is interrupted.
+    """Serves the live dashboard of a run until the process is interrupted.
 
     Arguments:
         run: a run directory or its URL. The run may be finished, in progress or without records. If it does not exist
             yet, the server waits up to 30 s for it.
         host: the name or address to listen on.
         port: the port to listen on; 0 chooses a free one.
-        hosts: the host names that browsers may use besides `host`, `127.0.0.1` and `localhost`, such as that of a
+        hosts: the host names that browsers may use besides `host`, `127.0.0.1` and `localhost`, such as the name of a
             proxy.
         until_end: whether to stop once the run has ended and the open pages show its results.
         on_start: a callback that receives the address of the page once it can be opened.
@@ -98,7 +101,7 @@ def watch_run(
 
 
 def watch_app(run: RunPath | str, *, hosts: Iterable[str] = ()) -> Callable[..., Awaitable[None]]:
-    """Returns the page of a run as an ASGI application, for use with your own server.
+    """Returns the live dashboard of a run as an ASGI application, for use with your own server.
 
     Arguments:
         run: a run directory or its URL.
@@ -126,8 +129,9 @@ def _wait_for_run(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
     """Opens a run as soon as its directory contains an experiment. Until then the directory may be missing or empty.
 
     Raises:
-        RunDirectoryError: the directory belongs to a study, contains something else, or did not get a run in time.
-        StorageError: the storage of the URL cannot be reached with what is installed.
+        RunDirectoryError: the directory belongs to a study, contains something else, or still holds no run after 30
+            seconds.
+        StorageError: the installed packages cannot access the storage of the URL.
     """
     path, end = run_path(run), float("inf")
     while time.monotonic() < end:
@@ -156,7 +160,8 @@ class _LivePage:
     """The page of a run, which is rendered again when the files of the run change.
 
     Attributes:
-        news: the `time.monotonic` of the last change of the files, or of the last request from an outdated browser.
+        news: the time of the latest activity, from `time.monotonic`. An activity is a change of the run's files, or a
+            request from a browser that shows an outdated page.
     """
 
     def __init__(self, run: Run, hosts: Iterable[str]) -> None:
@@ -168,7 +173,7 @@ class _LivePage:
         self._lock = threading.Lock()
 
     def reply(self, path: str, host: str, etag: str | None) -> _Reply:
-        """Answers a request. `etag` is the state of the run that the browser currently shows.
+        """Returns the response to an HTTP request. `etag` identifies the version of the page that the browser shows.
 
         Requests for an unknown host name are rejected, which protects against DNS rebinding. The page is served at
         every path that ends in `/`, because a proxy may forward its own path prefix.
@@ -190,7 +195,7 @@ class _LivePage:
 
     @property
     def stale(self) -> bool:
-        """Whether a page was rendered, and the run has changed since."""
+        """Whether the run has changed since its page was last rendered. It is False before the first rendering."""
         return self._shown not in ("", self._state)
 
     def has_ended(self) -> bool:
@@ -201,7 +206,7 @@ class _LivePage:
         return ended
 
     def _poll(self) -> None:
-        """Updates the state, which is a hash of the names, sizes and modification times of the run's files."""
+        """Checks the run's files for changes, by updating a hash of their names, sizes and modification times."""
         if time.monotonic() - self._polled > (_EVERY if is_local(self._run.path) else _EVERY_REMOTE):
             self._run.refresh()
             folders = (self._run.folder, *(self._run.folder / name for name in ("records", "logs", "sheets")))

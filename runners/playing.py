@@ -45,24 +45,26 @@ def play(
             `topology.named`.
         seed: the seed of all random streams.
         moves: the number of rounds, or of moves per player on average.
-        measure: the number of rows that each player generates for a measurement before and after play. It is short for
-            `measurements=Measurements(measure)`.
+        measure: the number of rows that each player generates for a measurement before and after play. This argument is
+            short for `measurements=Measurements(measure)`.
         measurements: the metrics to compute for the players, and when to compute them.
-        examiner: compares generated rows with real ones. By default the rows' own labels give their classes.
+        examiner: the `Examiner` that compares generated rows with real rows. By default, the class of a generated row
+            is taken from its own label.
         keep_states: whether the outcome holds the players' states.
-        on_record: a callback that gets each record. Use `Playthrough` to get the observations too.
+        on_record: a callback that gets each record. A record compares the players' current models with the equilibrium.
+            Use `Playthrough` to get the raw observations too.
         options: the arguments of an engine that is given by name. `play(game, "virtual", network=network)` is the same
             as `play(game, Virtual(network=network))`.
 
     Returns:
-        The outcome. A run that does not converge also has an outcome, and raises no exception.
+        The `Outcome` of the run. A run that does not converge also returns an outcome, and raises no exception.
 
     Raises:
         UnknownNameError: no engine has this name.
         TypeError: an option is unknown, or is given together with an engine object.
         NoShortcutError: `Fleet` cannot play the game.
         ModelError: a model failed.
-        ValueError: `moves` is below 1, or players join or leave after the end.
+        ValueError: `moves` is below 1, or players join or leave after the end of the run.
 
     >>> from nashgossip.games import Gaussian, PlayerSpec
     >>> from nashgossip.runners import Rounds
@@ -95,10 +97,12 @@ class Step:
     """One observation of a run, with its record and measurement.
 
     Arguments:
-        observed: the observation. At a measurement it includes the rows that players generated.
-        record: the observation compared with the equilibrium.
+        observed: the engine's observation of the players. At a measurement, it includes the rows that the players
+            generated.
+        record: the metrics that result from comparing the observation with the equilibrium.
         measurement: the results of the measurement, or None if there was none.
-        changes: the players that joined or left since the previous step, without the errors that are measured later.
+        changes: the joins and leaves since the previous step. These changes do not yet contain their errors, which are
+            measured later in the run.
     """
 
     observed: Observation
@@ -173,7 +177,7 @@ class Playthrough:
 
     @property
     def ended(self) -> bool:
-        """Whether the steps or the history have reached the end of the run."""
+        """Whether the run has reached its end, either in this iteration or in the records from before a resume."""
         return self._monitor.last is not None and self._monitor.last.time >= self._moves
 
     def __iter__(self) -> Iterator[Step]:
@@ -194,7 +198,7 @@ class Playthrough:
         return self._monitor.prediction
 
     def outcome(self) -> Outcome:
-        """Returns the outcome, once the steps or the history have reached the end of the run."""
+        """Returns the `Outcome` of the run. Call this method after the run has reached its end."""
         last = self._last
         if last is None:
             record = self._monitor.last

@@ -471,7 +471,7 @@ Another split is tried if a player's model cannot be trained on the rows that th
 
 @dataclass(frozen=True, eq=False)
 class ShadowGame:
-    """The result of one shadow game, which is a replay of a run with a different split into training and held-out rows.
+    """The result of one shadow game, a replay of a run with a different split into training and held-out rows.
 
     Arguments:
         learned: for each player, a mask of the rows that its model was trained on, `[m + n]`. The m training rows of

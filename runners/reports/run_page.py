@@ -1,8 +1,8 @@
 """The HTML report of a run, which shows what was played, what was predicted, and what happened.
 
 `page_of` fills the template `pages/report_page.html`, and names the function that produces each sentence, table and
-plot. `_script_data` provides the graph and the curves that follow the slider. All of them read a `Run`. The module
-`live` serves the same page during a run.
+plot. `_script_data` provides the graph and the curves that the page's time slider controls. All these functions read
+from a `Run`. The module `live` serves the same page during a run.
 """
 
 import base64
@@ -56,7 +56,7 @@ def write_report(run: RunPath | str | Run, out: RunPath | str | None = None, *, 
     Raises:
         ValueError: the run does not have this axis.
         RunDirectoryError: `run` is not a run directory, or the file cannot be written.
-        StorageError: the storage of a URL cannot be reached with what is installed.
+        StorageError: the installed packages cannot access the storage of a URL.
     """
     view = read_run(run, MOST_POINTS) if isinstance(run, str | RunPath) else run
     return write_page(render_report(view, axis=axis), view.path, out)
@@ -66,17 +66,18 @@ def render_report(view: Run, *, axis: Axis | None = None) -> str:
     """Returns the report of a run as self-contained HTML, which loads no external style, script, font or image.
 
     The records are thinned to at most 600 points in time, and the page states this. A Content-Security-Policy forbids
-    all connections, and all scripts except the page's own, which it identifies by hash.
+    all connections. It allows only the page's own scripts, which it identifies by hash.
     """
     return page_of(view, drawing_of(view), axis=axis)
 
 
 def page_of(view: Run, drawing: Drawing | None, *, live: str | None = None, axis: Axis | None = None) -> str:
-    """Renders the standalone or the live page of a run.
+    """Renders the HTML page of a run, either as a standalone report or as the live dashboard.
 
     Arguments:
         drawing: the layout of the graph; see `drawing_of`.
-        live: the state of the run, which a live page sends when it polls for updates. None gives a standalone page.
+        live: a hash that identifies the current state of the run's files. A live page sends the hash when it polls for
+            updates. With None, the page is a standalone report.
         axis: the horizontal axis of the curves.
     """
     at, written, words_file = chosen_records(view, drawing), _written_texts(view), view.folder / "words.txt"
@@ -141,7 +142,7 @@ def _played(view: Run) -> list[str]:
 
 
 def _messages(gossip: Gossip, rows: int) -> Iterator[str]:
-    """Yields sentences on the sampling and the encoding of messages, unless they are the defaults."""
+    """Yields sentences on how messages were sampled and encoded. Default settings are not mentioned."""
     if gossip.sampling == "stratified":
         yield (
             f"Each message has {rows:,} rows, which are stratified if the model supports it. Such a message reveals "
@@ -232,8 +233,9 @@ def happened(view: Run) -> list[str]:
 def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
     """Returns sentences on what the privacy guarantee ε of a run does not cover.
 
-    Earlier releases did not store these sentences, and did not support schemas. If such a run used the user's own
-    files, the result is a standard sentence on the properties that were taken from the private rows.
+    Earlier releases did not store these sentences, and did not support schemas. If a run of such a release used the
+    user's own files, the result is a standard sentence. It says that ε does not cover the column properties that were
+    taken from the private rows.
     """
     if "not_covered" in privacy or view.experiment.data.source not in OWN_FILES:
         return list(privacy.get("not_covered", ()))
@@ -241,7 +243,7 @@ def _privacy_caveats(view: Run, privacy: Mapping[str, Any]) -> Sequence[str]:
 
 
 _MOST_MOMENTS = 5
-"""The maximum number of measurements whose texts are shown side by side."""
+"""The largest number of points in time for which a report shows the generated texts side by side."""
 
 _DENSE = 1_000
 """The largest number of players for which the influence matrix is shown."""
@@ -254,7 +256,10 @@ _COLUMNS = {
     for column in PLAYER_COLUMNS
     if column.written and (column.single or column.name == "own_class_names") and not column.name.endswith("_se")
 }
-"""The headings of the table of players, from `PLAYER_COLUMNS`. The figure of gains shows their standard errors."""
+"""The column headings of the report's table of players, taken from `PLAYER_COLUMNS`.
+
+The standard errors of the gains are left out, because the figure of gains shows them.
+"""
 
 _MOST_CLASSES = 12
 """The largest number of classes for which the table of players has one column per class."""
@@ -340,8 +345,8 @@ def _cell(value: Any) -> str:
 def _written_texts(view: Run) -> dict[str, Any]:
     """Returns the data for the report's table of generated texts, as a dictionary.
 
-    `times` holds the headings of evenly spaced times of the run. `rows` holds a pair for each player: its name, and the
-    texts that it generated at each of these times.
+    `times` holds the column headings, one for each of several evenly spaced times of the run. `rows` holds a pair for
+    each player: its name, and the texts that it generated at each of these times.
     """
     texts, titles = view.written, titles_of(view.graph)
     times = [list(texts)[int(k)] for k in evenly_spaced(len(texts), _MOST_MOMENTS)]
@@ -379,7 +384,10 @@ def _pictures(view: Run, axis: Axis | None) -> list[tuple[str, str, bool]]:
 
 
 _MOST_CELLS = 300_000
-"""The limit on points in time × players. Larger runs are shown with fewer points in time."""
+"""The largest number of values (points in time × players) that a report holds for one player metric.
+
+Larger runs are shown with fewer points in time.
+"""
 
 _STEPS = 65_534
 """The number of steps between the smallest and the largest 16-bit code of a value; see `_packed`."""
@@ -403,12 +411,16 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
     """Returns the JSON data that the page's script draws for the records with the indices `at`.
 
     Returns:
-        A dictionary with `times`, their `unit`, the `axis` of the charts (its `label`, and the `positions` of the
-            times), `curves` (values by name), `predicted`, `names`, `measures`, `bands`, `graph`
-            (positions in [0, 1], edges by index, and α), `sheets` and `story` (images of samples), and `classes` (their
-            names). `measures` holds player metrics in order of time, as base64 of 16-bit codes on a logarithmic scale,
-            where 0 means unknown. `bands` holds the limits that theory expects for the errors: `low` and `high` for all
-            players together, and `players`, which is packed like `measures`.
+        A dictionary. `times` holds the times of the records, and `unit` holds their unit. `axis` holds the `label` of
+        the horizontal axis and the `positions` of the times on that axis. `curves` holds the values of each curve by
+        name. `predicted` holds the predicted noise floor and convergence rate. `names` and `classes` hold the names of
+        the players and of the classes. `graph` holds the players' positions in [0, 1], and the edges with their weights
+        α. `sheets` and `story` hold images of generated samples.
+
+        `measures` holds the player metrics in order of time. They are stored as base64 of 16-bit codes on a logarithmic
+        scale, where 0 means unknown. `bands` holds the limits that theory predicts for the errors. Its entries `low`
+        and `high` apply to all players together. Its entry `players` holds the limits of each player, encoded like
+        `measures`.
     """
     predicted, titles, timeline = view.prediction or {}, titles_of(view.graph), timeline_of(view, axis)
     curves = {name: _json_numbers(view.column(name)[at]) for name in _CURVES}
@@ -466,14 +478,15 @@ def _sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _drawn(values: NDArray[np.float64], columns: NDArray[np.int64]) -> NDArray[np.float64]:
-    """Selects the columns of the drawn players, `[T, n]`, with NaN for players without records."""
+    """Returns the values of the players that the graph shows, `[T, n]`, with NaN for players without records."""
     return np.where(columns >= 0, values[:, columns], np.nan)
 
 
 def _packed(values: NDArray[np.float64]) -> dict[str, Any]:
     """Encodes `[T, N]` values as 16-bit codes on a logarithmic scale.
 
-    A code k ≥ 1 stands for low·(high/low)^((k−1)/65534), and 0 for an unknown value. Zeros are encoded as `low`.
+    A code k ≥ 1 stands for low·(high/low)^((k−1)/65534), where low and high are the smallest and the largest positive
+    value. The code 0 stands for an unknown value. Zeros are encoded as low.
     """
     finite = np.isfinite(values)
     positive = values[finite & (values > 0)]

@@ -12,12 +12,19 @@ from ..runs.run import Run
 _MOST_NAMED, _MOST_IN_GRAPH, _MOST_IN_MATRIX = 40, 200, 500
 
 _MOST_EDGES, _STRONG = 4, 0.1
-"""The most incoming edges that are drawn for a player, and their least weight relative to its largest one."""
+"""The limits on the incoming edges that are drawn for each player.
+
+At most `_MOST_EDGES` edges are drawn. Each must have at least `_STRONG` times the weight of the player's strongest
+incoming edge.
+"""
 
 
 @plain_texts
 def draw_weights(run: Run) -> Picture | None:
-    """Draws the self-weights over time and the last recorded weights, or returns None if no rule set any."""
+    """Draws the players' self-weights over time, and the last recorded matrix of aggregation weights.
+
+    The result is None if no weighting rule set any weights.
+    """
     weights = run.frame("weights")
     if weights.empty:
         return None
@@ -50,7 +57,8 @@ def draw_weights(run: Run) -> Picture | None:
 def draw_learned_graph(run: Run) -> Picture | None:
     """Draws the graph of the last recorded weights, and one player's weights over time.
 
-    It returns None if no rule gave a neighbour any weight, or if there are too many players to draw.
+    The result is None if no player gave any weight to a neighbour in the last record, or if there are too many players
+    to draw.
     """
     weights = run.frame("weights")
     last = weights[weights["time"] == weights["time"].max()]

@@ -20,13 +20,15 @@ _INTERRUPTED = 130
 
 @dataclass(frozen=True)
 class Work:
-    """The command that a Slurm job runs. Batch scripts store its `arguments`, so later versions must accept them.
+    """The command that a Slurm job runs.
+
+    Batch scripts store the result of `arguments`, so later versions must still accept that format.
 
     Arguments:
         directory: the directory or URL of the run or study.
-        ray: whether it needs a Ray cluster.
-        first: the arguments of `nashgossip` that begin it.
-        later: the arguments that resume it.
+        ray: whether the command needs a Ray cluster.
+        first: the arguments of `nashgossip` that start the run or study.
+        later: the arguments of `nashgossip` that resume the run or study.
     """
 
     directory: str
@@ -35,7 +37,7 @@ class Work:
     later: Sequence[str]
 
     def arguments(self) -> list[list[str]]:
-        """Returns the arguments of `main`, grouped into the lines of a script."""
+        """Returns the command-line arguments for `main` that describe this work, grouped into the lines of a script."""
         place = ["--directory", self.directory, *(["--ray"] if self.ray else [])]
         return [place, ["--first", *self.first], ["--later", *self.later]]
 
@@ -103,8 +105,8 @@ def _supervise(work: Work, received: set[int]) -> int:
 def _run(arguments: Sequence[str], variables: dict[str, str], stop_requested: Callable[[], bool]) -> int:
     """Runs a command of `nashgossip`, and returns its exit status as a shell would.
 
-    The command saves a checkpoint at the first signal, and aborts at the second. It is therefore shielded from the
-    signals of Slurm, and this function sends it exactly one signal to stop it.
+    The command saves a checkpoint at the first signal, and aborts at the second. The command is therefore shielded from
+    the signals of Slurm. To stop the command, this function sends exactly one signal.
     """
     with job_signals_blocked():
         process = subprocess.Popen([sys.executable, "-m", __package__.rpartition(".")[0], *arguments], env=variables)

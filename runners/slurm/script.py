@@ -10,7 +10,10 @@ from pathlib import Path
 from .job import Work
 
 _LONGEST_NOTICE_S = 120
-"""The seconds before the time limit at which a job is asked to save. Short jobs get a quarter of their time."""
+"""How many seconds before its time limit a Slurm job is asked to save its progress.
+
+For a short job, the notice is a quarter of the time limit instead.
+"""
 
 
 @dataclass(frozen=True)
@@ -47,7 +50,7 @@ class Request:
 
 
 def seconds_of(limit: str) -> int:
-    """Returns the seconds of a time limit in one of Slurm's formats.
+    """Converts a time limit in one of Slurm's formats to seconds.
 
     >>> [seconds_of(limit) for limit in ("90", "1:30", "4:00:00", "2-12", "1-0:30")]
     [5400, 90, 14400, 216000, 88200]
@@ -61,7 +64,7 @@ def seconds_of(limit: str) -> int:
 
 
 def batch_script(name: str, request: Request, work: Work, *, resumable: bool) -> str:
-    """Returns a batch script that does the work in the current directory, with the current Python environment.
+    """Returns a Slurm batch script that runs `work` in the current directory, with the current Python environment.
 
     Arguments:
         name: the name of the job, without spaces.

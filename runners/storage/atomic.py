@@ -15,7 +15,7 @@ DRAFT = ".draft"
 
 
 def write_whole(path: RunPath, data: bytes) -> None:
-    """Writes a file atomically. Its folder must exist.
+    """Writes a file atomically. The file's folder must exist.
 
     Object stores (S3, GCS, Azure) create an object atomically. On SFTP, SMB and similar storages, a process that is
     killed can leave a truncated file.
@@ -33,8 +33,8 @@ def whole_file(path: RunPath) -> Iterator[IO[bytes]]:
 
     The folder of `path` must exist.
 
-    The data goes to a temporary file, which is synchronised to disk and renamed. Then the folder is synchronised.
-    For a URL, the temporary file is local and is uploaded, which is as atomic as `write_whole`.
+    The temporary file is synchronised to disk and renamed. Then the folder is synchronised. For a URL, the temporary
+    file is local and is uploaded at the end. The upload is atomic on the same storages as `write_whole`.
     """
     if not isinstance(path, Path):
         # A remote file that is closed after an error would be stored as far as it has been written.
@@ -82,7 +82,7 @@ def whole_folder(path: Path) -> Iterator[Path]:
 
 
 def synchronise(folder: Path) -> None:
-    """Synchronises the entries of a folder to disk, so that a power failure neither removes nor renames its files."""
+    """Synchronises the entries of a folder to disk, so that new and renamed files survive a power failure."""
     handle = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(handle)

@@ -30,17 +30,18 @@ def _warn_of(error: CheckpointError) -> None:
 class CheckpointStore:
     """Numbered checkpoints in the folder `parent/name`. A store can be pickled and used in another process.
 
-    A checkpoint is a tree of dictionaries, lists, arrays, numbers, strings, booleans and None. Its file
-    `NUMBER.safetensors` holds the tensor `tree`, which is the JSON text of everything but arrays, and one tensor for
-    each type of number (`float64`, `int64`, …) with the elements of all arrays of that type, in the order of the tree.
-    `checksum` detects damage to any of them, and `format` is `directory.FORMAT`. The header, which safetensors limits
-    to 100 MB, therefore stays small for a tree of any size.
+    A checkpoint is a tree of dictionaries, lists, arrays, numbers, strings, booleans and None. Each checkpoint is a
+    file `NUMBER.safetensors`. The tensor `tree` holds the JSON text of everything except the arrays. The arrays are
+    concatenated, in the order of the tree, into one tensor per data type (`float64`, `int64`, …). The tensor `checksum`
+    detects damage to these tensors, and the tensor `format` holds `directory.FORMAT`. With so few tensors, the file
+    header stays small for a tree of any size. This matters because safetensors limits the header to 100 MB.
 
     In the JSON text, `{"$array": TYPE, "shape": SHAPE}` stands for the next elements of the tensor `TYPE`. A read-only
     array that occurs several times in the tree, such as the rows of a message with several receivers, is stored once.
     Its later occurrences are `{"$array": K}`, which refers to the K-th stored array, counted from 0 over all types.
-    It is loaded as one read-only array. All other arrays are loaded as separate, writable ones. After 1,000
-    references an array is stored again, which bounds what a forged file can cost a reader that copies every array.
+    Such an array is loaded as a single read-only array. All other arrays are loaded as separate, writable arrays. After
+    1,000 references, an array is stored again. This limit bounds the memory that a forged file can consume in a reader
+    that copies every array.
 
     Arrays are streamed to and from the file, so neither saving nor loading needs memory for a second copy of them.
 
@@ -72,7 +73,7 @@ class CheckpointStore:
         """Writes a checkpoint atomically.
 
         Afterwards, all but the newest `kept` checkpoints are removed. Checkpoints with higher numbers are removed too,
-        because they date from before a rollback.
+        because they were written before the run was rolled back to an earlier state.
 
         Arguments:
             tree: the tree to save. The keys of its dictionaries must be strings.
@@ -103,7 +104,7 @@ class CheckpointStore:
         """Replaces the tree of one checkpoint atomically, and leaves all other checkpoints unchanged.
 
         Raises:
-            TypeError, OSError: as `save`.
+            TypeError, OSError: as for `save`.
         """
         _write(self._file(number), EncodedTree(tree))
 
@@ -114,7 +115,7 @@ class CheckpointStore:
 
         Raises:
             CheckpointError: the checkpoint is missing or damaged.
-            NewerVersionError: a newer version wrote it.
+            NewerVersionError: a newer version of nashgossip wrote the checkpoint.
         """
         file = self._file(number)
         try:
@@ -128,7 +129,8 @@ class CheckpointStore:
         """Returns the number and the tree of the newest readable checkpoint, or None if there are no checkpoints.
 
         Arguments:
-            on_damaged: called with the error of each newer checkpoint that cannot be read; by default it is logged.
+            on_damaged: a callback that receives the error of each newer checkpoint that cannot be read. By default, the
+                error is logged.
 
         Raises:
             CheckpointError: there are checkpoints, but none can be read.
@@ -146,7 +148,7 @@ class CheckpointStore:
         return None
 
     def forget_after(self, number: int) -> None:
-        """Removes all checkpoints with higher numbers, the newest first.
+        """Removes all checkpoints whose number is higher than `number`, the newest first.
 
         Raises:
             OSError: a checkpoint could not be removed.

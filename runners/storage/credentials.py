@@ -12,9 +12,9 @@ LOGIN = re.compile(
 )
 """Matches the user name and password of a URL.
 
-A password may contain `/`, as in database URLs, and a port number is not taken for a password. A user name without a
-password is not matched, because it can name a container (`abfs://container@account`). HTTP(S) URLs are the exception,
-because there it can be a token.
+A password may contain `/`, as in database URLs. A port number is not mistaken for a password. A user name without a
+password is not matched, because it can name a storage container (`abfs://container@account`). In HTTP(S) URLs it is
+matched, because the user name can be a token there.
 """
 
 _KEY = re.compile(

@@ -26,8 +26,8 @@ FORMAT = 4
 
 Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls measurements `looks`. Format 2 has one
 file per table, and adds `moves`. Format 3 stores the format number in `about.json`, `audit.json` and checkpoints. In
-format 4, experiments have `data.schema` and `data.holdout_gaps`, and mailboxes and logged moves include former
-neighbours. Format 3 needs no conversion.
+format 4, experiments have `data.schema` and `data.holdout_gaps`, and mailboxes and logged moves include a player's
+former neighbours. Runs in format 3 can be used without conversion.
 """
 
 
@@ -63,8 +63,8 @@ def write_format(folder: RunPath) -> None:
 def write_consent(folder: Path) -> None:
     """Records in `about.json` that a run may send its metrics to the destinations in its current experiment file.
 
-    The stored value is the change time (ctime) of `experiment.yaml`. That time cannot be set, so the consent does not
-    apply to an edited file, a copy of the directory, or a directory from another machine.
+    The stored value is the change time (ctime) of `experiment.yaml`. A user cannot set that time to a chosen value, so
+    the consent does not apply to an edited file, a copy of the directory, or a directory from another machine.
     """
     _write_note(folder, "consent", (folder / "experiment.yaml").stat().st_ctime_ns)
 
@@ -99,10 +99,10 @@ def _write_note(folder: RunPath, key: str, value: int) -> None:
 _LOCK = ".lock"
 
 _RENEWED_S = 10.0
-"""The seconds between renewals of a lease, which replaces the lock on storage without locks."""
+"""The interval, in seconds, at which a lease is renewed. A lease replaces the write lock on storage without locks."""
 
 _SILENT_S = 3 * _RENEWED_S
-"""The seconds without renewal after which the holder of a lease is assumed to have ended."""
+"""The time without renewal, in seconds, after which the process that holds a lease is assumed to have ended."""
 
 
 class BusyError(ValueError):
@@ -117,7 +117,7 @@ def only_writer(folder: RunPath) -> Iterator[None]:
     """Locks an existing directory for writing, until the block or this process ends for any reason.
 
     On a file system, including NFS, the operating system holds the lock. Other storage has no locks, so a small object
-    serves as a lease. It is renewed every 10 seconds, and expires after 30 seconds without renewal.
+    serves as a lease. The lease is renewed every 10 seconds, and expires after 30 seconds without renewal.
 
     Raises:
         BusyError: another process holds the lock.
@@ -138,7 +138,10 @@ def only_writer(folder: RunPath) -> Iterator[None]:
 
 
 def is_vacant(folder: RunPath) -> bool:
-    """Returns whether a directory is free for a new run or study: it holds at most a lock and temporary files."""
+    """Returns whether a directory is free for a new run or study.
+
+    A directory is free if it holds nothing but a lock file and temporary files.
+    """
     return all(file.name == _LOCK or file.suffix == DRAFT for file in listing(folder))
 
 
@@ -212,7 +215,7 @@ def _is_renewed(lock: UPath) -> bool:
 
 
 def _lease(lock: UPath) -> bytes | None:
-    """Reads a lease, and returns the token of its holder and the time of its last renewal.
+    """Returns the content of a lease file: the token of its holder and the time of its last renewal, as bytes.
 
     The result is None if there is no lease.
     """

@@ -15,10 +15,13 @@ from .atomic import whole_file, write_whole
 from .paths import RunPath
 
 _EXCEL_ROWS, _EXCEL_COLUMNS, _EXCEL_CELL = 1_048_576, 16_384, 32_767
-"""Excel's limits on the rows (including the header) and columns of a sheet, and on the UTF-16 units of a cell."""
+"""Excel's limits: the rows of a sheet (including the header), its columns, and the UTF-16 code units of a cell."""
 
 _ROW_GROUP = 1 << 23
-"""The bytes per Parquet row group. The writer keeps metadata for each group, so small groups would fill the memory."""
+"""The size of a Parquet row group, in bytes.
+
+The writer keeps metadata for each group in memory, so many small groups would exhaust the memory.
+"""
 
 
 class TableLimitError(ValueError):
@@ -31,13 +34,13 @@ class TableLimitError(ValueError):
 def write_table(path: RunPath, frames: Iterable[Any], *, like: Any = None, sheet: str = "table") -> None:
     """Writes pandas frames as one table, atomically, in the format given by the suffix of `path`.
 
-    For a local file only one frame is in memory at a time. Text never becomes a formula. If text had to be escaped, a
-    warning is logged.
+    For a local file only one frame is in memory at a time. Text is escaped so that a spreadsheet never executes it as a
+    formula. If text had to be escaped, a warning is logged.
 
     Arguments:
         path: the file, which must end in one of `TABLE_SUFFIXES`. Its folder must exist.
         frames: one or more frames with the same columns, whose rows are concatenated.
-        like: a frame with the column types of the whole table; the first frame if None.
+        like: a frame with the column types of the whole table. With None, the types of the first frame are used.
         sheet: name of the worksheet in a workbook.
 
     Raises:
@@ -80,14 +83,14 @@ def require_fit(path: RunPath, rows: int, columns: int, texts: Iterable[str] = (
 
 @final
 class _Target:
-    """The table that is being written, and the changes made to its text."""
+    """The destination of a table export, with a record of the changes that were made to the table's text."""
 
     def __init__(self, path: RunPath, like: Any, sheet: str = "") -> None:
         self.path, self.like, self.sheet = path, like, sheet
         self._examples: dict[str, str] = {}
 
     def change(self, convert: Callable[[str], str], note: str, text: str) -> str:
-        """Applies `convert` to a text. The first text that it changes is kept as an example for a warning."""
+        """Returns `convert(text)`. The first text that is changed is kept as an example for the warning `note`."""
         converted = convert(text)
         if converted != text:
             self._examples.setdefault(note, text[:40])
@@ -154,7 +157,11 @@ def _write_delimited(file: IO[bytes], frames: Iterable[Any], target: _Target, se
 # --- Excel ------------------------------------------------------------------------------------------------------------
 
 _NOT_IN_EXCEL = re.compile(rf"{NOT_IN_XML.pattern}|\r|_(?=x[0-9A-Fa-f]{{4}}(?:[_\r]|{NOT_IN_XML.pattern}))")
-"""Matches characters invalid in XML, the carriage return that parsers drop, and a `_` that would begin an escape."""
+"""Matches the characters that must be escaped in an Excel cell.
+
+These are the characters that XML forbids, the carriage return (which parsers drop), and a `_` that would be read as the
+start of an escape.
+"""
 
 
 def _excel_text(text: str) -> str:
@@ -214,7 +221,7 @@ def _write_workbook(file: IO[bytes], frames: Iterable[Any], target: _Target) -> 
 _NOT_IN_LATEX = re.compile(rf"{NOT_PRINTED.pattern}|[\t\n\r]")
 
 _LATEX_SIGNS = str.maketrans({"<": r"\textless{}", ">": r"\textgreater{}", "|": r"\textbar{}"})
-"""Escapes for the characters that pandas leaves unchanged, and that LaTeX's default font encoding misprints."""
+"""The LaTeX escapes for characters that pandas does not escape, but that the default font encoding misprints."""
 
 
 def _write_parquet(file: IO[bytes], frames: Iterable[Any], target: _Target) -> None:

@@ -23,7 +23,7 @@ def readable(name: str) -> str:
 
 
 def require_file_name(name: str) -> str:
-    """Returns the name unchanged if it can only refer to a direct entry of a folder.
+    """Returns `name` unchanged after checking that it is a plain file name, which cannot refer to another folder.
 
     Raises:
         ValueError: the name is empty, hidden or too long, or contains a separator or a control character.

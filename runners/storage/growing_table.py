@@ -19,13 +19,16 @@ _DAMAGE = (pa.ArrowException, OSError, EOFError)
 """The exceptions that reading a damaged Parquet or Arrow file raises."""
 
 _EARLIER = {"measurements": ("looks",)}
-"""The names that tables had in earlier versions."""
+"""A mapping from the name of a record table to the names that it had in earlier versions."""
 
 _ATTEMPTS = 10
 """The maximum number of attempts to read a table whose files are being replaced."""
 
 _GATHERED, _GATHERED_BYTES = 10_000, 2**24
-"""The limits on the batches and bytes that are joined into one table, which bound the memory for reading a stream."""
+"""The largest number of record batches, and of bytes, that are joined into one table when a stream is read.
+
+These limits bound the memory that reading needs.
+"""
 
 
 class RecordsError(ValueError):
@@ -41,7 +44,7 @@ class GrowingTable:
     """A table on disk to which rows are appended.
 
     Rows are written to the Arrow IPC stream `DIR/NAME.arrows` and passed to the operating system immediately, so a
-    process that is killed loses none. `close` converts the stream to `DIR/NAME.parquet`.
+    process that is killed loses no rows. `close` converts the stream to `DIR/NAME.parquet`.
 
     Arguments:
         directory: an existing local folder for the files.
@@ -134,7 +137,8 @@ def read_table(
             By default all rows are kept.
 
     Returns:
-        The table, or None if it has no rows, and the number of partly written bytes at its end.
+        A pair of the table and a number of bytes. The table is None if it has no rows. The number counts the bytes of
+        an incompletely written batch at the end of the file.
 
     Raises:
         RecordsError: a file is damaged before its end.
@@ -163,8 +167,8 @@ def table_parts(directory: RunPath, name: str, schema: pa.Schema) -> Iterator[pa
 def _files(directory: RunPath, name: str) -> list[RunPath]:
     """Returns the files of a table in the order of their rows.
 
-    The stream is preferred to a complete Parquet file. If both exist, the stream has either the same rows or the
-    initial rows from which a resumed run continues.
+    If both an Arrow stream and a complete Parquet file exist, the stream is used. The stream then holds either the same
+    rows, or the initial rows from which a resumed run continues.
 
     Earlier versions wrote numbered parts. If part 0 exists next to a complete file, the parts have already been merged
     into that file, and are skipped. Otherwise the parts hold later rows, which were written after the run had moved to
@@ -196,7 +200,8 @@ class _Reader:
     """An iterable over the rows of several files, in tables of moderate size.
 
     Attributes:
-        half: the number of partly written bytes at the end, which is known after all rows have been read.
+        half: the number of bytes of an incompletely written batch at the end of the stream. It is known only after all
+            rows have been read.
     """
 
     def __init__(self, files: Sequence[RunPath], schema: pa.Schema) -> None:
@@ -241,7 +246,10 @@ class _Reader:
 
 
 def _with_schema(table: pa.Table, schema: pa.Schema) -> pa.Table:
-    """Returns the table with the columns of the schema first, followed by its others. Missing columns are null."""
+    """Returns the table with the columns of the schema first, followed by all other columns.
+
+    Columns of the schema that the table lacks are filled with nulls.
+    """
     columns = {
         field.name: table[field.name].cast(field.type)
         if field.name in table.column_names

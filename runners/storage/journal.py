@@ -20,21 +20,25 @@ _LEVELS = ("debug", "info", "warning", "error")
 _LARGEST, _LARGEST_REMOTE = 10_000_000, 1_000_000
 
 _LONGEST = 100_000
-"""The maximum number of characters in a line."""
+"""The maximum number of characters in a line of the event log."""
 
 _LOCK = threading.Lock()
-"""The lock that is held while a line is written. It is global so that a journal can be pickled; writes are rare."""
+"""The lock that is held while a line is written to any event log.
+
+The lock is global so that a `Journal` can be pickled. Writes are rare, so one lock is enough.
+"""
 
 
 @final
 class Journal:
     """An event log with lines such as `{"time": "2026-01-31T12:00:00.000Z", "level": "info", "event": "saved", …}`.
 
-    Each line is written immediately, so that a killed process loses none. Remote storage does not support appending, so
-    there the whole object, by default of at most 1 MB, is rewritten.
+    Each line is written immediately, so that a killed process loses no lines. Remote storage does not support
+    appending, so there the whole file is rewritten for each line. By default, a remote file has at most 1 MB.
 
-    A file that reaches the size `largest` is rotated to `PATH.1`, which replaces the previous one. A journal is
-    thread-safe and can be pickled. Only one process at a time may write a file, so give each process its own.
+    A file that reaches the size `largest` is rotated to `PATH.1`, which replaces any earlier file of that name. A
+    journal is thread-safe and can be pickled. Only one process at a time may write a file, so give each process its own
+    file.
 
     Arguments:
         path: the file, which is created with its folder at the first write. A local path is made absolute.
@@ -51,7 +55,7 @@ class Journal:
         self.largest = largest or (_LARGEST if isinstance(self.path, Path) else _LARGEST_REMOTE)
 
     def write(self, event: str, *, level: str = "info", player: Any = None, **fields: Any) -> None:
-        """Appends a line.
+        """Appends an event to the log, as one line.
 
         Arguments:
             event: a short name for the event.

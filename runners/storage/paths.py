@@ -29,7 +29,7 @@ _LOCAL, _WEB = ("", "file", "local"), ("http", "https")
 class StorageError(ValueError):
     """A storage cannot be accessed, its package is not installed, or a path is not a valid file name.
 
-    Unlike with `RunDirectoryError`, it is not known whether anything exists at the path.
+    Unlike `RunDirectoryError`, this error does not say whether anything exists at the path.
     """
 
 
@@ -38,7 +38,7 @@ def run_path(text: str | RunPath) -> RunPath:
 
     `file://` and `local://` URLs become local paths. fsspec looks for credentials in the environment and in its
     configuration files. A user name and password in the URL are passed to the storage and removed from the path, so
-    that the path is safe to display. Only the paths of web servers keep them.
+    that the path is safe to display. Only HTTP(S) paths keep the user name and password.
 
     Arguments:
         text: a local path, or a URL such as `s3://bucket/runs/ring`. A `Path` is returned unchanged.
@@ -65,7 +65,8 @@ def run_path(text: str | RunPath) -> RunPath:
 def reaching(path: RunPath, what: str) -> Iterator[None]:
     """Converts the errors of a remote storage, which have no common base class, to `StorageError`.
 
-    The message states that `path` cannot be `what`, for example `read`. Errors of a local path propagate unchanged.
+    The message reads "`path` cannot be `what`", where `what` is a participle such as `read`. Errors of a local path
+    propagate unchanged.
     """
     try:
         yield

@@ -29,29 +29,34 @@ _CODES = {
     **{f"{kind}{bits}": f"{kind[0].upper()}{bits}" for kind in ("int", "uint") for bits in (8, 16, 32, 64)},
     **{f"float{bits}": f"F{bits}" for bits in (16, 32, 64)},
 }
-"""The name that safetensors has for each NumPy type."""
+"""A mapping from each NumPy data type to its name in the safetensors format."""
 
 _TYPES = {**{name: name for name in _CODES}, _TREE: "uint8", _SUM: "uint32", _FORMAT: "uint32"}
-"""The NumPy type of each tensor that a file may have."""
+"""The NumPy data type of each tensor that a checkpoint file may contain."""
 
 _LONGEST_HEADER = 2**16
 
 _MOST_REFERENCES = 1000
-"""The limit on references to one stored array, which bounds the memory that a forged file can cost a reader."""
+"""The largest number of references to one stored array in a checkpoint.
+
+The limit bounds the memory that a forged file can make a reader allocate.
+"""
 
 _BLOCK = 2**22
-"""The maximum number of bytes per read, because a remote file makes a copy of each read."""
+"""The maximum number of bytes that are read at a time. Remote files copy the data of each read in memory."""
 
 _Tensors: TypeAlias = dict[str, list[NDArray[Any]]]
-"""For each tensor, the arrays whose elements it holds, in order."""
+"""A mapping from each tensor of a checkpoint file to the arrays that are concatenated in it, in order."""
 
 _Stored: TypeAlias = tuple[str, list[int]]
-"""The tensor and the shape of a stored array."""
+"""An array in a checkpoint file, given as the name of the tensor that holds it and the shape of the array."""
 
 
 @final
 class EncodedTree:
-    """A tree that has been validated and can be written. It refers to the arrays of the tree, and does not copy them.
+    """A tree of arrays and plain values that has been validated and is ready to be written as a checkpoint.
+
+    It refers to the arrays of the tree, and does not copy them.
 
     Raises:
         TypeError: a leaf has an unsupported type, or a key is not a string.
@@ -196,7 +201,7 @@ def _stored_arrays(text: bytes, spans: Mapping[str, _Span]) -> tuple[list[_Store
     occur more than once in the tree.
 
     Raises:
-        ValueError: they do not fill the tensors exactly, or one has too many references.
+        ValueError: the arrays do not fill the file's tensors exactly, or an array has too many references.
     """
     left = {name: span.size for name, span in spans.items()}
     stored, shared = list[_Stored](), Counter[int]()
@@ -228,9 +233,9 @@ def _allocate(stored: list[_Stored], shared: set[int]) -> tuple[list[NDArray[Any
 
     It returns the list of arrays, and the list of memory blocks that hold the shared arrays.
 
-    Arrays that occur several times in the tree are views of one block per data type. The operating system gets a large
-    block back once newer messages have replaced its arrays, whereas many small allocations would stay with the process.
-    A read-only block also prevents its views from being made writable.
+    Shared arrays, which occur several times in the tree, are views of one memory block per data type. A large block is
+    returned to the operating system once newer messages have replaced all its arrays. Many small allocations would
+    instead stay with the process. A read-only block also prevents its views from being made writable.
     """
     sizes = Counter[str]()
     for k in shared:

@@ -22,7 +22,9 @@ def former_peers(
 ) -> dict[Hashable, T]:
     """Returns the peers that a player had in earlier graphs but does not have in the new graph, most recent first.
 
-    The result includes such peers from the previous graph, and at most `MOST_FORMER` peers from graphs before it.
+    The result includes such peers from the previous graph, and at most 128 (`MOST_FORMER`) peers from graphs before it.
+    Besides its current senders, a player therefore accepts messages from the senders of the previous graph, and from at
+    most 128 earlier senders.
 
     Arguments:
         former: the result for the previous graph.

@@ -55,7 +55,15 @@ class Change:
     error_rms: float | None = None
 
     def figures(self) -> dict[str, Any]:
-        """Returns the change as a dictionary that can be stored as JSON."""
+        """Returns the change as a dictionary that can be stored as JSON.
+
+        The list `changes` in `summary.json` holds one such dictionary for each phase after the first. The keys `time`,
+        `joined`, `left`, `players` and `rule` describe the change. The keys `spectral_radius`, `noise_floor_rms` and
+        `error_rms` describe the phase that the change starts. Each of these keys holds the field with the same name.
+
+        The key `shift` holds a dictionary, in which `max` is the largest shift of the equilibrium of a player that
+        stays, and `player` is the name of that player.
+        """
         return {
             "time": self.time,
             "joined": [str(p) for p in self.joined],

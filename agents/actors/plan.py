@@ -130,6 +130,20 @@ class HostPlan:
         """Logs an event of the actor or of one of its players.
 
         A full disk does not end the run: an event that cannot be written goes to Python's `logging`.
+
+        Every entry has the fields `time`, `level`, `event`, `player`, and `actor`, which is the number of the actor.
+        The field `player` is null if the event concerns the whole actor.
+
+        An actor logs `begun` when it starts without a checkpoint, with the number of its `players` and its `process`
+        ID. It logs `restored` when it starts from a checkpoint, with the fields `checkpoint`, `incarnation` and
+        `process`. It logs `stopped` when play stops, and the field `saved` is whether it then saved a checkpoint.
+
+        The events `joined` and `left` report that a player joined or left the graph. The event `failed` reports the
+        failure of a model, with the fields `move`, `cause`, `trace` and `policy`. The event `restarted` reports that
+        one player was rolled back, with the fields `checkpoint` and `incarnation`.
+
+        The event `checkpoint failed` has the field `cause`. For a periodic checkpoint it also has `attempt`, the number
+        of consecutive failures, and `of`, the number of consecutive failures that ends the run.
         """
         name = None if player is None else str(player)
         tell(self.log, f"actor {self.index}", event, level=level, player=name, actor=self.index, **fields)

@@ -11,7 +11,11 @@ from ...agents import HasParameters, Message, Player
 from ...agents.models.protocol import Request
 
 Exchange: TypeAlias = Literal["data", "parameters", "fedavg"]
-"""The content that players exchange: synthetic rows, parameters among neighbours, or parameters through a server."""
+"""What players exchange, which is synthetic rows or model parameters.
+
+With `data`, players exchange synthetic rows. With `parameters`, neighbours average their parameters. With `fedavg`, a
+server averages the parameters of all players.
+"""
 
 
 class ExchangeError(ValueError):
@@ -36,11 +40,12 @@ def average_parameters(
         players: the players by name, in the order of the graph.
         exchange: `parameters` or `fedavg`.
         number: the number of the round.
-        on_delivery: a callback that gets the sender, the receiver and a message for each receiver of a player's
-            parameters. The message holds rows generated from these parameters, so that an audit can measure the leak.
+        on_delivery: a callback that is called once for each player that receives another player's parameters. Its
+            arguments are the sender, the receiver and a message. The message holds rows that the sender's model
+            generated, so that a privacy audit can measure what the parameters leak.
 
     Returns:
-        The number of parameter sets that were `delivered`, and their size in `bytes`.
+        A mapping in which `delivered` is the number of parameter sets that were sent, and `bytes` is their total size.
 
     Raises:
         ExchangeError: a model does not expose its parameters, or their names or shapes differ between players.

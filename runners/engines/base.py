@@ -25,15 +25,17 @@ class Traits:
     Arguments:
         name: the name of the engine in experiment files and in outcomes.
         graphs: the sequence of graphs of the run, or None if the game's graph is fixed.
-        time_unit: the length of one move per player, in the time of `graphs`.
+        time_unit: the mean duration of one move, in the unit in which `graphs` gives its times.
         waits: whether the engine's `mode`, if it has one, makes players wait for rounds.
         in_seconds: whether `Observation.simulated_time` is in seconds, instead of an arbitrary unit.
-        wall_clock: whether records store elapsed seconds. Without them, a repeated run writes identical files.
+        wall_clock: whether records store the elapsed wall-clock seconds. If they do not, a repeated run writes
+            identical files.
         has_states: whether there are player objects whose states can be kept.
         in_process: whether the players run in the calling process.
         array_schedule: the schedule on which a `FleetGame` is played, or None if the engine cannot play one.
         ray_run: the name of the run on a Ray cluster, or None if the engine does not use Ray.
-        mean_outage: the mean simulated time for which a player or a link fails; infinite if a failure may last.
+        mean_outage: the mean duration of a failure of a player or a link, in simulated time. It is infinite if a
+            failure may be permanent.
     """
 
     name: str
@@ -69,7 +71,7 @@ class StandIn:
 class BaseEngine(ABC):
     """An engine together with its settings. Instances are immutable, and can play any number of games.
 
-    Code outside `engines` and `experiments` uses only this interface, and never asks which engine it has.
+    Code outside `engines` and `experiments` uses only this interface, and never checks the type of the engine.
     """
 
     @abstractmethod
@@ -96,7 +98,7 @@ class BaseEngine(ABC):
 
     @abstractmethod
     def with_options(self, **options: Any) -> Self:
-        """Returns a copy in which some settings are replaced."""
+        """Returns a copy of the engine in which the given settings are replaced."""
 
     @abstractmethod
     def played_schedule(self, game: Game) -> Schedule:
@@ -107,7 +109,10 @@ class BaseEngine(ABC):
 
     @abstractmethod
     def stand_in(self, game: Game) -> StandIn | None:
-        """Returns an engine in this process with the same timing, or None if the timing cannot be simulated."""
+        """Returns a substitute engine that simulates the timing of this engine in the calling process.
+
+        The result is None if the timing cannot be simulated.
+        """
 
     @abstractmethod
     def checkpointing(self, storage: "RunStorage") -> "Checkpointing | None":
@@ -126,7 +131,10 @@ class BaseEngine(ABC):
         return self if self.traits.graphs is None else self.with_options(graphs=None)
 
     def phases(self, game: Game) -> Phases | None:
-        """Returns the phases of a game, each with its prediction, or None if no player joins or leaves."""
+        """Returns the phases of a game in which players join or leave, or None if no player joins or leaves.
+
+        A phase is a period with a fixed set of players. Each phase has its own theoretical prediction.
+        """
         traits = self.traits
         if traits.graphs is None or not traits.graphs.elastic:
             return None
@@ -178,5 +186,5 @@ class BuiltInEngine(BaseEngine):
         return {one.name: value for one, value in values if value is not None or not one.kw_only}
 
     def with_options(self, **options: Any) -> Self:
-        """Returns a copy in which some settings are replaced."""
+        """Returns a copy of the engine in which the given settings are replaced."""
         return replace(self, **options)

@@ -14,14 +14,17 @@ from .base import BaseEngine, BuiltInEngine
 from .loop import Simulation
 
 _REST = 10.0
-"""After an upload or a slow checkpoint, the next one waits at least this many times as long as it took.
+"""The minimum pause after an upload or a slow checkpoint, as a multiple of the time that it took.
 
 Both the duration of a run and the time to save it grow with the number of players. At a fixed interval, the total time
 spent on saving would grow quadratically.
 """
 
 _SLOW = 1.0
-"""The duration in seconds above which a checkpoint counts as slow. Faster ones never lengthen the interval."""
+"""The duration in seconds above which saving a checkpoint counts as slow.
+
+Only a slow checkpoint can lengthen the interval until the next checkpoint.
+"""
 
 Flush: TypeAlias = Callable[[], dict[str, int]]
 """A function that writes all buffered records and returns the number of rows of each table."""
@@ -30,7 +33,7 @@ Flush: TypeAlias = Callable[[], dict[str, int]]
 class Interrupted(Exception):
     """A run was asked to stop, and has saved a checkpoint from which it can be resumed.
 
-    Unlike this exception, `KeyboardInterrupt` exits at once without saving a checkpoint.
+    In contrast, `KeyboardInterrupt` means that the run ended at once, without saving a checkpoint.
     """
 
 
@@ -44,8 +47,9 @@ class RunStorage:
         interval: the seconds between checkpoints.
         folder: the local folder of the run.
         path: the location of the run, which may be a URL.
-        upload: copies new files from `folder` to `path`, if the two differ.
-        last_totals: returns the counts of the last record, as `Persistence.resume` takes them.
+        upload: a function that copies new files from `folder` to `path`, if the two locations differ.
+        last_totals: a function that returns the move and message counts of the last record, in the format of
+            `Persistence.resume`.
     """
 
     name: str
@@ -67,10 +71,11 @@ class Checkpointing(Protocol):
     """Saves and restores one run of one engine."""
 
     def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
-        """Finds the newest intact checkpoint. Damaged ones are reported to `say` and skipped.
+        """Finds the newest intact checkpoint. Damaged checkpoints are reported to `say` and skipped.
 
         Returns:
-            The arguments with which `RecordWriter` continues from it, or None if the run has to start again.
+            The keyword arguments that make `RecordWriter` continue from the checkpoint, or None if the run has to start
+            from the beginning.
 
         Raises:
             CheckpointError: the checkpoint does not fit the run.
@@ -80,8 +85,9 @@ class Checkpointing(Protocol):
         """Returns an engine that saves checkpoints. If `restore` found a checkpoint, the engine resumes from it.
 
         Arguments:
-            flush: writes the records to which a checkpoint refers.
-            stop_requested: returns whether a signal has arrived. The engine then saves and raises `Interrupted`.
+            flush: a function that writes the buffered records to disk, so that a checkpoint can refer to them.
+            stop_requested: a function that returns whether a stop signal has arrived. The engine then saves a
+                checkpoint and raises `Interrupted`.
         """
 
 
@@ -89,11 +95,12 @@ class Checkpointing(Protocol):
 class LocalCheckpointing:
     """Saves the whole state of a `Simulation`.
 
-    It saves at regular intervals, when a stop is requested, and shortly before the end, so that a run can be extended.
+    A checkpoint is saved at regular intervals, and when a stop is requested. Another checkpoint is saved shortly before
+    the end, so that a finished run can be extended with more moves.
 
     Arguments:
-        storage: the run.
-        engine: an engine that takes `resume`, and `on_round` or `on_observation`.
+        storage: the settings and storage locations of the run.
+        engine: an engine that has the option `resume`, and either the option `on_round` or the option `on_observation`.
         in_rounds: whether to save before the moves of a round rather than after an observation.
     """
 
@@ -105,7 +112,7 @@ class LocalCheckpointing:
     def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
         """Finds the newest intact checkpoint, as `Checkpointing.restore` specifies.
 
-        It is an error if the checkpoint was saved at a time beyond the end of the run.
+        It raises `CheckpointError` if the time of the checkpoint is at or beyond the end of the run.
         """
         self._saved = newest_intact(self._store, say)
         if self._saved is None:
@@ -152,8 +159,8 @@ class LocalCheckpointing:
 def newest_intact(store: CheckpointStore, say: Callable[[str], None], actors: Sequence[CheckpointStore] = ()) -> Any:
     """Returns the content of the newest intact checkpoint in `store`, or None if there is none.
 
-    A checkpoint is also skipped if the store of an actor holds a damaged checkpoint with the same number. Each skipped
-    checkpoint is reported to `say`.
+    A checkpoint is skipped if it is damaged, or if one of the stores in `actors` holds a damaged checkpoint with the
+    same number. Each skipped checkpoint is reported to `say`.
     """
     for number in reversed(store.numbers()):
         try:

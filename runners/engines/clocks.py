@@ -23,7 +23,7 @@ HOW_TO_TIME_ROUNDS = "to give rounds a simulated clock, play them with --runner 
 
 
 class AxisError(ValueError):
-    """An axis that a run does not have, or that has different units in the runs that are compared."""
+    """The requested plot axis was not recorded by a run, or has different units in the runs that are compared."""
 
 
 @final
@@ -44,14 +44,14 @@ class Clock:
 
     @staticmethod
     def of(engine: BaseEngine) -> "Clock":
-        """Returns the clock of a configured engine."""
+        """Returns the `Clock` that holds the time units of a configured engine."""
         traits = engine.traits
         waits = traits.waits if traits.array_schedule is None else traits.array_schedule.clock != "poisson"
         return Clock.of_runner(traits.name, waits=waits, in_seconds=traits.in_seconds)
 
     @staticmethod
     def of_runner(runner: str, *, waits: bool = False, in_seconds: bool = False) -> "Clock":
-        """Returns the clock of the engine named `runner`.
+        """Returns the `Clock` that holds the time units of the engine named `runner`.
 
         `waits` is whether the engine's mode makes players wait for rounds.
         """
@@ -61,9 +61,9 @@ class Clock:
 
     @staticmethod
     def stored_in(row: Mapping[str, Any]) -> "Clock":
-        """Returns the clock that is stored in a run's summary or in a trial's table row.
+        """Returns the time units that are stored in a run's summary, or in a trial's row of a results table.
 
-        Earlier versions stored no time unit, so it is then inferred from the name of the engine.
+        Earlier versions stored no time unit. For their runs, the unit is inferred from the name of the engine.
         """
         unit = row.get("time_unit") or {"rounds": ROUNDS, "virtual": COMPUTE_TIMES}.get(row.get("runner", ""), MOVES)
         return Clock(unit, row.get("simulated_time_unit"))
@@ -98,8 +98,8 @@ class Clock:
 class Timeline:
     """The positions of a run's records on the horizontal axis of a plot.
 
-    `time`, `[T]`, is the time of each record, and `positions`, `[T]`, is its position on the axis. `label` is the label
-    of the axis.
+    `times` holds the `time` of each of the T records, and `positions` holds the position of each record on the axis.
+    Both arrays have the shape `[T]`. `label` is the label of the axis.
     """
 
     times: NDArray[np.float64]
@@ -114,7 +114,7 @@ class Timeline:
 
         Raises:
             UnknownNameError: there is no such axis.
-            AxisError: the records do not have it.
+            AxisError: the records have no values for the axis.
         """
         axis = require_name("axis", shared_axis([clock], axis), get_args(Axis))
         if None in records[axis]:
@@ -133,11 +133,13 @@ def shared_axis(clocks: Collection[Clock], axis: str | None = None) -> str:
 
     Arguments:
         clocks: the clocks of the runs that one figure shows.
-        axis: the requested axis. The default is simulated time if all runs have it in one unit, and otherwise `time`.
-            Where `time` counts different things, the number of moves takes its place.
+        axis: the requested axis. The default is simulated time if all runs have simulated time in the same unit.
+            Otherwise the default is `time`. If the unit of `time` differs between the runs, the axis `moves` replaces
+            `time`.
 
     Raises:
-        AxisError: simulated time is requested, and some run has none, or has it in another unit.
+        AxisError: simulated time is requested, but a run has no simulated time, or the runs measure it in different
+            units.
 
     >>> shared_axis([Clock(ROUNDS), Clock(COMPUTE_TIMES, SECONDS)]), shared_axis([Clock(ROUNDS, SECONDS)])
     ('moves', 'simulated_time')
@@ -159,7 +161,10 @@ def shared_axis(clocks: Collection[Clock], axis: str | None = None) -> str:
 
 
 def mixed_clocks_note(clocks: Collection[Clock]) -> str:
-    """Returns a warning that a plot over moves does not compare speed, or "" if the runs share a clock."""
+    """Returns a warning for a plot of runs with different time units, or "" if the runs share a time axis.
+
+    Such runs are plotted against the number of moves, which does not show which run is faster.
+    """
     if shared_axis(clocks) != "moves":
         return ""
     remedy = f"; {HOW_TO_TIME_ROUNDS}" if Clock(ROUNDS) in clocks else ""

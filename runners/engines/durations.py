@@ -20,10 +20,10 @@ _LONGEST_TRACE = 100_000
 
 
 class DurationFunction(Protocol):
-    """Gives the latency of a message, or the compute time of a move.
+    """A function that returns the latency of a message, or the compute time of a move.
 
-    If the function also has a parameter `rng`, it gets the sender's random generator. If it has a parameter `turn`, it
-    gets the number of earlier calls for the same edge or player.
+    The function may have two optional parameters. A parameter named `rng` receives the sender's random generator. A
+    parameter named `turn` receives the number of earlier calls for the same edge or player.
     """
 
     def __call__(self, sender: Hashable, receiver: Hashable, time: float, /) -> float:
@@ -31,7 +31,7 @@ class DurationFunction(Protocol):
 
         Arguments:
             sender: the player that sends a message or a request, or that begins a move.
-            receiver: the player that will receive it. For a compute time this is the sender.
+            receiver: the player that will receive the message or the request. For a compute time this is the sender.
             time: the current simulated time, in the same unit as the result.
         """
         ...
@@ -42,14 +42,17 @@ class Duration:
     """The distribution of a latency or of a compute time.
 
     Arguments:
-        kind: `constant`, `exponential`, `lognormal`, `pareto` (stragglers), a `trace` that is repeated, or your own
-            `DurationFunction`, as a callable or as `my_module:Name`.
-        mean: the mean, as a number or with a unit, such as `25 ms`. A trace has its own mean. For your own compute time
-            it is the nominal length of a move, in which the length of the run is counted.
+        kind: the distribution, which is `constant`, `exponential`, `lognormal`, `pareto` or `trace`. `pareto` models
+            stragglers, and `trace` repeats a list of times. It may also be your own `DurationFunction`, given as a
+            callable or as `my_module:Name`.
+        mean: the mean time, as a number or with a unit, such as `25 ms`. A trace uses the mean of its times instead. If
+            your own function gives the compute times, `mean` is the nominal duration of a move. The length of the run
+            is counted in multiples of that duration.
         sigma: standard deviation of the logarithm, for `lognormal`.
-        shape: tail exponent above 1, for `pareto`; the smaller, the heavier the tail.
+        shape: the tail exponent for `pareto`, which must exceed 1. A smaller exponent gives a heavier tail.
         trace: the times to cycle through, for `trace`.
-        file: a table that holds the trace instead, with at most 100,000 times. Times with a unit become seconds.
+        file: a table file from which the trace is read if `trace` is not given. It may hold at most 100,000 times.
+            Times with a unit are converted to seconds.
         options: keyword arguments of your own function or class.
 
     Raises:
@@ -124,19 +127,21 @@ class Duration:
 
     @property
     def in_seconds(self) -> bool:
-        """Whether a time was given with a unit."""
+        """Whether the mean or a time of the trace was given with a unit, so that the times are in seconds."""
         return any(isinstance(time, Timed) for time in (self.mean, *(self.trace or ())))
 
     @property
     def is_custom(self) -> bool:
-        """Whether a user's function gives the times."""
+        """Whether the times come from a user's function instead of a built-in distribution."""
         return not isinstance(self.kind, str) or self.kind not in _NEEDS
 
     def load(self, role: str) -> Callable[..., float]:
-        """Returns the `DurationFunction`, which is the duration itself if it is built in.
+        """Returns the `DurationFunction` that draws the times.
+
+        For a built-in distribution, the function is this object itself. Otherwise it is the user's function.
 
         Raises:
-            ValueError: see `topology.plugins.load_plugin`.
+            ValueError: the user's function cannot be loaded; see `topology.plugins.load_plugin`.
         """
         if isinstance(self.kind, str):
             return load_plugin(role, {"kind": self.kind, "options": self.options}) if self.is_custom else self
@@ -188,7 +193,7 @@ class CheckedDuration:
     Arguments:
         role: `latency` or `compute time`.
         duration: the duration that holds the function.
-        moves_of: returns the number of moves that a player has made, for errors.
+        moves_of: a function that returns the number of moves that a player has made. It is used in error messages.
     """
 
     def __init__(self, role: str, duration: Duration, moves_of: Callable[[Hashable], int]) -> None:

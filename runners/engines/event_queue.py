@@ -14,7 +14,7 @@ after the deliveries. `TRANSMIT` is the end of a transfer on a shared link.
 
 @final
 class EventQueue:
-    """Events ordered by time and priority. Times are in units of the mean compute time.
+    """A queue of simulation events, ordered by time and priority. Times are in units of the mean compute time.
 
     Events with the same time and priority share one list, in the order of their creation. The seed alone therefore
     determines the order of all events, and a synchronous round needs only a few lists.
@@ -30,7 +30,7 @@ class EventQueue:
         self._events: dict[tuple[float, int], list[Any]] = {}
 
     def at(self, time: float, priority: int) -> list[Any]:
-        """Returns the list of events with a time and priority, to which the caller may append."""
+        """Returns the list of the events with this time and priority. Append to the list to schedule an event."""
         moment = time, priority
         events = self._events.get(moment)
         if events is None:

@@ -25,13 +25,17 @@ from .observation import Measurements, Observation, PlayerArrays
 Ints: TypeAlias = NDArray[np.int64]
 
 _NOISE, _CLOCK_NOISE, _EVENTS, _MEASURE = 0, 1, 2, 4
-"""Keys of the random streams: message noise in rounds and on clocks, clock ticks and losses, and measurement rows."""
+"""The keys of the fleet's random streams.
+
+`_NOISE` is for the sampling noise of messages in rounds, and `_CLOCK_NOISE` is for that noise on Poisson clocks.
+`_EVENTS` is for clock ticks and message losses. `_MEASURE` is for the rows that are generated for measurements.
+"""
 
 MOST_MEASURED = 1000
-"""The largest number of players for which rows are generated and the held-out density is computed."""
+"""The largest number of players for which a fleet generates sample rows and computes the held-out density."""
 
 _ROUNDING = 1e-6
-"""Tolerance of times, so that the rounding of a multiple of the slice length does not add a slice."""
+"""The tolerance for comparing times, which keeps a rounding error from adding an extra time slice."""
 
 
 @compatible
@@ -49,10 +53,13 @@ def fleet(
 ) -> Iterator[Observation]:
     """Plays a game of one exponential family as arrays, sampling only the mean statistics of each message.
 
-    Let y_j be the mean sufficient statistics of a batch of n_j rows. A round samples y_j from its exact distribution
-    given μ_j and n_j, and sets m = D μ̂ + W y and μ ← (1 − η_t)μ + η_t m. On Poisson clocks, one player at a time makes
-    this update with the newest y_j that it has received. With independent rows, floating-point rounding is the only
-    approximation; see docs/fleet.md.
+    Let μ_j be the mean parameters of player j, and y_j the mean sufficient statistics of its batch of n_j rows. A round
+    samples y_j from its exact distribution given μ_j and n_j. It then computes m = D μ̂ + W y, and updates μ ← (1 −
+    η_t)μ + η_t m. Here μ̂ holds the mean statistics of the private rows, D holds the self-weights, W holds the weights
+    of the neighbours, and η_t is the step size.
+
+    On Poisson clocks, one player at a time makes this update with the newest y_j that it has received. With independent
+    rows, floating-point rounding is the only approximation; see docs/fleet.md.
 
     Arguments:
         game: a `Game`, or a `FleetGame` that is already stored as arrays.
@@ -60,11 +67,12 @@ def fleet(
         moves: the number of rounds, or the mean number of moves per player.
         every: the number of rounds or moves per player between observations. On Poisson clocks, an observation is made
             at the end of a time slice, which lasts a quarter of a move, or less if the delay requires it.
-        measurements: only its `rows` is used. Each player of a `Game` with at most 1,000 players generates that many
-            rows at the first and the last observation.
+        measurements: the measurement settings, of which only `rows` is used. If the game is a `Game` with at most 1,000
+            players, each player generates that many rows at the first and the last observation.
         keep_states: must be False, because there are no player objects.
-        schedule: the clock (rounds or Poisson), broadcast or fresh batches, delay, loss and fan-out. The default is
-            rounds, with the batch policy of the game's players.
+        schedule: the timing and the gossip policy. It sets the clock (rounds or Poisson), the delay, the loss and the
+            fan-out. It also sets whether a sender broadcasts one batch or samples a fresh batch for each receiver. The
+            default is rounds, with the batch policy of the game's players.
         precision: the floating-point type of μ and of the random samples.
         threads: the number of threads. The default is one for each available CPU.
 
@@ -153,7 +161,10 @@ def require_listeners(game: FleetGame, schedule: FleetSchedule) -> None:
 
 
 def fleet_schedule(game: Game | FleetGame) -> FleetSchedule:
-    """Returns the default schedule: rounds, with broadcast or fresh batches as in the game's gossip policy.
+    """Returns the default schedule of a fleet, which is synchronous rounds.
+
+    The game's gossip policy determines whether a sender broadcasts one batch or samples a fresh batch for each
+    receiver.
 
     Raises:
         ValueError: the players' gossip policies differ, or cannot be played in the rounds of a fleet.
@@ -182,10 +193,12 @@ def prediction_schedule(game: Game, schedule: FleetSchedule) -> Schedule:
 class Rounds:
     """The state of a fleet that plays in synchronous rounds.
 
-    It holds the mean parameters μ of the players. With broadcast it also holds the means of their latest batches.
+    It holds the mean parameters μ of the players. If each player broadcasts one batch to all its receivers, the state
+    also holds the mean statistics y of each player's latest batch.
 
-    Each block of players is processed in one pass while it is in the CPU cache. The pass computes m = D μ̂ + W y and
-    μ ← (1 − η)μ + ηm, and samples the batch means for the next round.
+    The players are processed in blocks, and each block is processed in one pass while it is in the CPU cache. The pass
+    computes the best response m = D μ̂ + W y, and updates μ ← (1 − η)μ + ηm. It then samples the batch means for the
+    next round. See `fleet` for the symbols.
 
     Arguments:
         seed: the seed of all random streams.
@@ -274,7 +287,11 @@ class Rounds:
         self._step(rows, response, self._next)
 
     def _step(self, rows: slice, response: NDArray[Any], mean: NDArray[Any]) -> None:
-        """Updates μ ← (1 − η)μ + ηm in place, where `response` holds W y for these rows."""
+        """Moves the mean parameters μ of a block of players towards their best response m, in place.
+
+        The update is μ ← (1 − η)μ + ηm, where η is the step size. `rows` selects the players, and `response` holds the
+        weighted sum of the messages of each of these players.
+        """
         response += self._anchored[rows]
         eta = np.asarray(self._game.step(self.time, rows), self._dtype)
         if eta.ndim == 0 and eta == 1:
@@ -298,7 +315,8 @@ def _batch_sizes(game: FleetGame, players: Any) -> Any:
 _SLICE = 0.25
 """The maximum length of a time slice, in moves per player.
 
-Longer slices give larger arrays, but also longer chains of dependent moves.
+Longer slices let more moves be processed in one array operation, but they also contain longer chains of moves that
+depend on each other.
 """
 
 
@@ -306,8 +324,9 @@ Longer slices give larger arrays, but also longer chains of dependent moves.
 class Deliveries:
     """The messages of one time slice that are not lost, in the order of publication.
 
-    A channel is the slot from which a receiver reads the newest message of a neighbour. There is one channel per sender
-    if all its receivers get the same messages, and otherwise one per edge.
+    A channel is the slot from which a receiver reads the newest message of a neighbour. If all receivers of a sender
+    get the same messages, there is one channel per sender. Otherwise there is one channel per edge. In the shapes
+    below, D is the number of deliveries, and d is the number of sufficient statistics.
 
     Arguments:
         channel: `[D]`, the channel of each delivery.
@@ -337,10 +356,10 @@ class Deliveries:
         return order, ordered[starts], starts, np.diff(starts, append=len(order))
 
     def newest(self, channel: Ints, moment: NDArray[np.float64], channels: int) -> Ints:
-        """Finds, for each of R reads of a channel, the newest delivery that arrived before the read.
+        """Finds the newest delivery that arrived on a channel before each time at which the channel is read.
 
-        `channel` and `moment`, both `[R]`, give the channel and the time of each read. The result, `[R]`, holds the
-        index of the delivery, or −1 if there is none.
+        `channel` and `moment` give the channel and the time of each of R reads, and both have the shape `[R]`. The
+        result has the same shape. It holds the index of the delivery for each read, or −1 if there is no such delivery.
 
         Few channels have more than one delivery in a slice. Checking the first delivery of every channel, then the
         second, and so on, is therefore faster than a search.
@@ -375,8 +394,9 @@ class Clocks:
     - Which message a move reads depends only on event times, not on the content of messages. The dependencies between
       moves are therefore known in advance, and independent moves are made together as array operations.
 
-    The length of a slice is not a discretisation step: every length simulates the same process. A constant delay is a
-    whole number of slices, so a message arrives at the same offset within its slice at which it was published.
+    The length of a slice is not a discretisation step: every length simulates the same process. The length is chosen so
+    that the constant delay is a whole number of slices. A message that is published at some offset within a slice
+    therefore arrives at the same offset within a later slice.
 
     Arguments:
         seed: the seed of all random streams.
@@ -423,7 +443,10 @@ class Clocks:
 
     @property
     def received(self) -> dict[str, Ints]:
-        """The message counts by status, each `[N]`. Messages that were replaced unread are not tracked."""
+        """The number of messages that each player has received, `[N]`, for each message status.
+
+        Messages that were replaced before they were read are not tracked.
+        """
         arrivals = self._arrivals if self._by_edge else self._arrivals[self._speakers]
         sums = np.concatenate([[0], np.cumsum(arrivals)])
         none = np.broadcast_to(np.int64(0), self.moves.shape)
@@ -535,10 +558,14 @@ class Clocks:
         return out
 
     def _step(self, players: Ints, mean: NDArray[Any], own: NDArray[Any], total: NDArray[Any] | None) -> None:
-        """Updates μ ← (1 − η)μ + ηm, where m = (α_ii μ̂_i + Σ_j w_ij y_j) / total.
+        """Moves the mean parameters μ of the given players towards their best response m.
 
-        `mean` holds Σ_j w_ij y_j and is overwritten with the new μ. The players are distinct, because two moves of one
-        player never share a level.
+        The update is μ ← (1 − η)μ + ηm, where η is the step size and m = (α_ii μ̂_i + Σ_j w_ij y_j) / total. `own`
+        holds the self-weights α_ii. `total` holds the sum of the weights that each player uses, or is None if these
+        sums are 1.
+
+        `mean` holds the weighted sum of the messages, Σ_j w_ij y_j, and is overwritten with the new μ. No player occurs
+        twice in `players`, because two moves of one player are never made in the same batch.
         """
         game = self._game
 
@@ -561,7 +588,10 @@ class Clocks:
         self._steps[players] += 1 if total is None else total > 0
 
     def _publish(self, published: Deliveries, moves: Ints, players: Ints, mean: NDArray[Any]) -> None:
-        """Samples the batch means that these moves publish. `mean`, `[moves, d]`, holds the μ of their players."""
+        """Samples the mean statistics of the batches that these moves publish, and stores them in `published`.
+
+        `mean` holds the mean parameters of the player of each move, and has the shape `[moves, d]`.
+        """
         where, source = moves, np.arange(len(moves))
         if self._schedule.fresh:  # a row for each delivery instead of one for each move
             where, ends = _ranges(*(np.searchsorted(published.move, moves, side=side) for side in ("left", "right")))
@@ -601,15 +631,16 @@ def _ranges(low: Ints, high: Ints) -> tuple[Ints, Ints]:
 def _levels(player: Ints, delivery: Ints, ends: Ints, published: Deliveries | None) -> Ints:
     """Returns the dependency level of each move in a slice. Moves of the same level can be made together.
 
-    A move depends on its player's previous move and on the moves whose messages it reads. Its level is the length of
-    the longest chain of dependencies that leads to it. Levels are raised until none changes, which terminates because a
-    move depends only on earlier moves.
+    A move depends on its player's previous move and on the moves whose messages it reads. The level of a move is the
+    length of the longest chain of dependencies that leads to it. The levels are increased repeatedly until none
+    changes. This iteration terminates because a move depends only on earlier moves.
 
     Arguments:
-        player: `[M]`, the player of each move.
-        delivery: `[R]`, the delivery of this slice that each read uses, or −1 for none.
-        ends: `[M + 1]`, the boundaries of the reads of each move.
-        published: the deliveries of this slice, or None if the moves read those of an earlier slice.
+        player: `[M]`, the player that makes each of the M moves.
+        delivery: `[R]`, for each of the R times that a move reads a message, the index of the delivery that it reads.
+            The index is −1 if the message did not arrive in this slice.
+        ends: `[M + 1]`, offsets into `delivery`. The reads of move k lie between `ends[k]` and `ends[k + 1]`.
+        published: the deliveries of this slice, or None if the moves read the deliveries of an earlier slice.
     """
     order = np.argsort(player, kind="stable")  # stable, so that the moves of one player stay in the order of time
     again = np.flatnonzero(player[order[1:]] == player[order[:-1]])

@@ -19,7 +19,7 @@ from .published import PublishedBatches
 @final
 @dataclass(frozen=True)
 class Fleet(BuiltInEngine):
-    """Vectorised play of one exponential family, with arrays in place of player objects.
+    """A vectorised engine for players of one exponential family, which uses arrays in place of player objects.
 
     Arguments:
         schedule: rounds or Poisson clocks, with delay, loss and fan-out. The default is rounds.
@@ -42,7 +42,7 @@ class Fleet(BuiltInEngine):
         return Traits(name="fleet", has_states=False, array_schedule=self.schedule or FleetSchedule())
 
     def played_schedule(self, game: Game) -> Schedule:
-        """Returns the fleet's schedule in the form that predictions take."""
+        """Returns the fleet's schedule, converted to the `Schedule` that theoretical predictions take."""
         return prediction_schedule(game, self.schedule or fleet_schedule(game))
 
     def stand_in(self, game: Game) -> StandIn:
@@ -56,10 +56,10 @@ class Fleet(BuiltInEngine):
         """Returns None. A fleet saves no checkpoints, because it is fast enough to be played again from the start."""
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
-        """Returns the engine itself.
+        """Returns the engine unchanged, because a fleet has no batches to archive and reports no slow steps.
 
         Raises:
-            ValueError: `published` is given. A fleet draws the means of batches, and never their rows.
+            ValueError: `published` is given. A fleet samples only the mean statistics of a batch, and never its rows.
         """
         if published is not None:
             raise ValueError("a fleet sends no batches that could be kept; use another engine, or keep none")

@@ -16,4 +16,7 @@ def _ray(game: Game, **options: Any) -> Iterator[Observation]:
 
 
 ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual}
-"""The engine functions by name. The built-in engine objects call these, and `play` finds added entries too."""
+"""The functions that implement the engines, by engine name.
+
+The built-in engine objects call these functions. An entry that a user adds can also be selected by name in `play`.
+"""

@@ -21,8 +21,9 @@ class LatencyTable(NamedTuple):
 
     Arguments:
         names: the names of the sites, or None.
-        values: `[sites, sites]`, from the site of the row to the site of the column.
-        timed: `[sites, sites]`, whether the cell has a unit, so that its value is in seconds.
+        values: the latencies, `[sites, sites]`. Entry (i, j) is the latency from site i to site j.
+        timed: a boolean matrix, `[sites, sites]`, that marks the cells that were written with a unit. The values of
+            these cells are in seconds.
         notes: remarks on what was skipped or guessed while reading.
     """
 
@@ -33,7 +34,9 @@ class LatencyTable(NamedTuple):
 
 
 def read_latencies(file: Path) -> LatencyTable:
-    """Reads a square matrix. Names may be above it, at its left, or both. The diagonal may be empty.
+    """Reads a square matrix of latencies from a table file.
+
+    The names of the sites may be in a header row, in the first column, or in both. The diagonal may be empty.
 
     Raises:
         ValueError: the file cannot be read, the matrix is not square, or a latency is missing, negative or not a time.
@@ -84,7 +87,10 @@ def _parse(source: str, data: bytes) -> LatencyTable:
 
 
 def _are_names(cells: Sequence[str]) -> bool:
-    """Returns whether the cells are names: none is a number or a time, and not all are missing values such as NA."""
+    """Returns whether the cells hold names of sites.
+
+    They do if no cell is a number or a time, and at least one cell is not a missing value such as NA.
+    """
     numbers = (seconds_in(cell) is not None or seconds_in(f"{cell.replace(',', '.')} s") is not None for cell in cells)
     return not any(numbers) and not all(map(is_gap, cells))
 

@@ -28,10 +28,11 @@ class Rounds(BuiltInEngine):
         every: the number of rounds between observations.
         workers: the number of threads in which players move. It does not change the results, and helps when a move is
             long and releases the GIL, as with neural networks.
-        exchange: what players exchange. With `parameters` or `fedavg`, each trains on its private rows only, and the
-            parameters are averaged after every round.
-        resume: a `Simulation.state()` to continue from, or a function that returns one.
-        on_round: a callback that gets the `Simulation` before the moves of each round, when it can be saved.
+        exchange: what players exchange. With `parameters` or `fedavg`, each player trains on its private rows only, and
+            the parameters are averaged after every round.
+        resume: a `Simulation.state()` to continue from, or a function that returns such a state.
+        on_round: a callback that gets the `Simulation` before the moves of each round. At that point the simulation can
+            be saved.
         on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
 
     >>> Rounds(every=10)
@@ -52,7 +53,10 @@ class Rounds(BuiltInEngine):
         return Traits(name="rounds")
 
     def played_schedule(self, game: Game) -> Schedule:
-        """Returns the schedule of rounds. There is no formula for the exchange of parameters."""
+        """Returns the `Schedule` of synchronous rounds that theoretical predictions assume.
+
+        If players exchange parameters, the schedule is marked as unknown, because no formula covers that case.
+        """
         schedule = schedule_of(Network(), game, changing=False)
         return schedule if self.exchange == "data" else replace(schedule, known=False)
 
@@ -65,7 +69,7 @@ class Rounds(BuiltInEngine):
         return LocalCheckpointing(storage, self, in_rounds=True)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
-        """Returns a copy that adds every delivered batch to `published`."""
+        """Returns a copy of the engine that adds every delivered batch to `published`."""
         return self if published is None else replace(self, on_delivery=published.add)
 
 
@@ -74,28 +78,33 @@ class Rounds(BuiltInEngine):
 class Virtual(BuiltInEngine):
     """A reproducible discrete-event simulation, which plays in simulated (virtual) time in this process.
 
-    The length of an asynchronous run is counted in mean compute times, in which a player of speed 1 makes one move on
-    average. In the other modes it is counted in rounds. `Observation.simulated_time` is the clock of all modes.
+    The length of an asynchronous run is counted in mean compute times. One mean compute time is the average time that a
+    player of speed 1 takes for a move. In the other modes, the length is counted in rounds. In all modes,
+    `Observation.simulated_time` gives the time on the simulated clock.
 
     Arguments:
         network: compute times, latencies, losses and churn. The default is a perfect network, on which the results
             equal those of `Rounds`.
         graphs: a sequence of graphs that replace each other. By default the game's graph is fixed.
         every: the interval between observations, in the unit of the run's length.
-        mode: the rule by which a player waits before it begins a move. With `asynchronous` it never waits. With
-            `synchronous` a round ends when all its moves have ended and its messages have arrived (a global barrier),
-            and round r uses the graph of time r, in mean compute times. With `neighbours` a player waits for its
-            neighbours' messages of the previous round. If nothing fails, both barriers reproduce the moves of `Rounds`
-            (`neighbours` only with push gossip). No player waits for or sends to an offline player, and a lost message
-            is awaited until it would have arrived.
-        deadline: the time after the start of a round at which players stop waiting, in the unit of the network or as
-            a text such as `2 s`. A late player finishes its move, and the next move that begins uses late messages.
-        resume: a `Simulation.state()` to continue from, or a function that returns one.
-        on_observation: a callback that gets the `Simulation` after each observation, when it can be saved.
+        mode: the rule by which a player waits before it begins a move. With `asynchronous`, a player never waits. With
+            `synchronous`, there is a global barrier, so a round ends when all its moves have ended and its messages
+            have arrived. Round r then uses the graph that applies after r mean compute times. With `neighbours`, a
+            player waits only for its neighbours' messages of the previous round. If nothing fails, `synchronous` gives
+            the same moves as `Rounds`, and so does `neighbours` with push gossip. In these two modes, no player waits
+            for an offline player or sends to it. A receiver waits for a lost message until the time at which it would
+            have arrived.
+        deadline: the time after the start of a round at which players stop waiting. It is a number in the network's
+            unit of time, or a text such as `2 s`. A player that misses the deadline still finishes its move. A late
+            message is used by the next move that its receiver begins.
+        resume: a `Simulation.state()` to continue from, or a function that returns such a state.
+        on_observation: a callback that gets the `Simulation` after each observation. At that point the simulation can
+            be saved.
         on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
 
     Raises:
-        ValueError: the mode is unknown, has no use for the deadline, or cannot play graphs that change.
+        ValueError: the mode is unknown, a deadline is given in asynchronous mode, or `graphs` is given in the mode
+            `neighbours`.
 
     >>> Virtual(Network(compute=2.0)).traits.time_unit
     2.0
@@ -155,12 +164,12 @@ class Virtual(BuiltInEngine):
         return LocalCheckpointing(storage, self, in_rounds=False)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
-        """Returns a copy that adds every delivered batch to `published`."""
+        """Returns a copy of the engine that adds every delivered batch to `published`."""
         return self if published is None else replace(self, on_delivery=published.add)
 
 
 def _mean_outage(network: Network) -> float:
-    """Returns the mean time for which a player or a link fails, which is infinite if a failure may last."""
+    """Returns the mean duration of a failure of a player or a link, or infinity if a failure may be permanent."""
     if network.events or network.partitions or any(link.loss == 1 for link in (network.link, *network.links.values())):
         return math.inf
     return max((churn.down for churn in (network.churn, network.link_churn) if churn is not None), default=0.0)

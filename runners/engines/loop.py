@@ -39,7 +39,10 @@ from .waiting import Mode, require_mode
 from .world import Event, World
 
 Resume: TypeAlias = Mapping[str, Any] | Callable[[], Mapping[str, Any]]
-"""A `Simulation.state()`, or a function that returns one. A function lets the state be freed once it is loaded."""
+"""A saved `Simulation.state()` to resume from, or a function that returns such a state.
+
+Passing a function allows the memory of the state to be freed once the state is loaded.
+"""
 
 
 class Simulation:
@@ -53,7 +56,7 @@ class Simulation:
             thread pool runs them in parallel.
         alone: whether players train on their private rows only.
         timed: whether observations report the simulated time.
-        mode, deadline: as for `Virtual`.
+        mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
 
     Raises:
         ValueError: the network or the graphs name players or edges that are not in the game.
@@ -108,9 +111,9 @@ class Simulation:
         keep_states: bool,
         overrides: Mapping[str, Any],
     ) -> Iterator[Observation]:
-        """Calls `advance` up to each observation time, and yields the observations.
+        """Runs the simulation by calling `advance` with each observation time, and yields the observations.
 
-        `overrides` replace entries of the state that is resumed.
+        If the run is resumed, the entries of `overrides` replace the entries of the saved state with the same keys.
         """
         measurements = measurements or Measurements()
         if resume is None:
@@ -205,12 +208,17 @@ class Simulation:
 
     @property
     def counts(self) -> Counter[str]:
-        """The numbers of messages `delivered`, `lost`, `replaced` in a queue and `missed`, and the `bytes`."""
+        """The message counts of the run so far.
+
+        `delivered` counts the messages that arrived, and `bytes` is their total size. `lost` counts the transfers that
+        the network lost. `replaced` counts the queued messages that a newer message replaced. `missed` counts the
+        transfers that were dropped because the receiver was offline or the sender had left.
+        """
         return self._world.counts
 
     @property
     def number(self) -> int:
-        """The number of the next round, from 1."""
+        """The number of the next round. The first round has the number 1."""
         return int(self.time) + 1
 
     @property
@@ -247,7 +255,7 @@ class Simulation:
         last: bool = False,
         keep_states: bool = False,
     ) -> Observation:
-        """Returns an observation of all players, with a measurement of the present ones if `measurements` is given.
+        """Returns an observation of all players, with a measurement of the present players if `measurements` is given.
 
         `began` is the wall-clock time of the start.
         """
@@ -270,7 +278,7 @@ class Simulation:
         )
 
     def state(self) -> dict[str, Any]:
-        """Returns the complete state, including messages in transit. Players are identified by position."""
+        """Returns the complete state, including messages in transit. Players are identified by index."""
         players = self.players.values()
         return {
             **self._world.state(),
@@ -313,7 +321,10 @@ class Simulation:
 
 
 _CACHED_GRAPHS = 16
-"""The number of graphs whose blueprints are kept, so that a short cycle builds them once."""
+"""The number of graphs for which the players' blueprints are cached.
+
+If a run cycles through at most this many graphs, the blueprints of each graph are built only once.
+"""
 
 
 def _placements(game: Game, graphs: GraphSequence, seed: int) -> Placements:
@@ -344,8 +355,9 @@ def virtual(
 ) -> Iterator[Observation]:
     """Plays a game as a discrete-event simulation. `Virtual` calls this function, and documents the modes.
 
-    Calls to models are deferred until their rows are needed, and at most until the next observation. Neural networks of
-    the same shape are then batched, so `every` may change the last digits of their results.
+    Calls to models are deferred until their rows are needed, and at most until the next observation. The deferred calls
+    of neural networks with the same shape are computed in one batch. Changing `every` can change these batches, and
+    therefore the last digits of the results.
 
     Arguments:
         seed: the seed of all random streams.
@@ -355,14 +367,14 @@ def virtual(
         keep_states: whether the last observation holds the players' states.
         network: compute times, latencies and failures. The default is a perfect network.
         graphs: a sequence of graphs that replace the game's own. A player that is absent from the current graph does
-            not move, send or receive. One that joins for the first time publishes a model of its private data, and one
-            that returns continues from its state. A message that was sent along an earlier graph is still used once;
-            see `games.former_edges`.
-        mode, deadline: as for `Virtual`.
-        resume: a `Simulation.state()` to continue from, or a function that returns one. Earlier observations are not
-            repeated.
-        on_observation: a callback that gets the simulation after each observation has been consumed, when it can be
-            saved.
+            not move, send or receive. A player that joins for the first time trains on its private data and then
+            publishes. A player that returns continues from its previous state. A message that was sent along an earlier
+            graph is still used once; see `games.former_edges`.
+        mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
+        resume: a `Simulation.state()` to continue from, or a function that returns such a state. Earlier observations
+            are not repeated.
+        on_observation: a callback that gets the simulation after each observation has been consumed. At that point the
+            simulation can be saved.
         on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
 
     Yields:
@@ -406,10 +418,10 @@ def rounds(
         game, seed, measurements, keep_states, on_delivery: as for `virtual`.
         moves: the number of rounds.
         every, workers, exchange: as for `Rounds`.
-        resume: a `Simulation.state()` to continue from, or a function that returns one. Earlier observations are not
-            repeated.
-        on_round: a callback that gets the simulation before the moves of each round, when it can be saved. Its `number`
-            is that of the round.
+        resume: a `Simulation.state()` to continue from, or a function that returns such a state. Earlier observations
+            are not repeated.
+        on_round: a callback that gets the simulation before the moves of each round. At that point the simulation can
+            be saved, and `Simulation.number` is the number of the round.
 
     Yields:
         An observation before the first round, one every `every` rounds, and one after the last.

@@ -82,10 +82,12 @@ class Churn:
 
 @dataclass(frozen=True)
 class Partition:
-    """A time window in which messages pass only within groups of players. Unlisted players form one more group.
+    """A network partition, during which messages pass only between players of the same group.
+
+    The partition lasts from `start` to `end`. The players that are in none of the `groups` form one more group.
 
     Raises:
-        ValueError: the window ends before it begins, or a player is in two groups.
+        ValueError: the partition ends before it begins, or a player is in two groups.
     """
 
     start: float
@@ -112,33 +114,37 @@ class Partition:
 
 @dataclass(frozen=True, init=False)
 class Network:
-    """The simulated network of the `virtual` engine. By default a move takes one unit of time, and messages none.
+    """The simulated network of the `virtual` engine.
+
+    By default, a move takes one unit of time, and messages arrive instantly.
 
     Times, bandwidths and sizes may be texts with a unit, such as `25 ms`, `10 Mbit/s` and `5.6 MB`. If any time or
-    bandwidth has a unit, bare numbers are seconds and bytes per second.
+    bandwidth has a unit, times without a unit are in seconds, and bandwidths without a unit are in bytes per second.
 
     Arguments:
         compute: the time from one move of a player to its next. It is a number, a `Duration`, or a function of sender,
-            receiver and time, which gets the player as both. An `exponential` duration gives a Poisson clock.
+            receiver and time. The function gets the moving player as both sender and receiver. An `exponential`
+            duration gives a Poisson clock.
         speed: for each player, a factor that divides its compute times. The default is 1.
         link: the properties of every edge.
         links: the properties of single edges, by (sender, receiver), in place of `link`.
         churn: random failures of players, or None.
-        link_churn: random failures of edges, or None. The two directions fail independently, and edges that only a
-            later graph has are included.
+        link_churn: random failures of edges, or None. The two directions between a pair of players fail independently.
+            Edges that appear only in a later graph can fail too.
         events: triples (time, player, event), where the event is `down`, `up`, `join` or `leave`. A player with a
-            `join` is absent until then, and one that leaves does not return. Churn does not end a downtime that an
-            event began, nor the reverse.
+            `join` event is absent until that event. A player that leaves does not return. Churn does not end a downtime
+            that an event began, and an event does not end a downtime that churn began.
         partitions: time windows in which the network is split.
         routes: the latency and bandwidth between the sites of the players, in addition to `link` and `links`.
-        uplink: the bytes per unit of time that all transfers from a player share equally. It is a number for all
-            players, or a mapping for some. The default is no limit.
-        downlink: the same for all transfers to a player.
-        message_size: the bytes that every message counts as, in place of its real size. A small model can thereby
-            stand in for a large one.
+        uplink: the upload bandwidth of a player, in bytes per unit of time. All transfers from the player share it
+            equally. It is one number for all players, or a mapping from players to bandwidths. The default is no limit.
+        downlink: the download bandwidth of a player, in the same form as `uplink`. All transfers to the player share it
+            equally.
+        message_size: the size in bytes that is assumed for every message, in place of its real size. A small model can
+            thereby simulate the traffic of a large model.
         read_at: when a move reads its mailbox in asynchronous play. With `end`, the compute time is a pause before an
             instantaneous move, as with a Poisson clock. With `start`, messages that arrive during a move are left for
-            the next one, as on real machines. A player that waits for a round always reads at the start.
+            the next move, as on real machines. A player that waits for a round always reads at the start.
         in_seconds: whether the unit of time is the second. Any value with a unit sets it to True. It only changes how
             results are labelled.
 

@@ -24,25 +24,28 @@ class Observation:
     """A snapshot of all players.
 
     Arguments:
-        time: the progress of the run, which is the unit of time of every prediction. It is the number of rounds or of
-            moves per player. In an asynchronous simulation it is the number of mean compute times that have elapsed.
+        time: the progress of the run, in the unit of time that all predictions use. It is the number of rounds, or the
+            number of moves per player. In an asynchronous simulation it is the number of mean compute times that have
+            elapsed.
         seconds: the wall-clock time since the first publication.
         messages: the number of messages delivered so far.
-        bytes: the total size of their values.
+        bytes: the total size of the values in the delivered messages, in bytes.
         players: a view of each player, in the order of the graph. It is a list or a `PlayerArrays`.
         undelivered: the number of messages that were lost, were replaced by newer ones before they were sent, or were
             dropped because the receiver was away or the sender had left.
-        close: whether this observation includes a measurement; see `Measurements`. If not, the next four fields are
-            empty.
+        close: whether this observation includes a measurement; see `Measurements`. If not, `samples`, `figures`,
+            `regret_estimates` and `scores` are empty.
         samples: the rows that each player generated for the measurement.
         figures: each player's metrics by name; see `agents.measures`.
         regret_estimates: the estimated regret of each black-box model.
         scores: each player's scores on the test rows.
-        states: each `Player.state()`, in the last observation and only if requested.
+        states: the `Player.state()` of each player. Only the last observation has them, and only with `keep_states`.
         mean_parameters: the mean parameters of all players, `[N, size]`, if the engine holds them in one array.
         aside: the reason for the failure of each player that was dropped from the run.
-        baselines: each player's comparison with training alone, in the last observation.
-        simulated_time: the time on the simulated clock, in the unit of the network, or None without such a clock.
+        baselines: for each player, the comparison of its model with a model trained on its private rows alone. Only the
+            last observation has these comparisons.
+        simulated_time: the time on the simulated clock, in the network's unit of time, or None if the engine has no
+            simulated clock.
     """
 
     time: float
@@ -82,11 +85,12 @@ class Observation:
 
 
 Engine: TypeAlias = Callable[..., Iterator[Observation]]
-"""The contract of engines.
+"""The type of an engine, which is a function or a callable object that plays a game.
 
-An engine is called with a game and the keyword arguments `seed`, `moves`, `measurements` and `keep_states`. A function
-may take further options. It plays until every player has made `moves` moves (on average, if it is asynchronous), and
-yields observations, the first of them before any move.
+An engine is called with a game and the keyword arguments `seed`, `moves`, `measurements` and `keep_states`. An engine
+function may take further options. The engine plays until every player has made `moves` moves. In asynchronous play,
+`moves` is the average over the players. The engine yields observations during play, and yields the first observation
+before any move.
 """
 
 
@@ -106,7 +110,7 @@ class LazySequence(Sequence[Element]):
 
     Arguments:
         n: the number of elements.
-        make: returns the element at a position.
+        make: a function that returns the element at a given position.
     """
 
     def __init__(self, n: int, make: Callable[[int], Element]) -> None:
@@ -134,9 +138,11 @@ class PlayerArrays(Sequence[PlayerView]):
         moves: the number of moves made, `[N]`.
         mean: the mean parameters, `[N, size]`, or None if they are unknown.
         received: message counts by name, each `[N]`. Counts that are not tracked are missing.
-        staleness: the mean age of the messages held, as `[N]` or one number for all. It is NaN if it is not tracked.
+        staleness: the mean age of the messages that each player holds. It is an array of shape `[N]`, or one number for
+            all players. It is NaN if the engine does not track it.
         rejected: the number of messages rejected for any reason, `[N]`, or None if there are none.
-        heard: each player's `PlayerView.heard`, or None if they are unknown.
+        heard: each player's log of the messages that its moves used (`PlayerView.heard`), or None if the logs are
+            unknown.
         staleness_since_sent: like `staleness`, but counted from the sending of each message.
     """
 
@@ -159,10 +165,11 @@ class PlayerArrays(Sequence[PlayerView]):
     def of(views: Sequence[PlayerView], present: NDArray[np.bool_] | None = None) -> "PlayerArrays":
         """Collects the counts, staleness and mean parameters of players into arrays.
 
-        Mean parameters are included if all present players have them in the same size. They are NaN for absent players.
+        The mean parameters are included only if every present player has mean parameters, and all have the same size.
+        The mean parameters of absent players are NaN.
 
         Arguments:
-            views: the players.
+            views: the `PlayerView` of each player.
             present: a mask of the players that take part, `[N]`, or None for all.
         """
         if isinstance(views, PlayerArrays):
@@ -228,18 +235,18 @@ class Measurements:
     Arguments:
         rows: the number of rows that each player generates for a measurement. It may be 0.
         count: the number of measurements. They are evenly spaced, from before the first move to the end.
-        regret_steps: the number of further `learn` calls on a clone of each player, by which its regret is estimated.
-            There is no estimate if it is 0, or before the first move.
-        test: the test rows, either for all players or by player, or None. Rows that lack variables are given in
-            separate batches.
-        label: the variable of `test` that holds the class. Texts need none.
-        baseline: whether a baseline is trained at the end, which is each player's model trained on the player's own
-            data alone. The player's gain is measured against this baseline. With `auto` a baseline is trained only
-            where it is cheap: for exponential families, tables, trees and n-grams.
+        regret_steps: the number of extra `learn` calls that are made on a clone of each player to estimate the player's
+            regret. No regret is estimated if this number is 0, or before the first move.
+        test: the test rows, or None. They are one batch for all players, or a mapping from each player to its test
+            rows. Rows that lack some variables are given in separate batches.
+        label: the variable of `test` that holds the class. Test rows that hold text need no label.
+        baseline: whether to train a baseline for each player at the end. The baseline is the player's model trained on
+            the player's own data alone, and the player's gain is measured against it. With `auto`, a baseline is
+            trained only where it is cheap: for exponential families, tables, trees and n-grams.
 
     Raises:
         ValueError: there are fewer than 2 measurements, a number is negative, the test rows have no label, or
-            `baseline` has another value.
+            `baseline` is not `auto`, True or False.
     """
 
     rows: int = 0
@@ -277,7 +284,7 @@ class Measurements:
         return math.floor(now / spacing + 1e-9) > math.floor(before / spacing + 1e-9)
 
     def asks_regrets(self, *, first: bool) -> bool:
-        """Returns whether a measurement estimates regrets. The first one never does."""
+        """Returns whether a measurement estimates the players' regrets. The first measurement of a run never does."""
         return bool(self.regret_steps) and not first
 
     def asks_figures(self, *, first: bool, last: bool) -> bool:
@@ -296,7 +303,8 @@ def measured(
 ) -> dict[str, Any]:
     """Measures players in this process, and returns the results as fields of an `Observation`.
 
-    For `streamed` and `states` see `compare_with_baseline`.
+    `streamed` is whether a player that has a stream of rows drew new rows for each move. `states` is whether the
+    comparisons with the baselines may include model states. Both are passed to `compare_with_baseline`.
     """
     fields: dict[str, Any] = {}
     if measurements.rows:

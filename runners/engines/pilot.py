@@ -8,10 +8,10 @@ from .local import Virtual
 
 
 def pilot_of(stand_in: StandIn, graphs: GraphSequence) -> StandIn | None:
-    """Returns the `StandIn` for a pilot run, or None if the engine of `stand_in` is not `Virtual`.
+    """Returns the substitute engine for a pilot run, which estimates the long-run behaviour on changing graphs.
 
     The result is a copy of `stand_in` that plays on `graphs`. The one-time events and the partitions of its network are
-    removed.
+    removed. The result is None if the engine of `stand_in` is not `Virtual`.
     """
     engine = stand_in.engine
     if not isinstance(engine, Virtual):

@@ -14,11 +14,12 @@ class PublicNetwork(NamedTuple):
     """The location and properties of a published network file.
 
     Arguments:
-        folder: its folder in `$NASHGOSSIP_DATA`.
-        url: the folder from which it is downloaded.
-        unit: the unit of a matrix of round-trip times, or None for a graph with distances.
-        sites: the number of its sites.
-        extent: the side of the square that contains the sites of its generated substitute, in km.
+        folder: the subfolder of `$NASHGOSSIP_DATA` that holds the file.
+        url: the URL of the folder from which the file is downloaded.
+        unit: the unit of time if the file is a matrix of round-trip times, or None if it is a graph with distances.
+        sites: the number of sites in the network.
+        extent: the side length, in km, of the square in which the sites of the network's generated substitute are
+            placed.
     """
 
     folder: str
@@ -46,9 +47,9 @@ PUBLIC_NETWORKS = {
 }
 """The public networks by name.
 
-The matrices are from Zhu et al., *Network latency estimation for personal devices*, 2017, which does not state their
-units; these are inferred from the values. The graphs are from Marfoq et al., *Throughput-optimal topology design for
-cross-silo federated learning*, 2020.
+The latency matrices are from Zhu et al., *Network latency estimation for personal devices*, 2017. That source does not
+state their units, so the units are inferred from the values. The graphs are from Marfoq et al., *Throughput-optimal
+topology design for cross-silo federated learning*, 2020.
 """
 
 _SHA256 = {

@@ -30,9 +30,9 @@ class PublishedBatch:
     """A published batch and the players that received it.
 
     Arguments:
-        sender: the player that published it.
-        sequence: its number among the sender's publications.
-        listeners: the players at which it arrived.
+        sender: the player that published the batch.
+        sequence: the sequence number of the batch among the sender's publications.
+        listeners: the players that received the batch.
         batch: the rows.
     """
 
@@ -49,7 +49,7 @@ class PublishedBatches:
     Arguments:
         spaces: the variables of each player that sends or receives, in the order of the graph.
         limit: the number of publications kept per sender.
-        stride: a publication is kept only if its sequence number is a multiple of this.
+        stride: a publication is kept only if its sequence number is a multiple of `stride`.
     """
 
     def __init__(self, spaces: Mapping[Hashable, Space], limit: int, stride: int = 1) -> None:
@@ -102,7 +102,7 @@ class PublishedBatches:
         ]
 
     def state(self) -> list[dict[str, Any]]:
-        """Returns the stored batches as a tree for checkpoints. Players are identified by position."""
+        """Returns the stored batches as a list of dictionaries for a checkpoint. Players are identified by index."""
         return [
             {
                 "sender": self._order[kept.sender],
@@ -114,7 +114,10 @@ class PublishedBatches:
         ]
 
     def load(self, state: Iterable[Mapping[str, Any]]) -> None:
-        """Replaces all batches by those of a `state()` of the same players."""
+        """Replaces the stored batches with the batches in `state`.
+
+        `state` must be the result of `state()` of an archive with the same players.
+        """
         self._held = {}
         self.merge(_restored(self._spaces, state))
 

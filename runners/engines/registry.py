@@ -17,7 +17,7 @@ from .user_engine import UserEngine
 _CLASSES: dict[str, type[BuiltInEngine]] = {"fleet": Fleet, "ray": Cluster, "rounds": Rounds, "virtual": Virtual}
 
 _OF_PLAY = ("seed", "moves", "measure", "measurements", "examiner", "keep_states", "on_record")
-"""The argument names of `play`, used to suggest a correction when a misspelt one arrives as an engine option."""
+"""The argument names of `play`, used to suggest a correction if an unknown engine option resembles one of them."""
 
 
 def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None) -> BaseEngine:
@@ -25,7 +25,8 @@ def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None
 
     Raises:
         UnknownNameError: no engine has this name.
-        TypeError: an option is unknown, options accompany an engine object, or `runner` is neither of the two.
+        TypeError: an option is unknown, options are given together with an engine object, or `runner` is neither a name
+            nor an engine object.
 
     >>> engine_of("rounds", {"every": 5})
     Rounds(every=5, workers=1, exchange='data')

@@ -20,10 +20,10 @@ class Routes:
     Arguments:
         sites: the index of each player's site. Several players may share a site.
         latency: the one-way latency from each site to each site, `[sites, sites]`. It adds to the latency of a `Link`.
-        bandwidth: the bytes per unit of time that one transfer achieves, `[sites, sites]`, or None for no limit. The
-            smaller of this and the bandwidth of a `Link` applies.
+        bandwidth: the bytes per unit of time that one transfer achieves, `[sites, sites]`, or None for no limit. If the
+            edge's `Link` also has a bandwidth, the smaller of the two bandwidths applies.
         in_seconds: whether the unit of time is the second.
-        notes: how a file was interpreted.
+        notes: sentences that describe how the source file was interpreted.
 
     Raises:
         ValueError: a matrix has the wrong shape, a latency is negative or not finite, a bandwidth is not positive, or
@@ -80,20 +80,22 @@ class Routes:
         """Reads a physical network, and places players on its sites.
 
         Arguments:
-            source: a table file with a latency matrix, whose rows are the senders; a graph file whose edges have a
-                `distance` in km; the name of a public network, such as `planetlab`; or the latencies between regions,
-                as a mapping from sender to receiver to time, in which one direction of each pair is enough.
+            source: the description of the network, in one of four forms. It may be a table file with a latency matrix,
+                whose rows are the senders. It may be a graph file whose edges have a `distance` in km. It may be the
+                name of a public network, such as `planetlab`. Finally, it may be a nested mapping in which
+                `source[a][b]` is the latency from region a to region b. One direction of each pair of regions is
+                enough.
             players: the players of the game.
             assignment: how players are placed on sites. `name` puts each player on the site with the same name. `order`
                 puts the k-th player on the k-th site. `sample` puts each player on a different random site. `even` puts
                 the same number of consecutive players on each site. A mapping gives either the site of each player (the
                 key `default` covers the other players) or the list of players on each site. `auto` means `name` if a
                 player has the name of a site. Otherwise `auto` means `order` if there are as many players as sites.
-            seed: the seed of `sample`.
+            seed: the random seed for the assignment `sample`.
             unit: the unit of the bare numbers in a matrix, such as `ms`. The default is the network's unit of time.
             round_trip: whether the latencies are round-trip times, which are halved.
             fill_zeros: whether a zero off the diagonal of a file means "not measured". It is then replaced by the
-                latency of the opposite direction, or else by that of the shortest path through other sites.
+                latency of the opposite direction, or else by the latency of the shortest path through other sites.
             within: the one-way latency between players on the same site. The default is the diagonal of the matrix.
             per_km: the latency per km of the shortest path in a graph file. The default is 8.5 µs.
             capacity: the bandwidth of the links in a graph file. A transfer over h links achieves capacity / h.

@@ -21,9 +21,9 @@ class _SharedLink:
     transfer's size since its start. Starting or ending one of n transfers therefore costs O(log n).
 
     Arguments:
-        rate: the bytes per mean compute time.
-        updated: the time to which `served` refers.
-        ends: the time at which the next transfer ends, unless another one starts before.
+        rate: the bandwidth of the link, in bytes per mean compute time.
+        updated: the time at which `served` was last updated.
+        ends: the time at which the next transfer ends, unless another transfer starts first.
         event: the time of the link's next event, which is never after `ends`.
         active: a heap with one entry for each active transfer. An entry holds the value of `served` at which the
             transfer ends, the position of the sender, and the position of the receiver.
@@ -79,12 +79,14 @@ class SharedLinks:
     served it.
 
     Arguments:
-        queue: gets a `TRANSMIT` event with the number of a link when a transfer may end there.
-        order: the position of each player.
-        uplink: the bytes per mean compute time, for each player whose uplink is limited.
-        downlink: the same for downlinks.
-        size_of: returns the bytes of a transfer.
-        replaces: whether a newer message replaces one that has not started. An edge then holds at most two.
+        queue: the event queue. A `TRANSMIT` event with the number of a link is scheduled for each time at which a
+            transfer may end on that link.
+        order: a mapping from each player to its index.
+        uplink: the upload bandwidth of each player that has a limit, in bytes per mean compute time.
+        downlink: the download bandwidth of each player that has a limit, in the same unit.
+        size_of: a function that returns the size of a transfer in bytes.
+        replaces: whether a newer message replaces a queued message whose transmission has not started. An edge then
+            holds at most two messages.
     """
 
     def __init__(
@@ -159,7 +161,7 @@ class SharedLinks:
             self._queue.at(link.ends, TRANSMIT).append(number)
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint. Players are identified by position."""
+        """Returns the state of the links and their queues for a checkpoint. Players are identified by index."""
         return {
             "links": [
                 [number, link.served, link.updated, link.ends, link.event, sorted(map(list, link.active))]

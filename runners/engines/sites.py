@@ -21,14 +21,15 @@ if TYPE_CHECKING:
 _GRAPH_SUFFIXES = (".gml", ".graphml", ".gexf")
 
 _PER_KM = Timed(8.5e-6)
-"""The latency per km in the model of Marfoq et al., 2020."""
+"""The default latency per km of distance, in seconds, from the model of Marfoq et al., 2020."""
 
 
 @dataclass(frozen=True, eq=False)
 class Sites:
     """The sites of a physical network and the latencies between them, before players are placed on the sites.
 
-    `source` is the name of the network in messages. See `Routes` for the other fields.
+    `source` is the name of the network in messages to the user. `names` holds the names of the sites, or is None. The
+    other fields have the same meaning as in `Routes`.
     """
 
     source: str
@@ -51,7 +52,10 @@ class SiteOptions(NamedTuple):
 
 
 def read_sites(source: str | Path | Mapping[str, Mapping[str, Any]], options: SiteOptions) -> Sites:
-    """Reads the sites of a source; see `Routes.read` for the arguments and the errors."""
+    """Reads the sites of a physical network and the latencies between them.
+
+    See `Routes.read` for the forms of `source`, the options and the errors.
+    """
     from .latency_tables import read_latencies  # The table reader is slow to import.
 
     name = str(source)

@@ -22,12 +22,13 @@ _EXPECTED = "expected a time such as 2.5, 20 min, 08:30, 2024-03-01 08:30 or a U
 
 @dataclass(frozen=True, eq=False)
 class TimeColumn:
-    """The times of a column.
+    """The parsed values of a table column that holds times.
 
     Arguments:
         values: `[n]`, the times.
-        kind: `plain` for numbers in the unit of the network, `seconds`, or `dates` for seconds since 1970.
-        form: how the times are written, in words.
+        kind: the unit of `values`. `plain` means the network's unit of time, `seconds` means seconds, and `dates` means
+            seconds since 1970.
+        form: a description for the user of how the times were written in the file.
     """
 
     values: NDArray[np.float64]
@@ -38,13 +39,14 @@ class TimeColumn:
 def parse_times(
     texts: Sequence[str], place: Callable[[int], str], *, name: str = "", plain_until: float = 0.0
 ) -> TimeColumn:
-    """Converts the cells of a column of times. A date without a time zone is taken as UTC.
+    """Parses the cells of a table column as times. A date without a time zone is taken as UTC.
 
     Arguments:
         texts: the cells.
         place: a function that returns the location of the cell with a given index, for error messages.
         name: the name of the column. If it ends in a unit, as `time (ms)` does, numbers are in that unit.
-        plain_until: numbers are read as Unix times only if all of them exceed this one.
+        plain_until: a threshold for recognising Unix times. Numbers are read as Unix times only if all of them exceed
+            it.
 
     Raises:
         ValueError: a cell is not a time, or is ambiguous.
@@ -70,7 +72,10 @@ def parse_times(
 
 
 def unit_in_name(name: str) -> float | None:
-    """Returns the seconds per unit for a column name such as `time (ms)` or `latency_s`, or None if it has no unit."""
+    """Returns the length in seconds of the unit in a column name, or None if the name has no unit of time.
+
+    For example, the result is 0.001 for `time (ms)`, and 1 for `latency_s`.
+    """
     words = re.findall(r"[^\W\d_]+", name.lower())
     if not words or (len(words) == 1 and words[0] not in ("ms", "seconds")):  # A column `day` numbers the days.
         return None
@@ -147,7 +152,7 @@ def _iso_date(cell: str) -> datetime | None:
 
 
 def _local_dates(cells: Sequence[str], error: _Error) -> TimeColumn:
-    """Converts dates in the other formats that data tables may have, such as 31.01.2024 08:30."""
+    """Parses a column of dates that are not in ISO format, such as 31.01.2024 08:30."""
     readings = list(parse_dates(cells, np.ones(len(cells), np.int64), legacy=False).items())
     remedy = "write all dates in one format, such as 2024-03-01 08:30"
     if not readings:

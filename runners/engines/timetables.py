@@ -32,10 +32,10 @@ class EventTable:
 
     Arguments:
         times: the time of each event.
-        players: the name of its player.
+        players: the name of the player of each event.
         events: the kind of each event.
         places: the location of each event in the file, for error messages.
-        notes: how the file was interpreted.
+        notes: sentences that describe how the file was interpreted.
     """
 
     times: TimeColumn
@@ -48,13 +48,14 @@ class EventTable:
 def read_events(file: Path, known: Sequence[str], *, plain_until: float = 0.0) -> EventTable:
     """Reads a table with a time, a player and an event in each row.
 
-    The columns are identified by their names and their values, and otherwise the time precedes the player. A table
-    with a header may have other columns too.
+    The columns are identified by their names and their values. If that is not possible, the time column is assumed to
+    come before the player column. A table with a header may have other columns too.
 
     Arguments:
         file: a text file with any usual separator and encoding, or a table in another format of `load_table`.
         known: the names of the events, in lower case.
-        plain_until: see `parse_times`.
+        plain_until: a threshold for recognising Unix times. Numbers are read as Unix times only if all of them exceed
+            it.
 
     Raises:
         ValueError: the file cannot be read, lacks a column, or has a cell that is not a time or an event.
@@ -65,11 +66,13 @@ def read_events(file: Path, known: Sequence[str], *, plain_until: float = 0.0) -
 def read_trace(file: Path) -> tuple[TimeColumn, tuple[str, ...]]:
     """Reads a column of durations, and returns it with notes on how the file was interpreted.
 
-    If there are several columns, the one with a name such as `latency` or `duration` is read, or else the only one
-    with durations. If there are only dates, the durations are the intervals between them.
+    If the file has several columns, the function reads the column with a name such as `latency` or `duration`. If no
+    column has such a name, it reads the only column that holds durations. If the file holds only dates, the durations
+    are the intervals between consecutive dates.
 
     Raises:
-        ValueError: the file cannot be read, has no such column or several, or has a cell that is not a duration.
+        ValueError: the file cannot be read, does not have exactly one column of durations, or has a cell that is not a
+            duration.
     """
     return _read(file, (), _trace)
 
@@ -92,11 +95,11 @@ class _Cells:
     notes: tuple[str, ...]
 
     def share(self, column: int, test: Callable[[str], bool]) -> float:
-        """Returns the fraction of the first cells of a column that pass a test."""
+        """Returns the fraction of a column's cells that pass a test. Only the first 200 cells are tested."""
         return float(np.mean([test(cell) for cell in self.columns[column][:_SAMPLE]]))
 
     def called(self, words: Collection[str], among: Sequence[int]) -> list[int]:
-        """Returns the columns that have one of the words in their name."""
+        """Returns the indices of the columns in `among` whose name contains one of the words."""
         spaced = [re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower() for name in self.names]
         return [k for k in among if any(word in words for word in re.findall(r"[^\W\d_]+", spaced[k]))]
 
@@ -233,5 +236,8 @@ def _is_unnamed(name: str) -> bool:
 
 
 def _text(cell: Any) -> str:
-    """Returns a cell as text. Workbooks store whole numbers as floating-point ones."""
+    """Returns a table cell as text. A whole number is written without a decimal point.
+
+    This is needed because spreadsheet files store whole numbers as floating-point numbers.
+    """
     return str(int(cell)) if isinstance(cell, float) and cell.is_integer() else str(cell).strip()

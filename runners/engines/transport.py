@@ -22,17 +22,19 @@ Edge: TypeAlias = tuple[Hashable, Hashable]
 class Transport:
     """Applies the latencies, bandwidths and failures of a network, and schedules the arrivals.
 
-    A message passes the sender's uplink, the path and the receiver's downlink at the same time. It arrives when the
-    slowest of the three has served it, plus the latency. The links are shared (see `SharedLinks`), whereas each
-    transfer has the bandwidth of its path to itself. Requests have no size and never queue.
+    A message is transmitted over the sender's uplink, the network path and the receiver's downlink at the same time. It
+    arrives one latency after the slowest of the three has finished transmitting it. Concurrent transfers share the
+    bandwidth of an uplink or a downlink (see `SharedLinks`), but each transfer gets the full bandwidth of its path.
+    Pull requests have no size and never queue.
 
     Arguments:
-        queue: gets the arrivals as `Transfer` objects.
-        order: the position of each player.
-        wire: returns the random stream of a sender.
-        latency_of: returns the function that draws from a duration.
-        counts: counts the messages that are `lost` and `replaced`.
-        waiting: is informed of every transfer that begins and ends, or None if no player waits.
+        queue: the event queue, in which arrivals are scheduled as `Transfer` objects.
+        order: a mapping from each player to its index.
+        wire: a function that returns the random generator of a sender.
+        latency_of: a function that takes a `Duration`, and returns the function that draws latencies from it.
+        counts: the message counter, whose entries `lost` and `replaced` this object increases.
+        waiting: the synchronisation rule, which is notified when a transfer begins and when it ends. It is None if no
+            player waits.
 
     Attributes:
         cut: the edges that are down.
@@ -123,7 +125,7 @@ class Transport:
             self._queue.at(at, REQUEST if is_request else DELIVER).append(transfer)
 
     def arrivals(self, transfers: list[Transfer], *, requests: bool) -> list[Transfer]:
-        """Marks the transfers that are due now as finished, and returns those that were not lost."""
+        """Marks the transfers that are due now as finished, and returns the transfers that were not lost."""
         if self._waiting is None:
             return transfers
         for transfer in transfers:
@@ -141,7 +143,10 @@ class Transport:
         return bool(partitions) and any(one.separates(self._queue.time * self._unit, *edge) for one in partitions)
 
     def state(self) -> dict[str, Any]:
-        """Returns the state, apart from what is in the event queue. Players are identified by position."""
+        """Returns the state of the transport for a checkpoint. Players are identified by index.
+
+        The state does not include the transfers that are in the event queue.
+        """
         order = self._order
         return {
             "cut": sorted([order[a], order[b]] for a, b in self.cut),

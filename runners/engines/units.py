@@ -9,20 +9,21 @@ Dimension: TypeAlias = Literal["time", "bandwidth", "size", "rate"]
 
 @final
 class Timed(float):
-    """A number whose unit of time is known to be the second, because it was written with a unit."""
+    """A number that was written with a unit of time, and has been converted so that this unit is the second."""
 
     __slots__ = ()
 
 
 def quantity(value: Any, dimension: Dimension, name: str) -> Any:
-    """Converts a text to seconds, bytes per second, bytes, or events per second. Other values are returned unchanged.
+    """Parses a text such as `25 ms` into a number. A value that is not a text is returned unchanged.
 
-    The result is `Timed` if its unit involves a time. `B` is a byte and `b` a bit. The prefixes k, M, G and T are
-    powers of 1,000, and Ki, Mi, Gi and Ti are powers of 1,024.
+    The number is in seconds, bytes per second, bytes, or events per second, depending on `dimension`. It is a `Timed`
+    if its unit involves time. `B` is a byte, and `b` is a bit. The prefixes k, M, G and T are powers of 1,000, and Ki,
+    Mi, Gi and Ti are powers of 1,024.
 
     Arguments:
         value: a number, or a text with a number and optionally a unit.
-        dimension: what the value measures.
+        dimension: what the value measures, which is `time`, `bandwidth`, `size` or `rate`.
         name: the name of the value in error messages.
 
     Raises:
@@ -50,7 +51,7 @@ def quantity(value: Any, dimension: Dimension, name: str) -> Any:
 
 
 def seconds_in(text: str) -> float | None:
-    """Returns the seconds of a time with a unit, such as `25 ms`, or None for any other text."""
+    """Converts a time with a unit, such as `25 ms`, to seconds. Returns None for any other text."""
     match = _QUANTITY.fullmatch(text.strip())
     if match is None or match["unit"] not in _SECONDS:
         return None
@@ -58,7 +59,10 @@ def seconds_in(text: str) -> float | None:
 
 
 def is_quantity(value: Any) -> bool:
-    """Returns whether a value is a text that begins with a number, unlike the name of a distribution or a plug-in."""
+    """Returns whether a value is a text that begins with a number, such as `25 ms`.
+
+    This distinguishes a quantity from the name of a distribution or a plug-in.
+    """
     return isinstance(value, str) and _QUANTITY.fullmatch(value.strip()) is not None
 
 

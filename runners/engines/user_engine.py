@@ -22,13 +22,13 @@ class UserEngine(BaseEngine):
 
     The object also holds the options that are passed to the function.
 
-    Its timing is unknown. The options `graphs`, `network`, `resume`, `on_observation` and `on_delivery` are taken to
-    mean what they mean for `virtual`.
+    The timing of a user's engine is unknown. The options `graphs`, `network`, `resume`, `on_observation` and
+    `on_delivery` are assumed to have the same meaning as for the engine `virtual`.
 
     Arguments:
         name: the name by which the function was found, such as `my_module:engine`.
-        function: the engine.
-        arguments: its keyword arguments.
+        function: the user's engine function.
+        arguments: the keyword arguments that are passed to the function.
     """
 
     name: str
@@ -63,11 +63,11 @@ class UserEngine(BaseEngine):
 
     @property
     def options(self) -> dict[str, Any]:
-        """The keyword arguments of the function."""
+        """The keyword arguments that are passed to the user's engine function."""
         return dict(self.arguments)
 
     def with_options(self, **options: Any) -> Self:
-        """Returns a copy in which some keyword arguments are added or replaced."""
+        """Returns a copy of the engine in which some keyword arguments are added or replaced."""
         return replace(self, arguments={**self.arguments, **options})
 
     def played_schedule(self, game: Game) -> Schedule:
@@ -75,7 +75,7 @@ class UserEngine(BaseEngine):
         return Schedule(known=False)
 
     def stand_in(self, game: Game) -> None:
-        """Returns None, because the timing is unknown."""
+        """Returns None, because the timing of a user's engine is unknown and cannot be simulated."""
 
     def checkpointing(self, storage: RunStorage) -> Checkpointing:
         """Returns the object that saves and restores a run.
@@ -85,5 +85,8 @@ class UserEngine(BaseEngine):
         return LocalCheckpointing(storage, self, in_rounds=False)
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
-        """Returns a copy that passes `on_delivery` to the function, if batches are collected."""
+        """Returns a copy of the engine that adds every delivered batch to `published`, unless `published` is None.
+
+        The batches are collected by passing the callback `on_delivery` to the user's function.
+        """
         return self if published is None else self.with_options(on_delivery=published.add)

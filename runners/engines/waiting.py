@@ -1,8 +1,8 @@
 """The synchronisation rules by which players wait for each other in a discrete-event simulation.
 
 Under each rule a move reads its mailbox when it begins. Messages that arrive in the meantime are held until the next
-move begins. Failures are detected perfectly: in rounds no player waits for or sends to an offline player, and a lost
-message is awaited only until it would have arrived.
+move begins. Failures are detected perfectly. In rounds, no player waits for an offline player or sends to it. A
+receiver waits for a lost message only until the time at which the message would have arrived.
 """
 
 import math
@@ -42,14 +42,15 @@ class Waiting:
     players wait for rounds.
 
     Arguments:
-        queue: gets a `BEGIN` event whenever a player may have become free to begin.
-        order: the position of each player.
+        queue: the event queue. A `BEGIN` event is scheduled in it whenever a player may be able to begin a move.
+        order: a mapping from each player to its index.
         deadline: the longest time from the start of one round to the start of the next, or None.
 
     Attributes:
         computing: the players that are in the middle of a move.
         completed: the number of rounds that are over.
-        round_of: the round that each player began last. Its messages belong to that round.
+        round_of: a mapping from each player to the last round that it began. The messages that the player sends belong
+            to that round.
     """
 
     has_rounds = False
@@ -64,7 +65,10 @@ class Waiting:
 
     @property
     def needs_every_message(self) -> bool:
-        """Whether a message must not be replaced by a newer one, because its receiver would wait for it."""
+        """Whether every queued message must be delivered, instead of being replaced by a newer message.
+
+        This is the case in rounds without a deadline, where a receiver waits for each message.
+        """
         return self.has_rounds and self._deadline is None
 
     def open(self) -> None:
@@ -115,11 +119,15 @@ class Waiting:
         return held
 
     def _wake(self, *players: Hashable, at: float | None = None) -> None:
-        """Schedules a `BEGIN` event for the given players. Without players, the event has the single entry None."""
+        """Schedules a `BEGIN` event, at which the given players are checked for whether they may begin a move.
+
+        The event is scheduled for the time `at`, or by default for the current time. If no players are given, the event
+        holds None in place of a player.
+        """
         self._queue.at(self._queue.time if at is None else at, BEGIN).extend(players or [None])
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint. Players are identified by position."""
+        """Returns the state of the synchronisation rule for a checkpoint. Players are identified by index."""
         order = self._order
         return {
             "computing": sorted(map(order.__getitem__, self.computing)),
@@ -143,8 +151,9 @@ class GlobalBarrier(Waiting):
     """A barrier at which all players begin each round together.
 
     A round ends when all its moves have ended and its messages have arrived, or at the deadline. A player that misses
-    the deadline finishes its move, and takes part in the first round that begins after that. Its messages are used when
-    they have arrived. A round without any player lasts one deadline, or one mean compute time.
+    the deadline finishes its move, and takes part in the first round that begins after that. Late messages are used
+    once they have arrived. If no player takes part in a round, the round lasts until the deadline, or for one mean
+    compute time if there is no deadline.
 
     Attributes:
         round: the number of the current round. Round 0 is the first publication.
@@ -168,7 +177,7 @@ class GlobalBarrier(Waiting):
         super().join(player)
 
     def leave(self, player: Hashable) -> None:
-        """Records that a player has gone offline. Its move is cancelled, and the round no longer waits for it."""
+        """Records that a player has gone offline. Its move is cancelled, and the round no longer waits for the move."""
         if player in self.computing:
             self.settle(player, self.round_of[player])
             self._wake()
@@ -184,7 +193,10 @@ class GlobalBarrier(Waiting):
         self._pending += round_ == self.round
 
     def settle(self, player: Hashable, round_: int) -> None:
-        """Records that an awaited transfer or move is over. If the round awaits nothing else, the next may begin."""
+        """Records that a transfer or a move that the round was waiting for has ended.
+
+        If the round waits for nothing else, the next round may begin.
+        """
         self._pending -= round_ == self.round
         if not self._pending:
             self._wake()
@@ -209,7 +221,7 @@ class GlobalBarrier(Waiting):
             self._wake(at=self._ends)
 
     def state(self) -> dict[str, Any]:
-        """Returns the state of the barrier for a checkpoint. Players are identified by position."""
+        """Returns the state of the barrier for a checkpoint. Players are identified by index."""
         return {**super().state(), "round": self.round, "pending": self._pending, "ends": self._ends}
 
     def load(self, state: Mapping[str, Any], names: Sequence[Hashable]) -> None:
@@ -227,10 +239,10 @@ class NeighbourBarrier(Waiting):
     The progress of the run is the mean number of rounds that the online players have finished. While no player is
     online, one round passes in each mean compute time.
 
-    Three rules keep players in nearby rounds. A player that comes online skips to the round of its most advanced peer.
-    With a deadline, so does a player that is more than one round behind a neighbour. Finally, with N players, no sender
-    gets more than N rounds ahead of a receiver, which bounds the memory and has no effect in a strongly connected
-    graph.
+    Three rules keep the players' round numbers close together. First, a player that comes online skips to the round of
+    its most advanced peer. Second, if there is a deadline, a player also skips ahead when it is more than one round
+    behind a neighbour. Third, no sender gets more than N rounds ahead of a receiver, where N is the number of players.
+    The third rule bounds the memory use, and has no effect in a strongly connected graph.
 
     Arguments:
         edges: the pairs of sender and receiver.
@@ -295,7 +307,7 @@ class NeighbourBarrier(Waiting):
     def settle(self, player: Hashable, round_: int) -> None:
         """Records that a transfer announced by `expect` has arrived, or never will.
 
-        The player is woken if it awaits no other transfer of that round.
+        If the player waits for no other transfer of that round, it is checked for whether it may begin its next move.
         """
         pending = self._pending[player]
         pending[round_] -= 1
@@ -348,7 +360,7 @@ class NeighbourBarrier(Waiting):
         return [transfer for transfer in held if transfer.round < begins]
 
     def state(self) -> dict[str, Any]:
-        """Returns the state of the barrier for a checkpoint. Players are identified by position."""
+        """Returns the state of the barrier for a checkpoint. Players are identified by index."""
         return {
             **super().state(),
             "done": [self._done.get(player) for player in self._order],

@@ -19,23 +19,28 @@ from .transport import Transport
 from .waiting import GlobalBarrier, Mode, NeighbourBarrier, Waiting
 
 Event: TypeAlias = tuple[str, Any]
-"""The kind of an event and its data.
+"""An event that the players must handle, as a pair of the event's kind and its data.
 
-The data of `open` and `move` is a list of players, and that of `request` is a list of pairs (asker, neighbour).
-`deliver` has tuples of sender, receiver, message, and the number of moves that the receiver has made since the message
-was sent. `graph` has no data, and means that the graph at time `World.graph_at` now applies.
+For the kinds `open` (first publication) and `move`, the data is a list of players. For `request`, the data is a list of
+pairs of the requesting player and its neighbour. For `deliver`, the data is a list of tuples. Each tuple holds the
+sender, the receiver, the message, and the number of moves that the receiver has made since the message was sent. The
+kind `graph` has no data, and means that the graph at time `World.graph_at` now applies.
 """
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
 
 _PLAYERS_IN = {"move": 1, "event": 1, "link": 2, "churn": 1, "graph": 0}
-"""For each kind of event, the number of leading data fields that are players. Checkpoints store their positions."""
+"""For each kind of event, the number of fields at the start of its data that name players.
+
+A checkpoint stores these players by their indices.
+"""
 
 _REASONS = ("absent", "gone", "event", "churn", "membership")
 """The reasons for a player's absence.
 
-In this order, the player has not joined yet, has left permanently, was taken down by an event or by churn, or is not in
-the current graph.
+`absent` means that the player has not joined yet, and `gone` means that it has left permanently. `event` means that a
+planned event took the player down, and `churn` means that a random failure did. `membership` means that the player is
+not in the current graph.
 """
 
 
@@ -51,12 +56,13 @@ class World:
         seed: the seed of the run.
         network: compute times, latencies and failures.
         graphs: a sequence of graphs that replace each other, or None.
-        moves_of: returns the number of moves that a player has made.
+        moves_of: a function that returns the number of moves that a player has made.
         mode: the synchronisation rule, as for `Virtual`.
         deadline: the maximum duration of a round, in the unit of the network.
 
     Attributes:
-        progress: how far the run has been played, in rounds if players wait for them, and otherwise as `time`.
+        progress: how far the run has been played. It is counted in rounds if players wait for rounds, and otherwise in
+            mean compute times.
     """
 
     def __init__(
@@ -117,7 +123,7 @@ class World:
         return self._queue.time
 
     def has_read(self, player: Hashable) -> bool:
-        """Returns whether a player has read its mailbox for a move that has not ended."""
+        """Returns whether a player is in the middle of a move for which it has already read its mailbox."""
         return self._waiting is not None and player in self._waiting.computing
 
     def open(self) -> Iterator[Event]:
@@ -156,7 +162,10 @@ class World:
         self.progress = progress
 
     def until(self, time: float, priority: int) -> Iterator[Event]:
-        """Processes and yields the events before `time`, and the events at `time` that come before `priority`."""
+        """Processes the events up to `time`, and yields the events that the players must handle.
+
+        An event at exactly `time` is processed only if its priority comes before `priority`.
+        """
         end, moments = (time, priority), self._queue.moments
         while moments and moments[0] < end:
             yield from self._next()
@@ -219,7 +228,11 @@ class World:
         return "deliver", [(t.sender, t.receiver, t.message, max(moves_of(t.receiver) - t.sent, 0)) for t in transfers]
 
     def send(self, sender: Hashable, messages: Iterable[tuple[Hashable, Message]], *, answer: bool = False) -> None:
-        """Schedules the delivery of messages to their receivers. An `answer` belongs to the round of its request."""
+        """Schedules the delivery of messages to their receivers.
+
+        `answer` is whether the messages answer a pull request. An answer belongs to the round of the requesting player,
+        whereas any other message belongs to the round of its sender.
+        """
         waiting = self._waiting
         if self._instant:
             self._queue.at(self.time, DELIVER).extend(
@@ -355,7 +368,7 @@ class World:
         self._queue.at(at, CHANGE).append((kind, *players))
 
     def state(self) -> dict[str, Any]:
-        """Returns the complete state, including messages in transit. Players are identified by position."""
+        """Returns the complete state, including messages in transit. Players are identified by index."""
         order = self._order
         away = {why: [order[player] for player, reasons in self._away.items() if why in reasons] for why in _REASONS}
         events = [(at, what, *self._saved(what, event)) for at, what, event in self._queue]
@@ -400,7 +413,7 @@ class World:
         return kind, [*(self._order[player] for player in data[: _PLAYERS_IN[kind]]), *data[_PLAYERS_IN[kind] :]], []
 
     def _restored(self, names: Sequence[Hashable], kind: str, saved: Sequence[Any], fields: Sequence[Any]) -> Any:
-        """Restores an event from what `_saved` returned."""
+        """Rebuilds a pending event from the form in which `_saved` stored it in a checkpoint."""
         if kind == "transmit":
             return saved[0]
         if kind == "begin":

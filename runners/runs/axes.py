@@ -1,4 +1,4 @@
-"""The axes of a stored run, including those that earlier versions did not record."""
+"""The plot axes of a stored run, including the axes that earlier versions did not record."""
 
 import numpy as np
 import pyarrow as pa
@@ -9,7 +9,9 @@ from .run import Run
 
 
 def timeline_of(run: Run | Outcome, axis: str | None = None) -> Timeline:
-    """Returns the positions of a run's records on an axis; see `shared_axis` for the default.
+    """Returns the positions of a run's records on the horizontal axis of a plot.
+
+    The default axis is simulated time if the run has a simulated clock, and otherwise `time`; see `shared_axis`.
 
     Raises:
         AxisError: the run does not have this axis.
@@ -25,7 +27,7 @@ def timeline_of(run: Run | Outcome, axis: str | None = None) -> Timeline:
 def records_with_axes(run: Run) -> pa.Table:
     """Returns the table `Run.run` with the columns `simulated_time` and `moves`.
 
-    If an earlier version did not record these columns, they are derived.
+    If an earlier version did not record these columns, they are derived from the other records and the experiment.
     """
     table, derived = run.run, {}
     if table["simulated_time"].null_count and run.clock.simulated_time_unit is not None:

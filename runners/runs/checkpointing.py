@@ -15,7 +15,10 @@ from .run import Run
 
 
 def checkpointing_of(plan: Experiment, run: Run, engine: BaseEngine) -> Checkpointing | None:
-    """Returns the checkpointing of an engine in a run directory, or None if the engine saves no checkpoints."""
+    """Returns the object that saves and restores an engine's checkpoints in a run directory.
+
+    The result is None if the engine saves no checkpoints.
+    """
     storage = RunStorage(
         name=plan.name,
         moves=plan.play.moves,
@@ -29,7 +32,7 @@ def checkpointing_of(plan: Experiment, run: Run, engine: BaseEngine) -> Checkpoi
 
 
 def _last_totals(run: Run) -> dict[str, Any]:
-    """Returns the counts of the last record of a run, or an empty dictionary if there is no record."""
+    """Returns the move and message counts in a run's last record, or an empty dictionary if it has no record."""
     with contextlib.suppress(FileNotFoundError):
         for last in deque(read_trace(run.records), maxlen=1):
             names = ("time", "seconds", "messages", "bytes", "undelivered")

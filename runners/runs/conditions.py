@@ -26,8 +26,8 @@ def condition_of(given: Mapping[str, Any], columns: Sequence[Column], spaces: Se
     The input maps column names to cell values. The result maps variable names to encoded values.
 
     Arguments:
-        given: the cells. None or an empty string requests a missing value.
-        columns: the columns of the table. Without any, `given` names scalar variables.
+        given: the required cell value for each column. None or an empty string requests a missing value.
+        columns: the columns of the table. If there are no columns, the keys of `given` are names of scalar variables.
         spaces: the variables of the players.
 
     Raises:
@@ -56,8 +56,8 @@ def condition_of(given: Mapping[str, Any], columns: Sequence[Column], spaces: Se
 def rows_given(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: np.random.Generator) -> Batch:
     """Samples n rows in which some variables have the given values.
 
-    The model's `generate_given` is used if it exists. Otherwise discrete conditions use rejection sampling, and
-    conditions on real values use the model's `complete`.
+    If the model has the method `generate_given`, that method is used. Otherwise, rejection sampling is used if all the
+    given variables are discrete, and the model's method `complete` is used if any of them is real-valued.
 
     Raises:
         ValueError: the model cannot generate such rows; the message is a clause that gives the reason.

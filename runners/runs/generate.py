@@ -45,13 +45,16 @@ _AT_ONCE = 10_000
 """The number of rows that a model generates in one call."""
 
 _MANY_TOO_LOW = 0.01
-"""The fraction of a column's values that may be clipped at its lower bound before a note reports it."""
+"""The fraction of a column's generated values that may be clipped at its lower bound without a note to the user."""
 
 _MOST_ROWS, _MOST_VALUES = 100_000_000, 10_000_000_000
-"""The maximum numbers of rows and of values in one request, over all players."""
+"""The maximum numbers of rows and of values that one call of `generate` may request, summed over all players."""
 
 _SAMPLED_PLAYERS, _SAMPLED_ROWS = 20, 1000
-"""The numbers of players and of rows per player that are sampled to estimate clipping in a streamed output."""
+"""The number of players, and the number of rows per player, in the sample that estimates clipping.
+
+If the output is streamed, this sample is used to estimate how many generated values are clipped at a lower bound.
+"""
 
 
 # --- storing models --------------------------------------------------------------------------------------------------
@@ -106,27 +109,27 @@ def generate(
     given: Mapping[str, Any] | None = None,
     fill_gaps: bool = False,
 ) -> Synthetic:
-    """Generates synthetic rows from the models of a run, over the variables that players publish.
+    """Generates synthetic rows from the models of a run. The rows contain only the variables that players publish.
 
     Neither the private rows nor their source file are needed. Models that were trained with differential privacy stay
     within their budget, however many rows are generated.
 
-    Up to 1,000,000 values are sampled at once. Larger outputs are sampled lazily, so that `Synthetic.write` needs
-    constant memory. The rows are the same in both cases.
+    An output of up to 1,000,000 values is sampled immediately. Larger outputs are sampled lazily, so that
+    `Synthetic.write` needs constant memory. The rows are the same in both cases.
 
     Arguments:
         run: a run directory, its URL, or the outcome of `play(..., keep_states=True)`.
         player: the player whose model is used, by its name in the graph or in the table, or None for all players.
         rows: the number of rows per player.
         seed: the random seed. The same seed gives a player the same rows, whichever other players are selected.
-        given: the cells that every row must have, by column, such as `{"diagnosis": "flu"}`. None requests a missing
-            value. Players whose models cannot generate such rows are left out with a note.
-        fill_gaps: whether missing values are filled in. Bounds such as `<5` are kept.
+        given: the cells that every row must have, by column, such as `{"diagnosis": "flu"}`. A cell value of None
+            requests a missing value. Players whose models cannot generate such rows are left out with a note.
+        fill_gaps: whether missing values are filled in. Censored values such as `<5` are kept.
 
     Raises:
         GenerationError: the run has stored no models, the player has learned nothing, no model can satisfy the
             condition, or more than 100,000,000 rows or 10,000,000,000 values are requested in total.
-        UnknownNameError: no player has this name; the nearest is suggested.
+        UnknownNameError: no player has the given name. The message suggests the most similar name.
         ValueError: `rows` is below 1.
     """
     np.random.SeedSequence(seed)  # refuses a bad seed now, even if the rows are drawn later
@@ -231,7 +234,7 @@ class _Player:
     It holds the player's position and name in the graph, the owner of its rows, and its model.
 
     `state` is None if the model has learned nothing. `latents` are the model's latent variables. `condition` holds the
-    values that generated rows must have, and `filled` the columns whose missing values are filled in.
+    values that generated rows must have, and `filled` holds the columns whose missing values are filled in.
     """
 
     position: int
@@ -293,7 +296,11 @@ def _model_state(player_state: Mapping[str, Any] | None) -> Any:
 
 
 def _from_models(run: Run, plan: Experiment, tree: Mapping[str, Any]) -> tuple[list[_Player], tuple[Column, ...]]:
-    """Restores the players from the tree that `keep_models` wrote, and any columns that `keep_columns` wrote."""
+    """Restores the players and the table columns of a run from its stored models.
+
+    `tree` is the data that `keep_models` wrote. The columns are read from `columns.json`, and are empty if the run has
+    no such file.
+    """
     spaces = [[Variable(**{**v, "shape": tuple(v["shape"])}) for v in space] for space in tree["spaces"]]
     names, players = [entry["name"] for entry in tree["players"]], []
     for k, entry in enumerate(tree["players"]):

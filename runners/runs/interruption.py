@@ -11,10 +11,13 @@ STOPPING = tuple(getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP
 """The signals that stop a run: Ctrl-C, the end of a job's time limit, and the closing of the terminal."""
 
 PATIENCE_S = 8.0
-"""The seconds that a run may take to reach a point at which it can be saved. `docker stop` kills after ten."""
+"""The time in seconds that a run may take after a stop signal to reach a point at which it can be saved.
+
+The value is below the 10 s after which `docker stop` kills a process.
+"""
 
 _SAY_S = 1.0
-"""The seconds after a signal at which the run reports what it is waiting for."""
+"""The delay in seconds after a stop signal before the run reports what it is waiting for."""
 
 _UNHEARD_S = 2.0
 """The seconds after which a main thread that has not handled a signal is assumed to be blocked in native code."""
@@ -27,17 +30,19 @@ def interruptible(
     saves: bool = True,
     abandon: Callable[[], None] | None = None,
 ) -> Iterator[Callable[[], bool]]:
-    """Handles the signals in `STOPPING`, and yields a function that returns whether one has arrived.
+    """Handles the stop signals in `STOPPING`, and yields a function that returns whether a signal has arrived.
 
-    KeyboardInterrupt is raised at a second signal, or if the engine does not call the function within `PATIENCE_S`
-    seconds of the first, for example because a model is still training. A signal that the process ignores, as under
-    `nohup`, stays ignored. Outside the main thread, signals are not handled.
+    A second signal raises KeyboardInterrupt. KeyboardInterrupt is also raised if the engine does not call the yielded
+    function within `PATIENCE_S` seconds of the first signal, for example because a model is still training. A signal
+    that the process ignores, as under `nohup`, stays ignored. Outside the main thread, signals are not handled.
 
     Arguments:
-        say: receives a message about what the run is waiting for.
-        saves: whether the engine calls the function at all. If not, the first signal raises KeyboardInterrupt.
+        say: a callback that receives a message about what the run is waiting for.
+        saves: whether the engine calls the yielded function and saves a checkpoint when asked to stop. If it does not,
+            the first signal raises KeyboardInterrupt.
         abandon: a function that must end the process. It is called from another thread if the main thread is blocked in
-            native code and cannot raise KeyboardInterrupt. Without it, the run ends when that code returns.
+            native code and cannot raise KeyboardInterrupt. If `abandon` is None, the run ends when the native code
+            returns.
     """
     if threading.current_thread() is not threading.main_thread():
         yield lambda: False
@@ -71,7 +76,10 @@ class _Over(Exception):
 
 @final
 class _Watch:
-    """A watchdog that ends a run after a signal. `listen` runs in its own thread, and the rest in the main thread."""
+    """A watchdog that ends a run after a stop signal.
+
+    The method `listen` runs in its own thread. The methods `handle` and `stop_requested` run in the main thread.
+    """
 
     def __init__(
         self, receiver: socket.socket, say: Callable[[str], None], *, saves: bool, abandon: Callable[[], None] | None
@@ -110,7 +118,7 @@ class _Watch:
                 self._abandon()
 
     def _next(self, seconds: float | None) -> int | None:
-        """Waits for the next signal in `STOPPING` and returns its number, or None after `seconds`."""
+        """Waits for the next signal in `STOPPING` and returns its number, or None if no signal arrives in `seconds`."""
         self._receiver.settimeout(seconds)
         with contextlib.suppress(TimeoutError):
             while heard := self._receiver.recv(1):
@@ -123,7 +131,8 @@ class _Watch:
 def _signal_main_thread(number: int) -> None:
     """Triggers the handler of a signal again in the main thread.
 
-    A real signal also interrupts a blocking system call, but such a signal is not available on Windows.
+    Where possible, the signal is sent directly to the main thread, which also interrupts a blocking system call.
+    Windows does not support this, so there the signal is only raised in the process.
     """
     if hasattr(signal, "pthread_kill"):
         signal.pthread_kill(threading.main_thread().ident or 0, number)

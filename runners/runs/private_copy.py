@@ -10,7 +10,9 @@ from typing import final
 
 @final
 class PrivateCopy:
-    """A copy of a folder's files in a temporary `folder`, which is removed with this object or at exit.
+    """A temporary copy of the files in a folder.
+
+    The copy is in the directory `folder`, which is removed when this object is garbage-collected or the process exits.
 
     Files are hard links where the file system allows it, so that they take no time and no space.
 

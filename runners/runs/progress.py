@@ -1,4 +1,4 @@
-"""Progress of long commands, in a terminal, a notebook or a log."""
+"""Displays the progress of long commands in a terminal, a notebook or a log."""
 
 import contextlib
 import logging
@@ -23,7 +23,7 @@ _SECONDS = 10.0
 """The seconds between progress lines when no progress bar can be drawn."""
 
 _QUIET_S = 3.0
-"""The seconds without a record after which the training progress of the models is shown."""
+"""The time in seconds without a new record after which the display shows the training progress of the models."""
 
 _LONG_S = 60.0
 """The estimated total training time, in seconds, above which the estimate is printed."""
@@ -54,13 +54,13 @@ def harmless(text: str) -> str:
 
 
 class Progress(Protocol):
-    """A receiver of progress, such as a `ProgressDisplay`."""
+    """An object that receives progress updates and messages, such as a `ProgressDisplay`."""
 
     def __call__(self, done: float, total: float, words: str) -> None:
         """Reports that `done` of `total` units are finished. `words` describes the current work."""
 
     def say(self, sentence: str, *, warning: bool = False) -> None:
-        """Reports a message that stays visible."""
+        """Reports a message that stays visible, and is not overwritten by later progress updates."""
 
 
 @final
@@ -144,7 +144,7 @@ def showing_play(
     """Yields a function that displays the progress of a run, given the `time` of a record and a status line.
 
     While no record arrives, a thread shows the training progress of the models. If the players run in this process
-    (`in_process`), it also prints once how long their training will take.
+    (`in_process`), the thread also prints once how long their training will take.
     """
     from ...agents.models.protocol import busy_players, steps_taken
 

@@ -27,16 +27,16 @@ from ..storage.paths import RunPath, listing, run_path
 _BAND = ("rms", "low", "high")
 
 RECEIVED = ("accepted", "duplicate", "outdated", "replaced")
-"""The columns that count the messages a player received, by how they were handled."""
+"""The columns of the table `players` that count a player's received messages, one for each message status."""
 
 SCORES = tuple(field.name for field in fields(Scores) if field.compare)
-"""The columns of a measurement that are fields of `Scores`."""
+"""The columns of the table `measurements` that hold the test scores, which are the fields of `Scores`."""
 
 VARIETY = tuple(field.name for field in fields(Variety))
-"""The columns of a measurement that are fields of `Variety`."""
+"""The columns of the table `measurements` that hold the diversity metrics, which are the fields of `Variety`."""
 
 FIGURES = tuple(measure.name for measure in MEASURES)
-"""The columns of a measurement that are built-in player metrics; see `agents.measures`."""
+"""The columns of the table `measurements` that hold the built-in player metrics; see `agents.measures`."""
 
 RUN_SCHEMA = pa.schema(
     [
@@ -46,7 +46,7 @@ RUN_SCHEMA = pa.schema(
         *((name, pa.float64()) for name in ("nash_gap", "error_rms", "amplitude", "simulated_time", "moves")),
     ]
 )
-"""The schema of `run`, which has one row per record."""
+"""The schema of the table `run`, which has one row per record."""
 
 PLAYER_SCHEMA = pa.schema(
     [
@@ -60,7 +60,7 @@ PLAYER_SCHEMA = pa.schema(
         ("staleness_since_sent", pa.float64()),
     ]
 )
-"""The schema of `players`, which has one row per record and player."""
+"""The schema of the table `players`, which has one row per record and player."""
 
 _GAIN = pa.struct(
     [
@@ -84,36 +84,46 @@ MEASUREMENT_SCHEMA = pa.schema(
         ("gain_note", pa.string()),
     ]
 )
-"""The schema of `measurements`, which has one row per measurement and player."""
+"""The schema of the table `measurements`, which has one row per measurement and player."""
 
 SHARE_SCHEMA = pa.schema({"time": pa.float64(), "listener": pa.string(), "sender": pa.string(), "share": pa.float64()})
-"""The schema of `shares`, which has one row per record, player with a weighting rule or defence, and neighbour."""
+"""The schema of the table `shares`, which holds the aggregation weights that players give to their neighbours.
+
+For each record, the table has one row per pair of a player and a neighbour. Only players with a weighting rule or a
+defence are included.
+"""
 
 MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))])
-"""The schema of `moves`, which has one row per record, with the messages that the moves since the last record used.
+"""The schema of the table `moves`, which logs the messages that each move used.
 
-For each player in turn, `heard` holds its number of moves, the length of a row, and that many rows in the format of
-`agents.views.take_moves`. It is null if the engine does not report this.
+The table has one row per record, which covers the moves since the previous record. The column `heard` concatenates the
+logs of all players into one list. Each player's log begins with its number of moves and the length of one log entry.
+One entry per move follows, in the format of `agents.views.take_moves`. The column is null if the engine does not report
+these logs.
 """
 
 MEAN_SCHEMA = pa.schema([("time", pa.float64()), ("mean", pa.list_(pa.float64()))])
-"""The schema of `means`, which has one row per record with the mean parameters of all players in turn, or null.
+"""The schema of the table `means`, which has one row per record.
 
-Only runs with changing weights have it. Their outcome is computed from these values, so a resumed run needs them.
+The column `mean` holds the concatenated mean parameters of all players, or null.
+
+Only runs with changing weights have this table. The outcome of such a run is computed from the mean parameters, so they
+are needed when the run is resumed.
 """
 
 EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(_BAND, pa.float64())})
-"""The schema of `expected`, which is written at the end.
+"""The schema of the table `expected`, which is written at the end of a run.
 
-It holds the RMS error that theory expects for the moves that were made, with a band of 2 standard deviations. Each
-record has one row per player, and one with an empty name for all players together.
+It holds the RMS error that theory expects for the moves that were made, with a band of 2 standard deviations. For each
+record, the table has one row per player. A further row, with an empty player name, describes all players together.
 """
 
 DISTANCE_SCHEMA = pa.schema([("time", pa.float64()), ("player", pa.string()), ("total_variation", pa.float64())])
-"""The schema of `surprises`, which is written at the end and has one row per measurement and player.
+"""The schema of the table `surprises`, which has one row per measurement and player.
 
-It holds the distance between the class shares that a player generated and those expected from the messages that it had
-received by then.
+The table is written at the end of a run. It holds the total variation distance between two class distributions. The
+first is the distribution that the player generated. The second is the distribution that theory expects from the
+messages that the player had received by then.
 """
 
 _MOST_EXPECTED = 100_000
@@ -138,21 +148,22 @@ _SCHEMAS = {
 class RecordWriter:
     """A context manager that writes the records of a run as tables; see `GrowingTable`.
 
-    `run` has one row per record, and `players` one per record and player. `measurements` has one row per measurement
-    and player, and `shares` one per record, player with a weighting rule or defence, and neighbour. `moves` has one row
-    per record, on engines with individual player objects.
+    The table `run` has one row per record. The table `players` has one row per record and player, and `measurements`
+    has one row per measurement and player. The table `shares` holds the aggregation weight of each neighbour at each
+    record, for the players with a weighting rule or a defence. The table `moves` has one row per record, if the engine
+    has individual player objects.
 
-    A process that is killed loses no record that it has written. The players of a fleet of more than 10,000 are not
-    recorded individually. Unknown values are null. These are metrics without a closed form, and the regret and error of
-    an absent player, which are passed in as NaN.
+    A process that is killed loses no record that it has written. If a fleet has more than 10,000 players, they are not
+    recorded individually. Unknown values are stored as null. A metric is unknown if it has no closed form. The regret
+    and the error of an absent player are unknown too, and are passed in as NaN.
 
     Arguments:
         directory: a local folder, which is created if necessary.
         players: the names of the players, in the order of the records.
         rows: the number of rows to keep in each table, as `flush` returned it. Later rows are removed.
         resume: whether to continue after the last complete record. Without `rows` or `resume`, old records are removed.
-        timed: whether wall-clock seconds are recorded. Without them, the records of a discrete-event simulation are
-            reproducible.
+        timed: whether wall-clock seconds are recorded. If they are not recorded, the records of a discrete-event
+            simulation are reproducible.
         hostile: whether some players are Byzantine, which adds the column `honest_error_rms` to `run`.
         private: whether some players have a privacy budget, which adds the columns `epsilon` and `delta` to `players`.
         metrics: the names of the user's player metrics, which become columns of `measurements`.
@@ -297,7 +308,10 @@ class RecordWriter:
 
 
 def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
-    """Packs the message logs of a record's moves into one array; see `MOVE_SCHEMA`."""
+    """Packs the players' logs of the messages that their moves used into one array; see `MOVE_SCHEMA`.
+
+    The result is None if a player has no such log.
+    """
     parts = []
     for view in views:
         if view.heard is None:
@@ -325,7 +339,8 @@ def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int
     It returns a mapping from each table to its number of rows to keep, and the number of rows of `players` that follow
     the last complete record.
 
-    The rows of `players` and `shares` are written before the row of `run`.
+    An incomplete record can leave such rows behind, because a record's rows in `players` and `shares` are written
+    before its row in `run`.
     """
 
     def parts(name: str) -> Iterator[pa.Table]:
@@ -363,14 +378,14 @@ def read_records(directory: RunPath | str, name: str = "run") -> Any:
 
     Arguments:
         directory: the `records` folder, as a path or a URL.
-        name: `run` or `moves` (one row per record), `players` (one per record and player), `measurements` (one per
-            measurement and player), or `shares` (one per record, player with a weighting rule or defence, and
-            neighbour).
+        name: the name of the table. `run` and `moves` have one row per record. `players` has one row per record and
+            player. `measurements` has one row per measurement and player. `shares` holds the aggregation weight of each
+            neighbour at each record, for the players with a weighting rule or a defence.
 
     Raises:
         FileNotFoundError: there are no records of this name.
         RecordsError: the records are damaged.
-        NewerVersionError: a newer version wrote them.
+        NewerVersionError: a newer version of the package wrote the records.
     """
     if name == "looks":
         warn_old("records 'looks'", "it is now 'measurements'")
@@ -445,8 +460,8 @@ def unrecorded_moves(directory: RunPath) -> pa.Table | None:
 
     That format did not record which messages each move used.
 
-    `directory` is the folder of records. Format 1 is recognised by its records in numbered parts. The result is None
-    for a run that has a `moves` table, or whose records are in one file.
+    `directory` is the folder of records. Format 1 is recognised by its tables being split into numbered files. The
+    result is None if the run already has a `moves` table, or if its tables are not split in this way.
     """
     names = [path.name for path in listing(directory)]
     if any(name.startswith("moves") for name in names) or not any(name.startswith("run-") for name in names):
@@ -460,11 +475,12 @@ def unrecorded_moves(directory: RunPath) -> pa.Table | None:
 def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterator[Record]:
     """Yields the stored records of an interrupted run in order, as its monitor produced them.
 
-    Rejected messages are counted, but the reasons are not stored. Only the last record has the weights of rules.
+    The records hold the number of rejected messages, but not the reasons for the rejections. Only the last record
+    includes the aggregation weights of players with a weighting rule.
 
     Arguments:
         directory: the folder of records.
-        names: the expected players in their order, or None for those of the first record.
+        names: the names of the expected players, in order. None uses the players of the first record.
 
     Raises:
         FileNotFoundError: there are no records.
@@ -609,9 +625,9 @@ def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
 def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table | None:
     """Returns the table `expected`, which holds the expected error of a run and of each player over time.
 
-    The result is None if the moves of the run or their effect are unknown. `times` holds the times of the records of
-    the replay, `[T]`. The times are thinned to keep the table within 100,000 rows. A run with more players therefore
-    has fewer times, but always at least two.
+    The result is None if the moves of the run or their effect are unknown. `times` holds the time of each record of the
+    replay, and has the shape `[T]`. The times are subsampled to keep the table within 100,000 rows. A run with more
+    players therefore has fewer times, but always at least two.
     """
     if replay is None:
         return None
@@ -623,10 +639,10 @@ def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArra
 
 
 def distances_to_expected(outcome: Outcome) -> pa.Table | None:
-    """Returns the table `surprises`, which compares each player's class shares with the expected ones.
+    """Returns the table `surprises`, which compares each player's generated and expected class distributions.
 
-    It holds their total variation distance at each measurement. The result is None if there are no expected class
-    shares.
+    The table holds the total variation distance between the two distributions at each measurement. The result is None
+    if the run has no expected class distributions.
     """
     rows = [
         {"time": measurement.time, "player": str(player), "total_variation": distance}

@@ -82,10 +82,11 @@ class RunDirectoryError(ValueError):
 class Run:
     """A run in its directory, which may be new, in progress, killed or finished.
 
-    `read_run` and `run_experiment` return a run that holds its data, and remains usable if its directory is removed.
-    Otherwise each part is read on first use, which raises `RunDirectoryError` if the directory is missing; `refresh`
-    clears the cache. Files are written atomically. A run at a URL is first copied to a local folder, and `save` copies
-    it back.
+    `read_run` and `run_experiment` return a run that has loaded its data, and remains usable if its directory is
+    removed. A run that was opened in another way reads each part on first use, and raises `RunDirectoryError` if the
+    directory is missing by then. The parts are cached until `refresh` is called.
+
+    Files are written atomically. A run at a URL is first copied to a local folder, and `save` copies it back.
 
     Arguments:
         path: a directory that is empty or does not exist yet, as a local path or a URL that fsspec supports. Use
@@ -93,7 +94,7 @@ class Run:
 
     Raises:
         RunDirectoryError: the directory is not empty, or cannot be created. Its contents are not modified.
-        StorageError: the storage of the URL cannot be reached with what is installed.
+        StorageError: the storage of the URL cannot be reached with the installed packages.
     """
 
     _most: int | None = None
@@ -152,7 +153,10 @@ class Run:
 
     @property
     def path(self) -> RunPath:
-        """The directory, or its URL. A relative path becomes absolute once the working directory has changed."""
+        """The run directory, or its URL.
+
+        A relative path is returned as an absolute path if the working directory has changed.
+        """
         with suppress(FileNotFoundError):  # the working directory was removed
             if self._absolute is self._path or self._path.absolute() == self._absolute:
                 return self._path
@@ -165,7 +169,7 @@ class Run:
 
     @property
     def folder(self) -> Path:
-        """The directory, or its local copy if the run is at a URL."""
+        """The run directory, or its local copy if the run is at a URL."""
         if isinstance(self.path, Path):
             return self.path
         if self._mirror is None:
@@ -175,12 +179,12 @@ class Run:
 
     @property
     def records(self) -> Path:
-        """The folder of the records."""
+        """The subfolder of the run directory that holds the record tables."""
         return self.folder / "records"
 
     @contextmanager
     def writing(self) -> Iterator[None]:
-        """Locks the directory for writing until the block or this process ends.
+        """Locks the run directory for writing, until the `with` block ends or this process exits.
 
         Raises:
             BusyError: another process holds the lock.
@@ -194,7 +198,7 @@ class Run:
                 self._writing = False
 
     def refresh(self) -> None:
-        """Clears the cache, so that each part is read again on its next use.
+        """Clears the cache, so that each part of the run is read again on its next use.
 
         Raises:
             RunDirectoryError: the directory is gone. The cache is kept then.
@@ -248,9 +252,10 @@ class Run:
             raise RunDirectoryError(f"{file} is damaged ({error}); remove it, or play the run again") from None
 
     def _require_directory(self) -> Path:
-        """Returns `folder` for reading, or raises `RunDirectoryError` if the run was removed from it.
+        """Returns the local folder of the run, or raises `RunDirectoryError` if the run was moved or removed.
 
-        The process that writes the run is exempt, because it fails at its next write and must be able to clean up.
+        The check is skipped in the process that is writing the run. That process fails at its next write anyway, and
+        must still be able to clean up.
         """
         folder = self.folder
         if not self._writing and not (folder / "experiment.yaml" if self._begun else folder).exists():
@@ -260,7 +265,10 @@ class Run:
         return folder
 
     def _load(self) -> "Run":
-        """Fills the cache, so that the run no longer depends on its directory. Large records are copied on disk."""
+        """Reads all parts of the run into the cache, so that the run no longer depends on its directory.
+
+        Player records of more than 32 MB are copied to a temporary folder instead of being loaded.
+        """
         self._clear_cache()
         ended = self.ended  # read first, so that the cached parts are at least as recent
         size = sum(file.stat().st_size for file in listing(self.records) if file.name.startswith("players"))
@@ -294,7 +302,8 @@ class Run:
         """Writes the experiment as YAML text, the versions, the seed and the graph, before play starts.
 
         The graph is omitted for a game of arrays with more than 10,000 players, since the experiment can regenerate it.
-        `ignored` holds the warnings about settings without effect, which become `notes`. `clock` holds the time units.
+        `ignored` holds the warnings about settings without effect, which `Run.notes` later returns. `clock` holds the
+        time units.
         """
         self._write("experiment.yaml", experiment)
         self._begun = True
@@ -338,10 +347,11 @@ class Run:
     def conclude(self, outcome: Outcome) -> list[str]:
         """Writes the missing result files, starting with the summary.
 
-        At most 10,000 players are listed. If players generate words, `words.txt` holds them.
+        The result files list at most 10,000 players. If players generate words, the words are written to `words.txt`.
 
         Returns:
-            One sentence for each file that could not be written. A failure does not prevent the other files.
+            One sentence for each file that could not be written. A failure does not prevent the other files from being
+            written.
         """
         files = dict(_RESULTS)
         files[_WORDS] = lambda outcome: word_sheet(outcome, before=self._read(_FIRST_WORDS))
@@ -400,7 +410,10 @@ class Run:
 
     @cached_property
     def about(self) -> dict[str, Any]:
-        """The start time, seed, command and versions, or an empty dictionary if they were not stored."""
+        """The start time, seed, command and package versions of the run.
+
+        The dictionary is empty if they were not stored.
+        """
         return self._read("about.json") or {}
 
     @cached_property
@@ -422,7 +435,8 @@ class Run:
         """A table with one row per record.
 
         Its columns are `time`, wall-clock `seconds`, `messages`, `bytes`, `undelivered`, `nash_gap` in nats,
-        `error_rms`, `amplitude`, `simulated_time`, and the mean number of `moves` per player. `clock` has the units.
+        `error_rms`, `amplitude`, `simulated_time`, and the mean number of `moves` per player. `Run.clock` gives the
+        units of `time` and `simulated_time`.
         """
         return self._rows.run
 
@@ -449,12 +463,16 @@ class Run:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """One sentence for each setting without effect, and for each unusable part of the records."""
+        """Warnings about the run, with one sentence for each ignored setting and each unusable part of the records."""
         return (*self.about.get(_IGNORED, ()), *self._rows.notes)
 
     @cached_property
     def measurements(self) -> tuple[Measurement, ...]:
-        """The measurements, with their distances to the expected class shares where these are known."""
+        """The measurements of the players during the run.
+
+        Where it is known, a measurement includes the distance between each player's generated and expected class
+        distributions.
+        """
         table = read_table(self._require_directory(), "surprises", DISTANCE_SCHEMA)[0]
         measured = read_measurements(self.records)
         if table is None:
@@ -466,10 +484,12 @@ class Run:
 
     @cached_property
     def prediction(self) -> dict[str, Any] | None:
-        """The predicted `spectral_radius`, `rate` per move, `noise_floor_rms`, and noise `floors` by player.
+        """The theoretical prediction for the run, or None if the run has not started.
 
-        For a finished run they come from the replay of its moves, and otherwise from the formulas before play. The
-        prediction is None if the run has not started.
+        The dictionary holds the `spectral_radius`, the convergence `rate` per move, and the overall noise floor
+        `noise_floor_rms`. The key `floors` maps each player to its own noise floor. For a finished run, these values
+        come from a replay of the moves that were made. Otherwise they come from the formulas that were evaluated before
+        play.
         """
         before = self._read("prediction.json")
         if self.summary is None:
@@ -482,8 +502,9 @@ class Run:
     def expected(self) -> pa.Table | None:
         """The expected RMS error with a band of 2 standard deviations, or None if it is unknown.
 
-        The columns are `time`, `player` (empty for all players together), `rms`, `low` and `high`. The values refer to
-        the moves that were made or, until the run ends, to a simulated schedule.
+        The columns are `time`, `player` (empty for all players together), `rms`, `low` and `high`. For a finished run,
+        the values are computed for the moves that were made. Until the run ends, they are computed for a simulated
+        schedule of moves.
         """
         tables = (read_table(self._require_directory(), name, EXPECTED_SCHEMA)[0] for name in ("expected", "foretold"))
         return next((table for table in tables if table is not None), None)
@@ -538,13 +559,17 @@ class Run:
 
     @cached_property
     def events(self) -> tuple[dict[str, Any], ...]:
-        """The entries of the journals in `logs/`, oldest first."""
+        """The events in the journals of the run's folder `logs/`, oldest first.
+
+        Only runs on Ray have journals. `Supervisor` lists the events of the driver and their fields, and
+        `HostPlan.tell` lists the events of the actors.
+        """
         logs = [log for log in listing(self._require_directory() / "logs") if log.suffix == ".jsonl"]
         return tuple(sorted((e for log in logs for e in read_journal(log)), key=lambda event: str(event.get("time"))))
 
     @property
     def troubles(self) -> tuple[dict[str, Any], ...]:
-        """The events of level `warning` or `error`, which report players that failed, were restarted or skipped."""
+        """The journal events of level `warning` or `error`, such as failures of models or of checkpoints."""
         return tuple(event for event in self.events if event.get("level") in ("warning", "error"))
 
     @property
@@ -566,15 +591,17 @@ class Run:
 
     @cached_property
     def times(self) -> NDArray[np.float64]:
-        """The `time` of each record, `[T]`; see `clock`."""
+        """The `time` of each of the T records, as an array of shape `[T]`. `Run.clock` gives the unit."""
         return self.column("time")
 
     def column(self, name: str) -> NDArray[np.float64]:
-        """Returns a column of `run`, `[T]`, with NaN for unknown values."""
+        """Returns a column of the table `Run.run` as an array with one value per record. Unknown values are NaN."""
         return _float_array(self.run.column(name))
 
     def figures(self, name: str, at: Sequence[int] | NDArray[np.int64]) -> NDArray[np.float64]:
-        """Returns one metric of each player at some records, `[len(at), len(names)]`, with NaN for unknown values.
+        """Returns one metric of each player at the selected records.
+
+        The result has the shape `[len(at), len(names)]`, with one column per player. Unknown values are NaN.
 
         Arguments:
             name: a column of `player_rows`, such as `regret` (nats) or `error`.
@@ -584,12 +611,12 @@ class Run:
         return rows[np.searchsorted(self.detailed, at)] if len(rows) else np.empty((0, len(self.names)))
 
     def frame(self, name: str = "run") -> Any:
-        """Returns a table as a pandas frame.
+        """Returns one table of the run as a pandas frame.
 
         Arguments:
-            name: `run` has one row per record, `players` one per record and player, and `outcome` one per player once
-                the run has ended. `weights` has the columns `time`, `player`, `source` and `weight` for the players
-                with a weighting rule.
+            name: the name of the table. `run` has one row per record. `players` has one row per record and player.
+                `outcome` has one row per player, and exists once the run has ended. `weights` holds the weights of the
+                players that have a weighting rule, in the columns `time`, `player`, `source` and `weight`.
 
         Raises:
             ValueError: there is no such table, or `outcome` is requested before the run has ended.
@@ -609,7 +636,10 @@ class Run:
 
     @cached_property
     def _rows(self) -> WholeRows:
-        """The records up to the last complete one. A warning is logged if a finished run has incomplete records."""
+        """The run's records, up to the last complete record.
+
+        A warning is logged if a finished run has incomplete records.
+        """
         ended, copy = self.ended, self._records_copy
         rows = read_whole_rows(self._require_directory() / "records" if copy is None else copy.folder, self._most)
         if ended:
@@ -645,7 +675,8 @@ def read_run(path: RunPath | str, most: int | None = None) -> Run:
     Arguments:
         path: the directory of a run, or its URL.
         most: the maximum number of records, at least 2, whose player rows are read. They are evenly spaced, and include
-            the first and the last. None reads all, which takes about 90 bytes per player and record.
+            the first and the last. None reads the player rows of all records, which takes about 90 bytes per player and
+            record.
 
     Raises:
         RunDirectoryError: the path is not a run directory.
@@ -669,7 +700,10 @@ def about(seed: int) -> dict[str, Any]:
 
 
 def versions() -> dict[str, str | None]:
-    """Returns the versions of this package and of those that affect results, with None for any not installed."""
+    """Returns the versions of this package and of the packages that affect results.
+
+    The version of a package that is not installed is None.
+    """
     installed: dict[str, str | None] = dict.fromkeys(_PACKAGES)
     for name in _PACKAGES:
         with suppress(PackageNotFoundError):
@@ -756,4 +790,7 @@ _RESULTS: dict[str, Callable[[Outcome], Any]] = {
     _RESEMBLANCE: _resemblance_values,
     _QUALITY: _quality_values,
 }
-"""The result files in the order of writing, each with a function that returns its content, or None to omit it."""
+"""A mapping from the name of each result file to the function that computes its content from the outcome.
+
+The files are written in this order. If a function returns None, its file is not written.
+"""

@@ -28,13 +28,13 @@ from ..storage.paths import RunPath, listing, run_path
 from .records import evenly_spaced
 
 _SHEETS, _STORY = "sheets", "story"
-"""The folders of sheets and of story frames in a run directory."""
+"""The subfolders of a run directory that hold the grids of generated images and the animation frames."""
 
 _PLAYERS_KEY = "players"
 """The key of the PNG text chunk that lists the players."""
 
 _MOST_SHEETS = 60
-"""The maximum number of sheets that are read from a run."""
+"""The maximum number of image grids (sheets) that are read from a run."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class Sheet:
 
     Arguments:
         time: the `time` of the record.
-        players: the names of the players, from top to bottom. All take up the same height.
+        players: the names of the players, from top to bottom. Each player's part of the image has the same height.
         png: the image, encoded as PNG.
     """
 
@@ -62,7 +62,9 @@ def write_sheet(sheet: Sheet, run: RunPath, kind: str = _SHEETS) -> RunPath:
 
 
 def read_sheets(run: RunPath | str, kind: str = _SHEETS) -> list[Sheet]:
-    """Returns at most 60 evenly spaced sheets of a run in order of time, including the first and the last.
+    """Returns the stored image grids (sheets) of a run, in order of time.
+
+    If there are more than 60 sheets, 60 evenly spaced sheets are returned, including the first and the last.
 
     Arguments:
         run: the run directory.
@@ -106,7 +108,7 @@ def _encode_sheet(time: float, players: Sequence[Hashable], pixels: NDArray[np.u
 # --- sheets of images ------------------------------------------------------------------------------------------------
 
 _WIDTH = 720
-"""The width in pixels up to which small sheets are enlarged."""
+"""The width in pixels up to which small image grids (sheets) are enlarged."""
 
 _MOST_PLAYERS = 20
 _PER_LINE = 10
@@ -130,14 +132,14 @@ def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: 
 
 @dataclass(frozen=True, eq=False)
 class SheetPlan:
-    """The layout of a sheet.
+    """The layout of a sheet, which is a grid of the images that players generated.
 
     Arguments:
         image: the name of the variable that holds the images.
         players: the players that are shown, from top to bottom.
-        style: a categorical variable other than the class, with one row of images for each value, or None.
+        style: a categorical variable other than the class, or None. Each of its values gets one row of images.
         lines: the number of image rows per player.
-        blank: an empty tile.
+        blank: the pixels of an empty grid cell.
     """
 
     image: str
@@ -149,7 +151,8 @@ class SheetPlan:
     def pixels(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> NDArray[np.float64]:
         """Returns the pixels of the sheet, with NaN between images.
 
-        The shape is `[rows, columns]` with 1 for black, or `[rows, columns, 3]` for colour.
+        For a greyscale sheet, the shape is `[rows, columns]`, and the value 1 is black. For a colour sheet, the shape
+        is `[rows, columns, 3]`.
         """
         gap = 2 if self.lines > 1 else 0  # separates the players
         rows = [self._player_pixels(samples.get(player), examiner) for player in self.players]
@@ -180,13 +183,15 @@ class SheetPlan:
 
 
 def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> SheetPlan | None:
-    """Returns the layout of a sheet for at most twenty players, or None if no player generates images.
+    """Returns the layout of an image grid for at most twenty players, or None if no player generates images.
 
-    If players have different image variables, the sheet shows the first colour variable, or else the first variable,
-    and only the players that have it. If rows hold one more categorical variable than the class, such as a style, each
-    value of that variable gets a row of images.
+    If players have different image variables, the grid shows the first variable with colour images. If no variable has
+    colour, it shows the first image variable. Only the players that have the chosen variable are shown.
 
-    Players keep the order of `samples`. The examiner assigns the classes.
+    If the rows have exactly one categorical variable besides the class, such as a style, each value of that variable
+    gets a row of images.
+
+    Players keep the order of `samples`. `examiner` assigns a class to each image.
     """
     batches = {player: batch for player, batch in samples.items() if batch is not None}
     images = {player: name for player, batch in batches.items() if (name := image_variable(batch))}
@@ -204,7 +209,10 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
 
 
 def image_variable(batch: Batch | None) -> str | None:
-    """Returns the name of the last image variable, of shape (rows, columns) or (3, rows, columns), or None."""
+    """Returns the name of the last image variable of a batch, or None if the batch has no image variable.
+
+    An image variable is a binary or real variable of shape (rows, columns) or (3, rows, columns).
+    """
     numeric = [] if batch is None else [v for v in batch.space if v.kind in ("binary", "real")]
     images = [v.name for v in numeric if len(v.shape) == 2 or (len(v.shape) == 3 and v.shape[0] == 3)]
     return images[-1] if images else None
@@ -225,7 +233,10 @@ def _even_choice(batch: Batch, count: int, classes: NDArray[Any] | None) -> list
 
 
 def _tiles(batch: Batch, image: str) -> NDArray[np.float64]:
-    """Returns the images padded with NaN on the right and below, as `[n, rows, columns]` or `[n, rows, columns, 3]`."""
+    """Returns the images of a batch, each with a margin of NaN on the right and below.
+
+    The shape is `[n, rows, columns]` for greyscale images, and `[n, rows, columns, 3]` for colour images.
+    """
     values = batch[image].astype(float)
     if values.ndim == 4:
         values = values.transpose(0, 2, 3, 1)
@@ -242,13 +253,16 @@ _PICTURES = 30
 """The approximate number of frames in the animation of a run."""
 
 _ROWS = 300
-"""The number of rows that are sampled from the mean parameters of a player."""
+"""The number of rows that are sampled from a player's mean parameters to draw one animation frame."""
 
 _LARGEST = 28
 """The maximum side length of an image in a frame, in pixels."""
 
 _COARSE = 12
-"""The side length in pixels up to which single images are unrecognisable, so that the class mean is shown instead."""
+"""The side length in pixels up to which an animation frame shows the mean image of each class.
+
+A single generated image of this size would be unrecognisable.
+"""
 
 _RING, _HOLE = 128, 52
 """The outer and inner diameters of a ring chart of class proportions, in pixels."""
@@ -259,11 +273,12 @@ Pixels = NDArray[np.uint8]
 class Story:
     """Records about 30 animation frames of what players generate during a run, more densely at its beginning.
 
-    A player that generates images has one cell per class, which fills as it learns to generate that class. For other
-    data, a ring chart shows the class proportions. Only publishable variables are shown.
+    For a player that generates images, a frame has one cell per class. The image in a cell becomes stronger as the
+    player generates that class more often. For other data, a ring chart shows the class proportions. Only publishable
+    variables are shown.
 
     Arguments:
-        examiner: classifies the generated rows.
+        examiner: the object that classifies the generated rows.
         moves: the length of the run, in moves per player.
         run: the run directory.
     """
@@ -306,7 +321,7 @@ def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | Non
 
 
 def _player_picture(batch: Batch | None, examiner: Examiner) -> Pixels | None:
-    """Returns a player's part of a frame, or None if its published rows cannot be classified."""
+    """Returns a player's part of an animation frame, or None if its published rows cannot be classified."""
     if batch is None or (space := batch.space.publishable()) is None:
         return None
     batch = batch.restrict(space)
@@ -320,7 +335,9 @@ def _player_picture(batch: Batch | None, examiner: Examiner) -> Pixels | None:
 
 
 def _class_grid(images: NDArray[np.generic], classes: NDArray[np.int64], shares: NDArray[np.float64]) -> Pixels:
-    """Returns a grid with one image per class, which is fainter for rare classes and blank for very rare ones.
+    """Returns a grid with one generated image per class.
+
+    The image of a rare class is fainter, and the cell of a very rare class is blank.
 
     For tiny images, a cell shows the mean of all generated images of the class.
     """
@@ -366,7 +383,11 @@ _WORDS, _TEXTS = 12, 4
 
 
 def written(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> dict[str, list[str]]:
-    """Returns a sample of the output of each player that generates text: its first texts, or one line of words."""
+    """Returns a few samples of the output of each player that generates text.
+
+    For a player that generates whole texts, the samples are its first four texts. For a player that generates words,
+    they are its first twelve words, joined into one line.
+    """
     return {str(player): texts for player, batch in samples.items() if (texts := _texts(batch, examiner))}
 
 
@@ -379,11 +400,13 @@ def first_words(samples: Mapping[Hashable, Batch | None], examiner: Examiner | N
 def word_sheet(outcome: Outcome, before: Mapping[str, list[str]] | None = None) -> str | None:
     """Returns a text with the first words or texts that each player generates before and after play.
 
-    A word in several scripts is written in all of them, as in `za=за`. The result is None if no player generates text.
+    If a word is generated in several writing systems, all its spellings are shown, as in `za=за`. The result is None if
+    no player generates text.
 
     Arguments:
         outcome: the outcome of a run. Words are decoded with the alphabets of its examiner.
-        before: the stored `first_words` of a resumed run, whose outcome does not contain them.
+        before: the result of `first_words` that was stored at the start of the run. It is needed for a resumed run,
+            whose outcome lacks the samples from before play.
     """
     examiner = outcome.examiner
     if not outcome.after:
@@ -399,7 +422,10 @@ def word_sheet(outcome: Outcome, before: Mapping[str, list[str]] | None = None) 
 
 
 def _paragraphs(player: Hashable, time: str, batch: Batch | None, examiner: Examiner | None) -> list[str]:
-    """Formats the first words of a batch as one line, or its first texts as one paragraph each."""
+    """Formats the generated text of a batch for `word_sheet`, with a heading that names the player and the time.
+
+    Words are written on one line. Whole texts are written as one paragraph each.
+    """
     texts = _texts(batch, examiner)
     if _text_variable(batch):
         return [f"{player} {time}:", *(indent(text, "    ") + "\n" for text in texts)]
@@ -407,7 +433,7 @@ def _paragraphs(player: Hashable, time: str, batch: Batch | None, examiner: Exam
 
 
 def _texts(batch: Batch | None, examiner: Examiner | None) -> list[str]:
-    """Returns the first texts of a batch, or its first words in one line."""
+    """Returns the first four texts of a batch. For a batch of words, it returns one line with the first twelve."""
     if batch is None:
         return []
     if variable := _text_variable(batch):

@@ -42,7 +42,10 @@ from .trackers import Observer, PlayerMetrics, open_observers
 from .upgrade import upgrade_run
 
 _FEW = 20
-"""The largest number of remote players for which the live page shows expected errors, which are slow to compute."""
+"""The largest number of players in a run on Ray for which the live page shows the expected errors.
+
+The limit exists because the expected errors are slow to compute.
+"""
 
 
 def run_experiment(
@@ -61,7 +64,7 @@ def run_experiment(
             `Experiment`. In a dictionary, a function, a class or a dataclass instance may stand in place of
             `my_module:Name`.
         settings: overrides, each of the form `key=value`.
-        out: the run directory. The default is a new one in `runs`.
+        out: the run directory. The default is a new directory in `runs`.
         progress: whether to show progress in a terminal or a notebook.
 
     Raises:
@@ -85,7 +88,8 @@ def run_experiment(
 def new_run(ready: Prepared, out: str | None) -> Iterator[Run]:
     """Creates and locks a run directory, and writes the description of the experiment into it.
 
-    The directory is `out`, or a new one in `runs`. It is removed if the run fails before its first record.
+    The directory is `out`. If `out` is None, a new directory is created in `runs`. The directory is removed if the run
+    fails before its first record.
     """
     run = Run(out) if out is not None else Run.fresh(ready.plan.name)
     with run.writing():
@@ -105,12 +109,12 @@ class Session:
     """Plays an experiment in a run directory that this process has locked; see `Run.writing`.
 
     Checkpoints are saved periodically and when the process is asked to stop; see `interruptible`. After `restore`,
-    `play` continues from the newest one.
+    `play` continues from the newest checkpoint.
 
     Arguments:
         ready: the experiment, as `prepare` returns it.
-        progress: receives progress and warnings.
-        abandon: ends the process if a model does not return; see `interruptible`.
+        progress: the object that receives progress updates and warnings.
+        abandon: a function that ends the process if a model blocks it after a stop signal; see `interruptible`.
     """
 
     def __init__(
@@ -122,13 +126,13 @@ class Session:
         self._resume: dict[str, Any] | None = None  # The arguments of `RecordWriter`, if there is a checkpoint.
 
     def restore(self, *, changed: bool) -> None:
-        """Finds the newest intact checkpoint. Without one, the run is played from the beginning.
+        """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
 
         A run of an earlier version is upgraded to the current format, and its experiment is trusted from then on.
 
         Arguments:
-            changed: whether the experiment differs from the stored one, for example by more moves. It then replaces the
-                stored one.
+            changed: whether the experiment differs from the stored experiment, for example because it has more moves.
+                If so, the stored experiment is replaced.
 
         Raises:
             CheckpointError: the checkpoint does not fit the experiment.
@@ -210,7 +214,8 @@ class Session:
     def conclude(self) -> Outcome:
         """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
 
-        The records lack the reasons for rejected messages, and the generated rows for the quality report of a table.
+        The rebuilt outcome lacks two things that the records do not store. These are the reasons for which messages
+        were rejected, and the generated rows that the quality report of a table needs.
 
         Raises:
             RecordsError: the records end before the run does.
@@ -226,7 +231,7 @@ class Session:
         return outcome
 
     def _introduce(self) -> None:
-        """Reports what is played, and how its graph and data were interpreted."""
+        """Prints the name and description of the experiment, and notes on how its graph and data were interpreted."""
         plan, game, say = self._plan, self._game, self._progress.say
         say(f"{plan.name}: {plan.description or f'players: {len(game.players):,}'}")
         if isinstance(game, Game):
@@ -346,7 +351,10 @@ class Session:
         return published
 
     def _metrics(self, engine: BaseEngine) -> list[Observer]:
-        """Returns the observer that exports Ray's metrics, if the run uses Ray and they are enabled."""
+        """Returns a list with the observer that exports the run's metrics through Ray.
+
+        The list is empty if the run does not use Ray, or if `cluster.metrics` is disabled.
+        """
         name = engine.traits.ray_run
         if name is None or not self._plan.cluster.metrics or not isinstance(self._game, Game):
             return []

@@ -41,8 +41,9 @@ class Synthetic:
     """The synthetic rows that the players of a run have generated.
 
     Arguments:
-        batches: the rows of each player, over the variables that it publishes. A player has its name from the table, or
-            else from the graph. Beyond 1,000,000 values, `generate` samples the rows only when they are used.
+        batches: a mapping from each player's name to its generated rows, which contain the variables that the player
+            publishes. The name is the player's name in the user's table if it has one, and otherwise its name in the
+            graph. If there are more than 1,000,000 values, `generate` samples the rows only when they are used.
         columns: the columns of the user's table. Variables without a column keep their own names.
         alphabets: the alphabet of each variable that holds words.
         notes: caveats about the rows, in sentences.
@@ -56,10 +57,12 @@ class Synthetic:
     def table(self) -> Any:
         """Returns the rows as a pandas frame, with the columns, categories and units of the user's table.
 
-        The rows of several players are concatenated, and cells of variables that a player lacks are empty. The table's
-        player column, or else an added column `player`, names the player of each row. No column is added for a single
-        player. A variable with several values has one column for each: `x 0`, `x 1`, and so on. If the data already
-        have a column with such a name, the added column gets the prefix `generated_`.
+        The rows of several players are concatenated, and cells of variables that a player lacks are empty. If the
+        user's table has a player column, that column names the player of each row. Otherwise a column `player` is
+        added, unless there is only one player.
+
+        A variable `x` with several values per row gets one column per value, named `x 0`, `x 1`, and so on. If the data
+        already have a column with the name of an added column, the added column gets the prefix `generated_`.
         """
         return self._joined([self._frame(player, batch) for player, batch in self.batches.items()])
 
@@ -68,11 +71,12 @@ class Synthetic:
 
         The output is written atomically. Rows that have not been sampled yet are streamed in constant memory.
 
-        A folder has one file per row, in one subfolder per class. With several players, each has its own folder of
-        classes. `load_images` and `load_texts` read this layout.
+        A folder has one file per row, in one subfolder per class. With several players, each player has its own folder
+        of classes. `load_images` and `load_texts` read this layout.
 
-        Text that a spreadsheet would take for a formula begins with an apostrophe in CSV and TSV, as OWASP advises.
-        `load_table` removes it again. Numbers stay numbers. A warning is logged if text or names had to be changed.
+        In CSV and TSV files, an apostrophe is put before any text that a spreadsheet would interpret as a formula, as
+        OWASP advises. `load_table` removes the apostrophe again. Numbers are not changed. A warning is logged if text
+        or names had to be changed.
 
         Raises:
             GenerationError: the file exists, its suffix is unknown, or the format cannot hold the rows.
@@ -97,7 +101,7 @@ class Synthetic:
 
     @cached_property
     def _spaces(self) -> tuple[Space, ...]:
-        """The distinct spaces of the players."""
+        """The distinct sets of variables (`Space` objects) that occur in the players' rows."""
         if isinstance(self.batches, DeferredBatches):
             return tuple(dict.fromkeys(self.batches.spaces.values()))
         return tuple(dict.fromkeys(batch.space for batch in self.batches.values()))
@@ -189,7 +193,10 @@ class Synthetic:
 
     @cached_property
     def _renamed(self) -> dict[str, str]:
-        """The added columns that have been renamed so far. They are tracked so that each renaming is reported once."""
+        """A mapping from the original to the new name of each added column that has been renamed so far.
+
+        The mapping ensures that each renaming is reported only once.
+        """
         return {}
 
     def _added(self, name: str) -> str:
@@ -245,7 +252,8 @@ class DeferredBatches(Mapping[str, Batch]):
     Arguments:
         spaces: the variables of each player's rows.
         rows: the number of rows per player.
-        chunks: a function that yields the rows of a player in consecutive batches, identically at every call.
+        chunks: a function that yields the rows of a player in consecutive batches, and that yields the same rows at
+            every call.
     """
 
     def __init__(self, spaces: Mapping[str, Space], rows: int, chunks: Callable[[str], Iterator[Batch]]) -> None:

@@ -120,16 +120,17 @@ def open_observers(
 
     Arguments:
         plan: the experiment, whose section `observe` selects the trackers.
-        directory: the run directory, in which they write by default.
+        directory: the run directory, in which the trackers write by default.
         players: the names of the players, in the order of the records.
         more: additional observers.
 
     Returns:
-        The observers that could be created. One that fails, for example because its server does not answer, is left out
-        with a warning.
+        The observers that could be created. An observer that cannot be created, for example because its server does not
+        answer, is left out with a warning.
 
     Raises:
-        MissingExtraError, ExperimentError: see `require_observers`.
+        MissingExtraError, ExperimentError: the package of a tracker is not installed, or the run directory is on remote
+            storage; see `require_observers`.
     """
     require_observers(plan.observe, directory)
     if not isinstance(directory, Path):
@@ -220,7 +221,9 @@ def _finite(figures: Mapping[str, float | None]) -> dict[str, float]:
 
 
 def _safe_names(names: Iterable[str]) -> list[str]:
-    """Converts names to characters and lengths that all trackers accept. Names that would collide get a hash.
+    """Converts names so that all trackers accept them, by replacing special characters and truncating long names.
+
+    If two converted names would be equal, a hash of the original name is appended.
 
     >>> _safe_names(["Oslo", "Charité (Berlin)", "Köln", "Kéln"])
     ['Oslo', 'Charit___Berlin_', 'K_ln-430b4fc5', 'K_ln-541bd440']
@@ -240,9 +243,10 @@ def _safe_names(names: Iterable[str]) -> list[str]:
 @compatible
 @final
 class TensorBoardObserver:
-    """Writes event files to `DIR/tensorboard`; `tensorboard --logdir DIR` shows them.
+    """An observer that writes TensorBoard event files to `DIR/tensorboard`, where DIR is the run directory.
 
-    The step is the rounded `time` of a record. A resumed run adds a file.
+    View the files with `tensorboard --logdir DIR`. TensorBoard's step is the `time` of a record, rounded to a whole
+    number. A resumed run adds another event file.
 
     Arguments:
         plan: the experiment; its settings are shown as text and as hyperparameters.
@@ -265,7 +269,7 @@ class TensorBoardObserver:
         self._add(step_figures(step, self._players, self._series))
 
     def close(self, outcome: Outcome | None) -> None:
-        """Adds the outcome, with the settings as hyperparameters, and closes the files."""
+        """Logs the outcome of the run, logs the settings as hyperparameters, and closes the event files."""
         ended = "none" if outcome is None else outcome.outcome
         self._writer.add_text("outcome", ended, self._step)
         if outcome is not None:
@@ -281,7 +285,7 @@ class TensorBoardObserver:
 
 
 _LONGEST, _MOST = 6000, 100
-"""MLflow's limits on the characters of a parameter and on the entries of a batch."""
+"""MLflow's limits on the number of characters in a parameter, and on the number of entries in one logging call."""
 
 _TAG = "nashgossip.directory"
 
@@ -289,7 +293,10 @@ _TAG = "nashgossip.directory"
 @compatible
 @final
 class MlflowObserver:
-    """Logs to one MLflow run per run directory, which a resumed run continues. The step is the rounded `time`.
+    """An observer that logs the settings and metrics of a run to MLflow.
+
+    Each run directory has one MLflow run, which is continued when the run is resumed. MLflow's step is the `time` of a
+    record, rounded to a whole number.
 
     MLflow's telemetry is switched off (MLFLOW_DISABLE_TELEMETRY), and its deprecated file store is allowed
     (MLFLOW_ALLOW_FILE_STORE), unless these environment variables are already set.
@@ -351,7 +358,10 @@ class MlflowObserver:
 @compatible
 @final
 class WandbObserver:
-    """Logs to one Weights & Biases run per run directory, which a resumed run continues. The x-axis is `time`.
+    """An observer that logs the settings and metrics of a run to Weights & Biases (W&B).
+
+    Each run directory has one W&B run, which is continued when the run is resumed. The x-axis is the `time` of the
+    records.
 
     In offline mode nothing leaves the machine until you call `wandb sync DIR/wandb/offline-run-*`. In online mode
     metrics are sent during play, to the server and account of WANDB_BASE_URL and WANDB_API_KEY. Error reporting
@@ -399,7 +409,7 @@ class WandbObserver:
         self._run.log(step_figures(step, self._players, self._series))
 
     def close(self, outcome: Outcome | None) -> None:
-        """Adds the outcome to the summary and ends the run; without an outcome its exit code is 1."""
+        """Adds the outcome to the W&B summary, and ends the W&B run. The exit code is 1 if there is no outcome."""
         if outcome is not None:
             self._run.summary.update({**closing_figures(outcome), "outcome": outcome.outcome})
         self._run.finish(exit_code=1 if outcome is None else 0)
@@ -449,8 +459,10 @@ class PlayerMetrics:
     Arguments:
         run: the name of the run, which is the value of the tag `run`.
         players: the names of the players, in the order of the records.
-        closed_form: computes the players' utilities, or None if the game has no closed form.
-        most: the number of players, from the first, that get their own gauges. Each gauge is a time series.
+        closed_form: the closed-form solution that is used to compute the players' utilities, or None if the game has
+            none.
+        most: the maximum number of players that get their own gauges. The first `most` players are chosen. Each gauge
+            is a time series.
     """
 
     def __init__(

@@ -18,7 +18,7 @@ from ..storage.directory import FORMAT, format_of, write_format
 from .records import unrecorded_moves
 
 _PARTS = {"run": "run", "players": "players", "measurements": "looks", "shares": "shares"}
-"""The name of each table in format 1."""
+"""A mapping from the current name of each record table to its name in format 1."""
 
 
 def upgrade_run(run: Path) -> list[str]:
@@ -26,7 +26,7 @@ def upgrade_run(run: Path) -> list[str]:
 
     Each file is replaced atomically, and the format number in `about.json` is written last. If the process is killed,
     the run remains readable and the next call completes the upgrade. Records are not changed here, because
-    `GrowingTable` merges those of earlier versions when the run writes more.
+    `GrowingTable` merges the record files of earlier versions when the run writes further records.
 
     Arguments:
         run: the directory, which this process has locked for writing.
@@ -83,7 +83,7 @@ def _upgrade_store(store: CheckpointStore, records: Path) -> None:
 
 
 def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> dict[str, Any]:
-    """Returns a checkpoint of a simulation, a supervisor or an actor in the current format.
+    """Converts a checkpoint of a simulation, a supervisor or an actor to the current format, and returns it.
 
     A checkpoint that already has this format is returned unchanged. The entry `rows` of an upgraded checkpoint is
     counted from the tables in the folder `records`, and is omitted if `records` is None.
@@ -103,7 +103,10 @@ def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> di
 
 
 def _upgraded_states(value: Any) -> Any:
-    """Converts the states of mailboxes and models in a tree to format 2. They are recognised by their keys."""
+    """Converts the states of mailboxes and models in a nested checkpoint to format 2.
+
+    Each kind of state is recognised by the keys of its dictionary.
+    """
     if isinstance(value, list):
         return [_upgraded_states(inner) for inner in value]
     if not isinstance(value, dict):

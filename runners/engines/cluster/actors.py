@@ -42,7 +42,7 @@ from .provisioning import turn_to_start
 from .session import FEW_S, answers
 
 _RETRY_S = 0.2
-"""The seconds before a call to an unavailable actor is retried."""
+"""The delay in seconds before a call to an unavailable actor is retried."""
 
 _LONGEST_S = 3600.0
 """The longest timeout in seconds of a single `ray.wait`, which does not accept infinity."""
@@ -52,7 +52,7 @@ _END_S = 30.0
 _CONCURRENCY = 1000
 
 _SET_BACK = (OutOfStepError, RayError)
-"""The errors that an actor raises in rounds if another actor has died, or if it was restarted itself."""
+"""The errors that an actor raises in synchronous play if another actor has died, or if it was restarted itself."""
 
 _DONE = {
     "storage": "have started",
@@ -65,7 +65,7 @@ _DONE = {
     "halt": "have stopped",
     "stop": "have stopped",
 }
-"""For each actor method, the phrase with which a progress message describes the actors that have answered."""
+"""The text of the progress message for each actor method, as in "3 of 10 processes are ready"."""
 
 
 class Rollback(Exception):
@@ -95,7 +95,8 @@ class Lost(Exception):
 class Silent(Exception):
     """The actors with the numbers `indices` did not answer within the timeout.
 
-    It does not derive from `TimeoutError`, which as an `OSError` drops arguments if it gets three to five.
+    This class does not derive from `TimeoutError`. That exception is an `OSError`, which drops some of its arguments if
+    it is given three to five arguments.
     """
 
     def __init__(self, *indices: int) -> None:
@@ -107,7 +108,8 @@ class Silent(Exception):
 class ActorPool:
     """The Ray actors of a run. Use the pool as a context manager, which kills all actors on exit.
 
-    `handles` maps the number of each actor that should be running to its handle, also while it is being restarted.
+    `handles` maps the number of each actor that should be running to its Ray handle. An actor stays in `handles` while
+    it is being restarted.
     """
 
     def __init__(self, layout: Layout) -> None:
@@ -143,8 +145,8 @@ class ActorPool:
             moves: the number of recorded moves of each player.
 
         Raises:
-            StartError: their resources did not become free, or they did not start in time, died while starting, or
-                lack the files of the run.
+            StartError: the resources for the actors did not become free, or an actor did not start in time, died while
+                starting, or cannot see the files of the run.
             ModelError: a model failed.
         """
         new = [index for index in indices if index not in self.handles]
@@ -167,7 +169,8 @@ class ActorPool:
         """Creates the actors with these numbers that do not exist yet, without waiting for them to start.
 
         Raises:
-            StartError: a killed actor with the same name, from this process or from before a resume, is still alive.
+            StartError: an earlier actor with the same name was killed, but is still alive. The earlier actor may belong
+                to this process, or to the run before it was resumed.
         """
         namespace, run = self._deployment.namespace, self._deployment.run
         for index in indices:
@@ -302,12 +305,14 @@ class ActorPool:
             patience: the timeout in seconds, which restarts whenever an actor answers.
             each: a function that returns the arguments for an actor number, in place of `arguments`.
             kept: a function that takes an actor number, and returns how many extra values the method returns after its
-                first value. The extra values stay in Ray's object store. The actor's result is then their references,
-                which can be passed to other actors.
-            lost: a callback for each lost call. It returns True to retry, or False to continue without the result.
+                first value. The extra values stay in Ray's object store. The result for each actor is then the list of
+                references to its extra values, which can be passed to other actors.
+            lost: a callback for each call that failed because the actor was dead or unreachable. It returns True to
+                retry the call, or False to continue without the result.
 
         Raises:
-            ModelError, StoreError, Rollback: see `result`.
+            ModelError, StoreError, Rollback: a model failed, a checkpoint could not be written or read, or a process
+                died in synchronous play; see `result`.
             Silent: no actor answered for `patience` seconds. The exception lists all actors that are still missing.
         """
         wanted = [index for index in (self.handles if on is None else on) if index in self.handles]
@@ -360,7 +365,7 @@ class ActorPool:
         return {index: results[index] for index in wanted if index in results}
 
     def result(self, index: int, call: Any) -> Any:
-        """Returns the result of a finished call, and translates the errors of Ray.
+        """Returns the result of a finished actor call, and converts Ray's errors to the exceptions below.
 
         Raises:
             ModelError: a model failed.
@@ -446,11 +451,12 @@ class FailurePolicy:
         self._moved: dict[Hashable, tuple[int, float]] = {}  # player → its moves, and the time of the last increase
 
     def lost(self, error: Lost) -> bool:
-        """Handles a lost call to an actor, and returns whether to retry it.
+        """Handles a call that failed because its actor was dead or unreachable, and returns whether to retry it.
 
         Raises:
             Rollback: the actor is restarted in synchronous play, so all actors must roll back.
-            PlayerLostError: the policy is `fail`, or `skip` in synchronous play, or the restarts are used up.
+            PlayerLostError: the failure policy is `fail`, or the policy is `skip` and play is synchronous, or the actor
+                has no restarts left.
         """
         again = self.lost_at_restore(error)
         if again and self._layout.synchronous and self._deployment.on_failure == "restart":
@@ -458,7 +464,9 @@ class FailurePolicy:
         return again
 
     def lost_at_restore(self, error: Lost) -> bool:
-        """Handles a call to an actor that was lost during a rollback, and returns whether to retry the call.
+        """Handles a call that failed during a rollback because its actor was dead or unreachable.
+
+        It returns whether to retry the call.
 
         It works like `lost`, but never raises `Rollback`.
         """
@@ -520,8 +528,8 @@ class FailurePolicy:
     def require_progress(self, moves: Mapping[Hashable, int]) -> None:
         """Raises StallError if a player has made no move within the timeout `patience`.
 
-        `moves` has the move count of each player that should move. The timeout of a player that was missing from the
-        previous call starts now.
+        `moves` maps each player that should be moving to its number of moves so far. If a player was not in `moves` at
+        the previous call, its timeout starts now.
         """
         now = perf_counter()
         before, self._moved = self._moved, {}

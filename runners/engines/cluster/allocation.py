@@ -1,7 +1,7 @@
 """A private Ray cluster on the nodes of a Slurm allocation.
 
-`ray symmetric-run` is unsuitable here. It refuses to start beside another Ray on the same node, and it ends with
-`ray stop`, which also ends the user's other jobs there.
+The command `ray symmetric-run` is unsuitable here. It refuses to start if another Ray instance runs on the same node.
+It also finishes by calling `ray stop`, which would end the user's other Ray jobs on that node.
 """
 
 import contextlib
@@ -22,13 +22,19 @@ from .errors import StartError
 from .session import limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, warnings_of_ray, why_not
 
 JOIN_S = 300.0
-"""The seconds within which all nodes must have joined."""
+"""The timeout in seconds for all nodes of the Slurm job to join the Ray cluster."""
 
 _LEAVE_S = 15.0
-"""The seconds in which the other nodes clean up. By default Slurm kills a job 30 s after it was asked to end."""
+"""The time in seconds that the worker nodes get to clean up when the job ends.
+
+By default, Slurm kills a job 30 s after asking it to end.
+"""
 
 _LONGEST_PARENT = 24
-"""The maximum path length of the temporary folder's parent. The paths of Ray's sockets are limited to 107 bytes."""
+"""The maximum length, in bytes, of the path of the directory in which Ray's temporary folder is created.
+
+Ray creates its sockets in that folder, and the path of a socket is limited to 107 bytes.
+"""
 
 
 @contextlib.contextmanager
@@ -47,14 +53,21 @@ def job_signals_blocked() -> Iterator[None]:
 
 @contextlib.contextmanager
 def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iterator[str]:
-    """Starts Ray on all nodes of the allocation, and yields the address of its head, which is on this node.
+    """Starts Ray on all nodes of the Slurm allocation, and yields the address of the head, which is this node.
 
-    The cluster has its own token, ports and temporary folder, and listens on loopback if the job has one node. The
-    variables that a client needs are left in the environment. After the block, none of its processes is left.
+    The cluster has its own authentication token and uses free ports. If the job has one node, Ray listens only on
+    loopback. If it has several nodes, they must be able to reach each other on ports above 1024. The environment
+    variables that a client needs are set in this process. All processes of the cluster end with the `with` block.
+
+    Ray's sockets and logs are in a new temporary folder, which is removed at the end. The folder is created in the
+    first of `RAY_TMPDIR` and `TMPDIR` that exists and has a path of at most 24 bytes, or else in `/tmp`. If the cluster
+    does not start, the logs of the head are first copied to `slurm-JOB-ray-logs` in the working directory, where JOB is
+    the ID of the job.
 
     Arguments:
-        join: a command that calls `join_cluster` with the two arguments that are appended to it.
-        stop_requested: returns whether to stop waiting for the other nodes.
+        join: the command that is run on each other node. The address of the head and the temporary folder are appended
+            to the command, which must pass them to `join_cluster`.
+        stop_requested: a function that returns whether to stop waiting for the other nodes.
 
     Raises:
         StartError: Ray did not start, or a node did not join.
@@ -93,7 +106,9 @@ def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iter
 def join_cluster(address: str, folder: str) -> int:
     """Runs a Ray node that joins the cluster at `address`, and returns an exit status.
 
-    The node runs until standard input is closed or until it ends by itself. The function then cleans up after it.
+    The node runs until standard input is closed, which gives the status 0, or until the node exits by itself, which
+    gives the status 1. The node's remaining processes are then killed. The temporary `folder` is removed if this
+    function created it.
     """
     size = [f"--num-cpus={usable_cpus()}", f"--num-gpus={_gpus()}"]
     if (memory := limited_memory()) is not None:
@@ -125,7 +140,10 @@ def join_cluster(address: str, folder: str) -> int:
 
 @contextlib.contextmanager
 def _logs_kept_on_failure(folder: str) -> Iterator[None]:
-    """Copies the logs of the head out of its temporary folder if the block raises a `StartError`."""
+    """Saves the logs of Ray's head node if the `with` block raises a `StartError`.
+
+    The logs are copied from the temporary `folder` to `slurm-JOB-ray-logs`, where JOB is the ID of the Slurm job.
+    """
     try:
         yield
     except StartError as error:
@@ -137,7 +155,10 @@ def _logs_kept_on_failure(folder: str) -> Iterator[None]:
 
 
 def _gpus() -> int:
-    """Returns the number of GPUs that Slurm has allocated on this node. Ray would also count those of other jobs."""
+    """Returns the number of GPUs that Slurm has allocated to the job on this node.
+
+    Ray's own detection would also count the GPUs of other jobs.
+    """
     if count := os.environ.get("SLURM_GPUS_ON_NODE"):
         return int(count)
     devices = os.environ.get("SLURM_STEP_GPUS") or os.environ.get("SLURM_JOB_GPUS")  # before Slurm 21.08
@@ -147,7 +168,8 @@ def _gpus() -> int:
 def _short_parent() -> str:
     """Returns the parent directory for Ray's temporary folder.
 
-    It is the first of `RAY_TMPDIR`, `TMPDIR` and /tmp that exists and whose path is short enough.
+    The result is the first of `RAY_TMPDIR` and `TMPDIR` that exists and has a path of at most 24 bytes. If neither
+    qualifies, the result is `/tmp`.
     """
     folders = (os.path.realpath(os.environ[name]) for name in ("RAY_TMPDIR", "TMPDIR") if os.environ.get(name))
     return next((one for one in folders if len(one.encode()) <= _LONGEST_PARENT and os.path.isdir(one)), "/tmp")

@@ -18,7 +18,8 @@ def equal_share(requests: Iterable[Request], nodes: Sequence[Node], *, reserve: 
     The share is at most 1 CPU. An actor must fit on a single node.
 
     Arguments:
-        requests: the request of each actor. Those with `RESOLUTION` CPUs take the equal share.
+        requests: the resource request of each actor. An actor gets the equal share if its CPU request is the
+            placeholder `RESOLUTION`.
         nodes: the nodes of the cluster.
         reserve: whether to keep the node with the most CPUs free if other nodes are eligible. The players of a lost
             node can then be moved to the free node. This is unnecessary with an autoscaler, which would remove the idle
@@ -45,18 +46,27 @@ def equal_share(requests: Iterable[Request], nodes: Sequence[Node], *, reserve: 
 
 
 PROCESS_COSTS = {False: (70 * MIB, 1.4), True: (240 * MIB, 2.8)}
-"""The memory and CPU seconds that a Ray worker needs to start, by whether it imports torch.
+"""The memory in bytes and the CPU time in seconds that a Ray worker needs to start.
 
-The measured values are 60 to 69 MiB and 1.2 to 1.5 s without torch, and 180 to 240 MiB and 2 to 3.5 s with it,
+The key is whether the worker imports torch.
+
+Without torch, the measured costs are 60 to 69 MiB and 1.2 to 1.5 s. With torch, they are 180 to 240 MiB and 2 to 3.5 s,
 excluding the neural networks.
 """
 
 PLAYER_BYTES = 80_000
-"""The memory of a player, excluding its rows, messages and process. A Gaussian player takes 20 kB in its actor, and
-80 to 90 kB at the peak of a run, with checkpoints and the driver's records (`benchmarks/scale.py ray`)."""
+"""The estimated memory of one player in bytes, excluding its rows, its messages and its process.
+
+A Gaussian player takes 20 kB in its actor. At the peak of a run it takes 80 to 90 kB, which includes checkpoints and
+the driver's records. These values were measured with `benchmarks/scale.py ray`.
+"""
 
 PLAYER_SECONDS = (0.0005, 0.0015)
-"""The CPU seconds that a small player adds to the start, in the driver and in its actor (`benchmarks/scale.py ray`)."""
+"""The CPU time in seconds that one small player adds to the start of a run.
+
+The first value is spent in the driver, and the second in the player's actor. Both were measured with
+`benchmarks/scale.py ray`.
+"""
 
 PROCESSES_PER_CPU = 100
 """The maximum number of processes per CPU that a run may have."""
@@ -99,7 +109,8 @@ def require_room(estimate: StartEstimate, resources: Mapping[str, float]) -> Non
 
     Arguments:
         estimate: the resources that the run needs.
-        resources: `CPU`, and `memory` in bytes, as `ray.cluster_resources()` returns them.
+        resources: the available resources, as `ray.cluster_resources()` returns them. The key `CPU` holds the number of
+            CPUs, and the key `memory` holds the memory in bytes.
 
     Raises:
         TooLargeError: the run needs too much memory, or more than `PROCESSES_PER_CPU` processes per CPU.
@@ -121,13 +132,16 @@ def require_room(estimate: StartEstimate, resources: Mapping[str, float]) -> Non
 START_S, START_PER_PROCESS_S, START_PER_PLAYER_S = 60.0, 5.0, 0.02
 
 WAIT_S = 600.0
-"""The default timeout for nodes to start or for resources to become free. A cloud machine takes minutes to boot."""
+"""The default timeout in seconds for nodes to start or for resources to become free.
+
+The timeout is long because a cloud machine takes minutes to boot.
+"""
 
 
 def start_limit(deployment: Deployment, processes: int, players: int = 0) -> float:
     """Returns the timeout, in seconds, for the next actor process to become ready.
 
-    Unless the deployment sets a timeout, it grows with the numbers of processes and players that are starting.
+    Unless the deployment sets a timeout, the timeout grows with the numbers of processes and players that are starting.
     """
     return deployment.start_timeout or START_S + START_PER_PROCESS_S * processes + int(START_PER_PLAYER_S * players)
 

@@ -18,12 +18,13 @@ from .deployment import PACKING, Deployment, Persistence
 class ClusterCheckpointing:
     """Saves the name and the progress of a run, while the actors save their own states under `checkpoints/`.
 
-    In rounds, all actors and the records roll back to one common checkpoint. Asynchronous actors each resume from their
-    own, and every record is kept. Actors may be on other machines, so those of a run at a URL write to it directly.
+    In synchronous play, all actors and the records roll back to one common checkpoint. In asynchronous play, each actor
+    resumes from its own checkpoint, and every record is kept. If the run is stored at a URL, the actors write directly
+    to that URL, because they may be on other machines.
 
     Arguments:
-        storage: the run.
-        engine: an engine that takes `deployment`.
+        storage: the settings and storage locations of the run.
+        engine: an engine that has the option `deployment`.
         deployment: the deployment of that engine.
         in_rounds: whether the actors play synchronously.
     """

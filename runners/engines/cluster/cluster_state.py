@@ -1,7 +1,8 @@
 """The nodes of a running Ray cluster, their free resources, and the state of its autoscaler.
 
 Ray does not publish the node types that an autoscaler may start. Version 2 of the autoscaler does report which pending
-placement groups it cannot satisfy, so its limits can be found by asking. Version 1 reports only what it is starting.
+placement groups it cannot satisfy, so its limits can be found by requesting placement groups. Version 1 reports only
+the nodes that it is starting.
 """
 
 import json
@@ -16,7 +17,7 @@ from .nodes import Node
 _TIMEOUT_S = 60
 
 _MANUAL_NODE = re.compile(r"node_[0-9a-f]{56}")
-"""The node type that Ray's monitor invents for each node of a cluster without an autoscaler."""
+"""The pattern of the node type names that Ray's monitor generates in a cluster without an autoscaler."""
 
 
 @dataclass(frozen=True)
@@ -24,11 +25,12 @@ class Autoscaler:
     """The current state of a Ray autoscaler.
 
     Arguments:
-        version: 1 or 2. The fields after `launching` are reported only by version 2.
+        version: the version of the autoscaler, 1 or 2. Only version 2 reports the fields after `launching`.
         launching: the number of nodes of each type that are being started.
         failures: the reasons for which nodes could not be started.
         pending: the IDs of the placement groups that wait for resources.
-        declined: the IDs of those that neither free resources nor new nodes can satisfy at present.
+        declined: the IDs of the pending placement groups that neither free resources nor new nodes can satisfy at
+            present.
         clock: the serial number of this state of the cluster.
         seen: the serial number of the state on which the autoscaler based its last decision.
     """

@@ -21,13 +21,22 @@ from .placement import left_after
 _CHOICES = {"on_failure": ("fail", "skip", "restart"), "placement": ("default", "spread")}
 
 _FEW_PER_CPU = 5
-"""The largest number of players per CPU for which each gets its own process. They start in 7 s, or 14 s with torch."""
+"""The largest number of players per CPU for which each player gets its own process by default.
+
+This many processes start in 7 s, or in 14 s if they import torch.
+"""
 
 _MOST_WANTED = 256
-"""The limit on the optional request to an autoscaler, in CPUs or, with explicit resources, in processes."""
+"""The upper limit on the optional resources that a run requests from an autoscaler.
+
+The limit counts CPUs. For processes with an explicit resource request, it counts processes instead.
+"""
 
 PACKING = "cluster.json"
-"""The file that the supervisor writes to the storage before it creates any actor. All nodes must be able to see it."""
+"""The name of the file that stores the name of a run and its number of players per actor.
+
+The driver writes this file to the run's storage before it creates any actor. All nodes must be able to see it.
+"""
 
 
 def _to_standard_error(sentence: str) -> None:
@@ -39,19 +48,20 @@ class Persistence:
     """The state and the callbacks with which a run is resumed or audited.
 
     Arguments:
-        resume: the progress of an interrupted run, or None for a new run. It has each player's `moves`, and `time`,
-            `messages`, `bytes`, `undelivered` and `seconds`. In rounds it also has the common `checkpoint`. In
-            asynchronous play it may have `heard`, each player's message counts in the last record. The actors start
-            from their checkpoints.
-        kept: receives the published batches that the actors have kept, at each measurement and at the end.
+        resume: the progress of an interrupted run, or None for a new run. The key `moves` holds each player's number of
+            moves. The keys `time`, `messages`, `bytes`, `undelivered` and `seconds` hold the totals of the run. In
+            synchronous play, `checkpoint` is the number of the common checkpoint. In asynchronous play, the optional
+            key `heard` holds each player's message counts in the last record. The actors start from their checkpoints.
+        kept: an archive for a privacy audit. The published batches that the actors have kept are merged into it at each
+            measurement and at the end.
         on_start: a callback that gets the estimated cost of the start, before any actor is created.
-        say: receives a message about each step that takes more than a few seconds. The default prints to standard
-            error.
+        say: a callback that receives a message about each step that takes more than a few seconds. The default prints
+            to standard error.
         on_observation: a callback that is called after each observation has been consumed, and while a resumed run
-            repeats unsaved moves. It gets a function that makes all actors save a checkpoint, after which the run can
-            be stopped and resumed.
-        on_checkpoint: a callback that is called in rounds when all actors have saved a checkpoint. It gets the
-            checkpoint's number and the progress for `resume`.
+            repeats unsaved moves. Its argument is a function that makes all actors save a checkpoint. After a call of
+            that function, the run can be stopped and resumed later.
+        on_checkpoint: a callback that is called in synchronous play when all actors have saved a checkpoint. It gets
+            the checkpoint's number and the progress for `resume`.
     """
 
     resume: Mapping[str, Any] | None = None
@@ -64,7 +74,9 @@ class Persistence:
 
 @dataclass(frozen=True)
 class Resources:
-    """The Ray resources that the process of one player requests. None means the same as the other actors.
+    """The Ray resources that the process of one player requests.
+
+    For a field that is None, the process requests the same amount as the other actors.
 
     Arguments:
         cpus: the number of CPUs, which may be a fraction.
@@ -90,17 +102,18 @@ class Deployment:
     """Where the actors of a run are placed, and how they run.
 
     Arguments:
-        address: the address of an existing Ray cluster (`host:port` or `auto`), whose owner can run code on this
-            machine. `local` starts a cluster on loopback that ends with the run. None uses the open session or the one
-            that RAY_ADDRESS names, and otherwise starts one.
+        address: the address of an existing Ray cluster (`host:port` or `auto`). The owner of that cluster can run code
+            on this machine. `local` starts a cluster that listens on loopback and ends with the run. None uses the open
+            Ray session, or else the cluster that RAY_ADDRESS names, or else starts a local cluster.
         namespace: the Ray namespace of the actors.
         run: the name of the run, which distinguishes runs on one cluster.
         workers: the number of CPUs that Ray may use if it is started here, or None for all.
-        players_per_actor: the number of players that share a process. By default each has its own, up to five players
-            per CPU. Beyond that they share one process per CPU.
+        players_per_actor: the number of players that share a process. By default each player has its own process if
+            there are at most five players per CPU. With more players, they are divided among one process per CPU.
         cpus: the CPUs that each actor requests, which may be a fraction. None divides the cluster's CPUs equally.
         gpus: the GPUs that each actor requests, as a fraction of one device or a whole number.
-        placement: `spread` puts actors on as many nodes as possible. `default` leaves it to Ray, which packs them.
+        placement: `spread` puts actors on as many nodes as possible. `default` leaves the placement to Ray, which packs
+            actors onto few nodes.
         labels: the Ray node labels that restrict where actors run.
         nodes: node labels for single players. Each of these players has its own process.
         players: resources for single players. Each of these players has its own process.
@@ -108,21 +121,23 @@ class Deployment:
             pause and nothing is predicted. Time is counted in moves, so the rate does not change predictions. If the
             machine cannot keep up, messages are late or replaced, and errors settle below the predicted floor.
         patience: the timeout in seconds for a player's move or an actor's answer, after which the run is abandoned.
-        on_failure: what happens when a model raises or a process dies. `fail` ends the run, `skip` continues without
-            the affected players, and `restart` rolls them back to their last checkpoint.
+        on_failure: what happens when a model raises an exception or a process dies. `fail` ends the run. `skip`
+            continues without the affected players. `restart` rolls the affected players back to their last checkpoint.
         restarts: the limit on restarts of each process, and on restarts of the models in a process.
         storage: a folder for checkpoints and logs that all nodes can reach, or None to save nothing.
-        checkpoint_seconds: the time between checkpoints.
+        checkpoint_seconds: the interval between checkpoints, in seconds.
         lease: ignored. Actors end with the process that started them.
         oversubscribe: whether to start even if the estimated resources exceed those available, and to wait for more
             nodes instead of refusing a request that the cluster cannot meet.
-        source: returns, for a player, a function that builds its specification and rows in the player's own process, so
-            that the game need not hold any rows. None uses the specifications of the game.
+        source: a function that takes a player and returns a builder function. The builder is called in the player's own
+            process, and creates the player's specification and rows. The game then need not hold any rows. None uses
+            the specifications of the game.
         settled: a callback that each process calls after building its players, to release what `source` caches.
         persistence: the state to resume from, and callbacks for the progress of the run.
-        start_timeout: the timeout in seconds for each step of the start: for nodes to join, for busy resources to
-            become free, and for the processes to start. None allows 600 s for each of the first two, and 60 s plus
-            5 s per process and 1 s per 50 players for the last. It may be infinite.
+        start_timeout: the timeout in seconds for each step of the start, which may be infinite. The steps are waiting
+            for nodes to join, waiting for busy resources to become free, and starting the processes. With None, each of
+            the two waits may take 600 s. Starting the processes may then take 60 s, plus 5 s per process and 1 s per 50
+            players.
 
     Raises:
         ValueError: a number is out of range, a choice is unknown, or settings conflict.
@@ -194,7 +209,7 @@ class Deployment:
         return replace(self, players_per_actor=math.ceil(sharing / processes))
 
     def request_of(self, player: Hashable | None) -> Request:
-        """Returns the resource request of a player's process. For None, it returns the default request."""
+        """Returns the resource request of a player's process, or the default request if `player` is None."""
         name = "" if player is None else str(player)
         own = self.players.get(name, Resources())
         cpus = self.cpus if own.cpus is None else own.cpus
@@ -206,7 +221,10 @@ class Deployment:
         )
 
     def requests(self, players: Sequence[Hashable], absent: Collection[Hashable] = ()) -> dict[int, Request]:
-        """Returns the resource request of each process that hosts a player that is not `absent`."""
+        """Returns the resource request of each process, by process index.
+
+        A process is left out if all of its players are in `absent`.
+        """
         members = {home: player for player, home in self.homes(players).items() if player not in absent}
         common = self.request_of(None)
         return {home: self.request_of(player) if self._alone(player) else common for home, player in members.items()}
@@ -222,8 +240,9 @@ class Deployment:
     def wanted(self, players: Sequence[Hashable]) -> Counter[Request]:
         """Returns the resources to ask an autoscaler for, as a mapping from each resource request to a count.
 
-        The resources are large enough that `fitted` need not put several players into one process. A process without an
-        explicit CPU request counts as one CPU per five players, but never as more than one CPU.
+        These resources suffice for `fitted` to give each player its own process. Processes without an explicit resource
+        request are converted to requests for whole CPUs. Each such process counts as 1/5 CPU per player that it hosts,
+        and at most as one CPU.
         """
         share = min(1.0, (self.players_per_actor or 1) / _FEW_PER_CPU)
         wanted = Counter[Request]()
@@ -237,7 +256,8 @@ class Deployment:
     def homes(self, players: Sequence[Hashable]) -> dict[Hashable, int]:
         """Assigns the players to processes, and returns the index of each player's process.
 
-        Consecutive players share a process, except for those with their own nodes or resources.
+        Consecutive players share a process, except that a player with its own node labels or resources gets its own
+        process.
         """
         homes: dict[Hashable, int] = {}
         numbers, shared, room = itertools.count(), 0, 0
@@ -261,8 +281,8 @@ class Deployment:
 def as_saved(deployment: Deployment) -> Deployment:
     """Returns the deployment with `players_per_actor` set to the value that a resumed run has stored.
 
-    The deployment of a new run is returned unchanged. A resumed run keeps its processes even if the number of CPUs has
-    changed, because each process has its own checkpoint.
+    The deployment of a new run is returned unchanged. A resumed run keeps its assignment of players to processes even
+    if the number of CPUs has changed, because each process has its own checkpoint.
     """
     if deployment.storage is None or deployment.persistence.resume is None:
         return deployment

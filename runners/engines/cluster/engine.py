@@ -22,18 +22,18 @@ _POISSON = Network(compute=Duration("exponential"))
 @final
 @dataclass(frozen=True)
 class Cluster(BuiltInEngine):
-    """Play in real time in Ray actors, on this machine or on a cluster. Its name is `ray`.
+    """An engine that plays in real time in Ray actors, on this machine or on a cluster. Its name is `ray`.
 
     Ray is imported and started only when a game is played.
 
     Arguments:
-        deployment: where the actors run, their move rate, and what happens when one fails. By default they use the
-            open Ray session or start one on this machine, and a failure ends the run.
-        mode: `asynchronous` gossip, whose results depend on the timing of the machine, or `synchronous` rounds, whose
-            results equal those of `Rounds`.
+        deployment: where the actors run, their move rate, and what happens when an actor fails. By default the engine
+            uses the open Ray session or starts a session on this machine, and a failure ends the run.
+        mode: `asynchronous` for gossip, or `synchronous` for rounds. Asynchronous results depend on the timing of the
+            machine. Synchronous results equal the results of the engine `Rounds`.
         graphs: a sequence of graphs in which players join and leave, with times in moves.
-        every: the seconds between observations in asynchronous mode (by default 0.1, or half a millisecond per player
-            if that is more), or the rounds between them in synchronous mode (by default 1).
+        every: the interval between observations. In asynchronous mode it is in seconds, and the default is the larger
+            of 0.1 s and 0.5 ms per player. In synchronous mode it is in rounds, and the default is 1.
 
     Raises:
         UnknownNameError: the mode is unknown.
@@ -80,7 +80,10 @@ class Cluster(BuiltInEngine):
         return ClusterCheckpointing(storage, self, self._deployment, in_rounds=self.mode == "synchronous")
 
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
-        """Returns a copy that merges the batches kept by the actors into `published`, and reports slow steps."""
+        """Returns a copy of the engine that archives published batches and reports slow steps.
+
+        The batches that the actors keep are merged into `published`. The reports are passed to the callback `say`.
+        """
         before = self._deployment.persistence
         persistence = replace(before, kept=published or before.kept, say=say or before.say)
         return replace(self, deployment=replace(self._deployment, persistence=persistence))

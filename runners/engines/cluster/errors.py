@@ -29,7 +29,8 @@ class StartError(RuntimeError):
 class ShortageError(TooLargeError, StartError):
     """The cluster can never provide a resource or a label that a run requests.
 
-    It is also a `StartError`, for programs written for earlier versions, in which such a start timed out.
+    This error is also a `StartError`, so that programs written for earlier versions still catch it. In those versions,
+    such a request ended in a timeout at the start.
     """
 
 
@@ -43,7 +44,7 @@ class PlayerLostError(RuntimeError):
 class StallError(RuntimeError):
     """A player did not move or answer within the timeout `patience`.
 
-    Unlike with `PlayerLostError`, its process is alive or is being restarted.
+    Unlike with `PlayerLostError`, the player's process is alive or is being restarted.
     """
 
 

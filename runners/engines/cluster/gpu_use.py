@@ -20,7 +20,10 @@ def require_requested_gpus(game: Game, deployment: Deployment) -> None:
 
 
 def gpu_notes(game: Game, deployment: Deployment, gpus: float) -> list[str]:
-    """Returns a note for each reason why some of the `gpus` of a cluster would stay idle."""
+    """Returns notes for the user that explain why GPUs of the cluster would stay idle.
+
+    `gpus` is the number of GPUs in the cluster. There is one note for each reason.
+    """
     devices, notes = _devices(game), []
     reserving = [player for player in game.players if _requested(deployment, player)]
     if on_cpu := [player for player in reserving if devices.get(player) == "cpu"]:
@@ -49,7 +52,7 @@ def gpu_notes(game: Game, deployment: Deployment, gpus: float) -> list[str]:
 
 
 def _devices(game: Game) -> dict[Hashable, str]:
-    """Returns the option `device` of each player whose model is known to have one."""
+    """Returns the model option `device` of each player. Players whose model has no known device are left out."""
     models = {player: spec.model for player, spec in game.specs.items() if not spec.commons}
     return {p: model.device for p, model in models.items() if isinstance(model, ModelFactory) and model.device}
 
@@ -59,5 +62,5 @@ def _has_own_request(deployment: Deployment, player: Hashable) -> bool:
 
 
 def _requested(deployment: Deployment, player: Hashable) -> float:
-    """Returns the GPUs that the actor of a player requests."""
+    """Returns the number of GPUs that the actor of a player requests."""
     return deployment.players[str(player)].gpus or 0.0 if _has_own_request(deployment, player) else deployment.gpus

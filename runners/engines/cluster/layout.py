@@ -21,7 +21,7 @@ from .deployment import PACKING, Deployment
 
 @final
 class Layout:
-    """The actors of a game. Players that are consecutive in the graph's order share a process.
+    """The assignment of a game's players to Ray actors. Consecutive players of the graph share an actor.
 
     Arguments:
         seed: the seed of all random streams.
@@ -30,10 +30,10 @@ class Layout:
         synchronous: whether the actors play in rounds.
 
     Attributes:
-        homes: the number of each player's actor.
+        homes: a mapping from each player to the number of its actor.
         indices: the numbers of all actors.
         changes: the times, in moves, at which the graph changes.
-        absent: the absent players of each graph.
+        absent: for each graph of the sequence, the set of players that are absent from it.
         first_graph: the number of the graph in which the run begins or is resumed.
         pulls: whether any player sends pull requests.
     """
@@ -78,10 +78,11 @@ class Layout:
         return sum(math.ceil(at) < now for at in self.changes)
 
     def living(self, graph_index: int) -> list[int]:
-        """Returns the actors that should be running during a graph.
+        """Returns the numbers of the actors that should be running while the graph with this index applies.
 
-        An actor ends when all of its players have left. In rounds, or without storage, it keeps running if one of them
-        returns later, because that player's state exists only in its memory.
+        An actor normally ends when all of its players have left. In synchronous play, or if the run has no storage, the
+        actor keeps running if one of its players returns later. That player's state then exists only in the actor's
+        memory.
         """
 
         def needed(absences: Sequence[frozenset[Hashable]]) -> set[int]:

@@ -12,7 +12,7 @@ RESOLUTION = 1e-4
 """The smallest amount of a resource that Ray distinguishes."""
 
 RESOURCES = ("gpus", "memory", "cpus")
-"""The fields of `Request` and `Node` that are amounts, in the order in which a shortage is reported."""
+"""The names of the numeric fields of `Request` and `Node`, in the order in which shortages are reported."""
 
 
 @dataclass(frozen=True)
@@ -20,7 +20,8 @@ class Request:
     """The resources that one process needs on a single node.
 
     Arguments:
-        cpus: the number of CPUs. `RESOLUTION` stands for a share that is not decided yet.
+        cpus: the number of CPUs. The value `RESOLUTION` is a placeholder for an equal share of the cluster's CPUs,
+            which is computed later.
         gpus: a fraction of one GPU, or a whole number of GPUs.
         memory: the memory in bytes.
         labels: the label selectors that the node must match, as sorted pairs.
@@ -38,15 +39,18 @@ class Request:
 
     @property
     def explicit(self) -> "Request":
-        """A copy of the request in which a CPU share that is not decided yet is replaced by 0 CPUs."""
+        """A copy of the request that contains only the explicitly requested resources.
+
+        If `cpus` is the placeholder for an equal share of the cluster's CPUs, the copy requests 0 CPUs.
+        """
         return replace(self, cpus=0.0) if self.cpus == RESOLUTION else self
 
     @property
     def occupied_gpus(self) -> float:
         """The amount of GPU that one process effectively occupies.
 
-        It includes the process's share of any remainder of a device that is too small for another process. For example,
-        a request for 0.4 GPUs occupies 0.5.
+        Processes that share a device may leave a remainder that is too small for another process. This remainder is
+        divided among them. For example, only two requests for 0.4 GPUs fit on a device, so each occupies 0.5 GPUs.
 
         >>> Request(gpus=0.4).occupied_gpus
         0.5
@@ -80,7 +84,7 @@ class Node:
         return min(self.room_by(resource, request) for resource in RESOURCES)
 
     def room_by(self, resource: str, request: Request) -> float:
-        """Returns the number of processes that fit if only one of the `RESOURCES` is considered.
+        """Returns how many processes with this request fit on the node, if only the given resource is considered.
 
         A fraction of a GPU must come from a single device. If some devices are partly in use, Ray reports only their
         total free capacity, and the result is an upper bound.
@@ -93,7 +97,7 @@ class Node:
         return _times(getattr(self, resource), rounded(getattr(request, resource)))
 
     def without(self, request: Request) -> "Node":
-        """Returns what is left of the node after a process has been placed on it."""
+        """Returns a copy of the node with the resources that remain after a process with this request is placed."""
         return replace(
             self,
             cpus=max(self.cpus - request.cpus, 0.0),
@@ -103,7 +107,7 @@ class Node:
 
 
 def rounded(amount: float) -> float:
-    """Returns an amount as Ray counts it, which is rounded down to `RESOLUTION`."""
+    """Rounds a resource amount down to a multiple of `RESOLUTION`, as Ray does."""
     return math.floor(amount * 10_000 + 1e-6) / 10_000 if amount < math.inf else amount
 
 

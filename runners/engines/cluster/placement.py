@@ -9,7 +9,7 @@ from rich.filesize import decimal
 from .nodes import RESOLUTION, RESOURCES, Node, Request, rounded
 
 Demand: TypeAlias = Mapping[Request, int]
-"""The number of processes that make each request."""
+"""A mapping from each resource request to the number of processes that make this request."""
 
 _NAMES = {"cpus": "CPUs", "gpus": "GPUs", "memory": "memory"}
 
@@ -18,7 +18,10 @@ _LISTED = 5
 
 @dataclass(frozen=True)
 class Shortage:
-    """The reason why processes cannot be placed. `resource` is `labels` or one of `RESOURCES`."""
+    """The reason why processes cannot be placed on the nodes of a cluster.
+
+    `resource` names what is lacking, and is `labels`, `gpus`, `memory` or `cpus`. `reason` is the text for the user.
+    """
 
     resource: str
     reason: str
@@ -30,13 +33,14 @@ class Shortage:
 def find_shortage(demand: Demand, nodes: Sequence[Node], *, free: bool = False) -> Shortage | None:
     """Returns a reason why the processes cannot all run at once, or None if none is found.
 
-    Only necessary conditions of this bin-packing problem are checked, so a demand that can be placed is never reported.
-    The answer is exact if all requests are equal.
+    Placing the processes is a bin-packing problem, and only necessary conditions are checked. A reported shortage is
+    therefore always real, but a shortage may go undetected. The answer is exact if all requests are equal.
 
     Arguments:
-        demand: the processes.
+        demand: the number of processes that make each resource request.
         nodes: the resources of each node.
-        free: whether these are the resources that are not in use, which changes only the wording.
+        free: whether `nodes` holds the unused resources instead of the totals. This changes only the wording of the
+            reason.
 
     >>> print(find_shortage({Request(gpus=1.0): 3}, [Node(8.0, gpus=2.0)]))
     there are too few GPUs for 3 processes with 1 GPU each: the cluster has 2 GPUs, with room for 2
@@ -61,7 +65,10 @@ def find_shortage(demand: Demand, nodes: Sequence[Node], *, free: bool = False) 
 
 
 def left_after(requests: Iterable[Request], nodes: Sequence[Node]) -> list[Node]:
-    """Returns the resources that remain on each node after placing these processes. Any that do not fit are skipped."""
+    """Returns the resources that remain on each node after processes with these requests are placed.
+
+    A process that fits on no node is skipped.
+    """
     left = list(nodes)
     for request in sorted(requests, key=lambda one: (one.gpus, one.memory, one.cpus), reverse=True):
         chosen = next((k for k, node in enumerate(left) if node.room(request)), None)
@@ -87,10 +94,11 @@ def describe(demand: Demand) -> str:
 
 
 def _too_many(demand: Demand, nodes: Sequence[Node]) -> tuple[str, Demand, str] | None:
-    """Finds a size of resource request for which the nodes have too little room, or returns None.
+    """Finds a resource request of which too few copies fit on the nodes, or returns None.
 
-    For each size, it counts how many processes of that size fit on the nodes. It compares this count with the number of
-    processes that request at least that much of every resource.
+    For each distinct request, the function counts how many such processes fit on the nodes. It compares this count with
+    the number of processes that request at least as much of every resource. The result holds the name of the lacking
+    resource, the processes concerned, and a detail for the error message.
     """
     for size in dict.fromkeys(Request(one.cpus, one.gpus, one.memory) for one in demand):
         larger = {
@@ -114,7 +122,10 @@ def _too_many(demand: Demand, nodes: Sequence[Node]) -> tuple[str, Demand, str] 
 
 
 def _too_much(demand: Demand, nodes: Sequence[Node]) -> tuple[str, Demand, str] | None:
-    """Finds a resource of which the processes together request more than the nodes have."""
+    """Finds a resource whose total demand exceeds the total that the nodes have, or returns None.
+
+    The result holds the name of the resource, the processes that request it, and an empty detail for the error message.
+    """
     for resource in RESOURCES:
         if _sum(demand, resource) > sum(getattr(node, resource) for node in nodes) + RESOLUTION / 2:
             return resource, {request: count for request, count in demand.items() if getattr(request, resource)}, ""

@@ -41,13 +41,16 @@ from .provisioning import provide, require_whole_devices
 from .session import RAY_START_S, nodes_to_start, ray_session, warnings_of_ray
 
 _INTERVAL_S, _INTERVAL_PER_PLAYER_S = 0.1, 5e-4
-"""The default interval between observations in asynchronous play, in seconds: the minimum, and the time per player."""
+"""The minimum and the per-player value of the default interval between observations, in seconds.
+
+In asynchronous play, the interval is the per-player value times the number of players, but at least the minimum.
+"""
 
 _ANSWER_S = 2.0
-"""The seconds that an observation in asynchronous play waits for the actors' reports."""
+"""The timeout in seconds for the actors' reports at an observation in asynchronous play."""
 
 _LEAST_SPACING = 20.0
-"""The minimum interval between checkpoints in rounds, as a multiple of the time that the last one took."""
+"""The minimum interval between synchronous checkpoints, as a multiple of the time that the last save took."""
 
 _REST_S = 5.0
 """The seconds that players get to finish their current move when the run is asked to stop."""
@@ -69,17 +72,17 @@ def cluster(
     """Plays a game in Ray actors, which gossip directly with each other or play rounds that this process directs.
 
     Arguments:
-        seed: the seed of all random streams. Synchronous play gives exactly the states of `rounds`. Asynchronous play
-            also depends on the timing of the machine.
+        seed: the seed of all random streams. Synchronous play gives exactly the same states as the engine `rounds`.
+            Asynchronous play also depends on the timing of the machine.
         moves: the number of rounds, or the mean number of moves per player.
-        every: the number of rounds between observations (default 1), or the seconds between them in asynchronous play
-            (default 0.1, or half a millisecond per player if that is more).
+        every: the interval between observations. In synchronous play it is in rounds, and the default is 1. In
+            asynchronous play it is in seconds, and the default is the larger of 0.1 s and 0.5 ms per player.
         measurements: the metrics to compute for the players, and when to compute them.
         keep_states: whether the last observation holds the players' states.
         mode: `asynchronous` gossip or `synchronous` rounds.
         graphs: a sequence of graphs in which players may join and leave, with times in moves.
         deployment: the placement of the actors, the players per actor, their move rate, and the failure policy. By
-            default the actors use the open Ray session or start one on this machine, and a failure ends the run.
+            default the actors use the open Ray session or start a session on this machine, and a failure ends the run.
 
     Yields:
         An observation before the first move, one at each interval of `every`, and one at the end.
@@ -91,7 +94,7 @@ def cluster(
         StallError: a player did not move within the timeout `patience`.
         StoreError: an actor could not save a checkpoint, or could not read the one to roll back to.
         TooLargeError: the cluster cannot provide the requested resources, or has no room for so many processes.
-        ValueError: `moves`, or `every` in rounds, is not a whole number of at least 1.
+        ValueError: `moves` is not a whole number of at least 1. In synchronous play, the same is required of `every`.
     """
     warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
     synchronous = mode == "synchronous"
@@ -184,8 +187,9 @@ def _asynchronously(
 def _in_rounds(supervisor: "Supervisor", deployment: Deployment, moves: int, every: int) -> Iterator[Observation]:
     """Plays rounds with periodic common checkpoints, to which all actors roll back when a process dies.
 
-    `done` is the number of rounds played, `saved` the round of the last checkpoint, and `shown` the round of the last
-    observation that was yielded. Replayed rounds are identical, so they are not yielded again.
+    The variable `done` is the number of rounds played. `saved` is the round of the last checkpoint, and `shown` is the
+    round of the last observation that was yielded. Rounds that are replayed after a rollback give identical results, so
+    their observations are not yielded again.
     """
     persistence = deployment.persistence
     resumed = persistence.resume is not None
@@ -240,6 +244,21 @@ def _in_rounds(supervisor: "Supervisor", deployment: Deployment, moves: int, eve
 class Supervisor:
     """Starts, directs, observes and stops the players. The `FailurePolicy` decides what to do when an actor dies.
 
+    If the run has storage, the supervisor writes events to the journal `logs/laboratory.jsonl`. Every entry has the
+    fields `time`, `level`, `event` and `player`. Each actor has its own journal, such as `logs/actor-00003.jsonl`,
+    whose events are listed in `HostPlan.tell`.
+
+    The event `away` reports that an actor is being restarted, with the fields `actor`, `players` and `cause`. The event
+    `back` reports that the actor answers again, with the fields `actor` and `incarnation`. The event `taken back`
+    reports a rollback of all actors, and its field `checkpoint` is the number of the checkpoint.
+
+    The event `aside` reports that players were dropped from the run. If a model failed, its fields are `player`, `move`
+    and `cause`. If a process died, its fields are `actor`, `players` and `cause`.
+
+    The event `not saved` lists the `players` that were still training when the run was stopped. The event
+    `checkpoint failed` reports that the final checkpoint could not be saved, and the event `ray` reports a warning from
+    Ray. Both have the text of the error or warning in the field `cause`.
+
     Arguments:
         measurements: the metrics to compute for the players, and when to compute them.
         moves: the length of the run, in moves per player.
@@ -278,7 +297,7 @@ class Supervisor:
         """Starts the actors of the present players, which make their first publications or resume from checkpoints.
 
         Raises:
-            StartError: they did not start in time, or died while starting.
+            StartError: the actors did not start in time, or died while starting.
             ModelError: a model failed.
         """
         self._pool.admit(self._living(self.graph_index), self.counts.moves)
@@ -295,7 +314,8 @@ class Supervisor:
     def has_caught_up(self) -> bool:
         """Returns whether every player of a resumed asynchronous run has made as many moves as the last record shows.
 
-        Their checkpoints may be older than the last record. The moves between the two are not counted again.
+        A player's checkpoint may be older than the last record. The player then repeats the moves that it made after
+        the checkpoint, and these moves are not counted again.
         """
         self.counts = self._saved.copy()
         moves = {p: self._views[p].moves for p in self.poll() if p in self._views}
@@ -311,7 +331,8 @@ class Supervisor:
         It is called between rounds, or after gossip has stopped.
 
         Raises:
-            StoreError: the write failed. For the `last` checkpoint this is only logged, so that the result is not lost.
+            StoreError: the write failed. If `last` is set, the failure is only logged, so that the result of the run is
+                not lost.
         """
         if self._storage is None:
             return False
@@ -326,7 +347,7 @@ class Supervisor:
         return True
 
     def save_and_stop(self) -> None:
-        """Stops every actor, and saves a checkpoint of each one that halts within a few seconds.
+        """Stops every actor, and saves a checkpoint of each actor that halts within a few seconds.
 
         An actor whose process is dead, or whose model is still training, will resume from its previous checkpoint.
         """
@@ -392,7 +413,7 @@ class Supervisor:
         self._end(leaving)
 
     def _living(self, graph_index: int) -> list[int]:
-        """Returns the numbers of the actors that should be running during a graph."""
+        """Returns the numbers of the actors that should be running while the graph with this index applies."""
         return [index for index in self._layout.living(graph_index) if index not in self._policy.skipped]
 
     def _end(self, indices: Iterable[int]) -> None:
@@ -417,8 +438,8 @@ class Supervisor:
     def _beat(self, method: str, done: int) -> None:
         """Runs one phase of a round by calling `method` on every actor.
 
-        Each actor receives the messages that were sent to it in the previous phase. References to the messages that it
-        sends are kept for the next phase.
+        Each actor receives the messages that were sent to it in the previous phase. Ray references to the messages that
+        each actor sends are kept for the next phase.
         """
         listening = self._layout.listening[self.graph_index]
         homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
@@ -434,7 +455,7 @@ class Supervisor:
                 self._parcels[home].append(parcel)
 
     def take_back(self, number: int) -> None:
-        """Rolls every actor back to a checkpoint, including those that were restarted.
+        """Rolls every actor back to a checkpoint, including the actors that were restarted.
 
         The replayed rounds are identical to the original ones, and are counted once.
         """
@@ -454,7 +475,7 @@ class Supervisor:
         """Calls one method on all actors, and retries lost calls as the failure policy decides; see `ActorPool.call`.
 
         Raises:
-            Rollback: a process died in rounds, and is restarted.
+            Rollback: a process died in synchronous play, and is being restarted.
             ModelError: a model failed.
             PlayerLostError: a process died.
             StallError: no actor answered within the timeout `patience`. The error names the players concerned.
@@ -502,7 +523,8 @@ class Supervisor:
         """Collects the actors' reports, advances the time, and returns the players that are present and active.
 
         Arguments:
-            rounds: the number of rounds played so far. With None, time advances by the moves per present player.
+            rounds: the number of rounds played so far. If it is None, the time advances by the mean number of new moves
+                of the present players.
             thorough: whether to wait for every actor.
 
         Raises:
@@ -520,7 +542,10 @@ class Supervisor:
         return present
 
     def _take_reports(self, *, thorough: bool = True) -> None:
-        """Collects reports from all actors if `thorough`, and otherwise from those that answer within a short time."""
+        """Collects the reports of the actors.
+
+        If `thorough` is set, the method waits for every actor. Otherwise it skips actors that do not answer within 2 s.
+        """
         if thorough:
             # Read the pending reports first, because they are older and have lower counts.
             self._await_reports(self._patience, thorough=True)
@@ -533,7 +558,10 @@ class Supervisor:
             self._await_reports(_ANSWER_S)
 
     def _await_reports(self, seconds: float, *, thorough: bool = False) -> None:
-        """Collects the pending reports that arrive in time. It waits for restarting actors only if `thorough`."""
+        """Collects the requested reports that arrive within `seconds`.
+
+        The method waits for actors that are being restarted only if `thorough` is set.
+        """
         calls = {call: index for index, call in self._pending.items() if index in self._pool.handles}
         waited = [call for call, index in calls.items() if thorough or index not in self._policy.away]
         ready_of(waited, len(waited), seconds if waited else 0.0)
@@ -564,7 +592,7 @@ class Supervisor:
     def observe(self, *, first: bool = False, last: bool = False) -> Observation:
         """Returns an observation of all players as of the last `poll`, with a measurement if one is due.
 
-        Players whose actors are being restarted appear as they last reported.
+        For a player whose actor is being restarted, the observation holds the values of the player's last report.
 
         Arguments:
             first: whether this is the observation before the first move.
@@ -635,8 +663,8 @@ class Counts:
     """The progress of a run: each player's moves, the total messages and bytes, and the time. No count decreases.
 
     An actor that was rolled back to its checkpoint reports lower counts than before. In asynchronous play its repeated
-    moves use different messages, so they are added to the totals. Rounds are replayed identically, so there the
-    supervisor restores a copy of the counts from the time of the checkpoint.
+    moves use different messages, so these moves are added to the totals. In synchronous play the repeated rounds are
+    identical, so the supervisor instead restores the counts from the time of the checkpoint.
 
     Arguments:
         players: all players that take part at any time.
@@ -694,9 +722,10 @@ class Counts:
         self._sums["undelivered"] += self._increase("undelivered", index, report.superseded + report.unreachable)
 
     def _raise_to_record(self, player: Hashable) -> None:
-        """Raises the message counts that a player first reports after a resume to at least those in the last record.
+        """Increases a player's message counts after a resume, so that none is below its value in the last record.
 
-        Records do not store why messages were rejected, so the missing rejections get the reason `any`.
+        This is done once, at the player's first report. Records do not store why messages were rejected, so the added
+        rejections get the reason `any`.
         """
         heard = {name: count or 0 for name, count in self._recorded.pop(player, {}).items()}
         received, rejected = self.received[player], self.rejected[player]
@@ -724,7 +753,11 @@ class Counts:
 
     @property
     def totals(self) -> dict[str, Any]:
-        """The progress for `Persistence.resume`: `time`, `seconds`, each player's `moves`, and the message totals."""
+        """The progress of the run, in the format of `Persistence.resume`.
+
+        The keys are `time`, `seconds`, `messages`, `bytes`, `undelivered` and `moves`. The value of `moves` is a list
+        with each player's number of moves.
+        """
         for name, least in self._least.items():  # Actors may have rolled back to before the resumed totals.
             self._sums[name] = max(self._sums[name], least)
         seconds = self._seconds + time.perf_counter() - self._began

@@ -1,8 +1,8 @@
 """Waiting for the resources of a run: for an autoscaler, for workers that join, and for other runs to finish.
 
-An autoscaler is asked through placement groups. They belong to this driver, so they do not replace the requests of
-other runs, and Ray removes them if the driver dies. They are removed before the actors start, which then keep the
-nodes busy for as long as the run lasts.
+Resources are requested from an autoscaler through Ray placement groups. The groups belong to this driver, so they do
+not replace the requests of other runs, and Ray removes them if the driver dies. The groups are removed before the
+actors start. The actors then keep the nodes busy for as long as the run lasts.
 """
 
 import contextlib
@@ -24,16 +24,23 @@ from .placement import Demand, Shortage, describe, find_shortage
 _POLL_S = 0.2
 
 _NOTICE_S, _REMINDER_S = 3.0, 60.0
-"""The seconds before a wait is first reported, and between repetitions of the same message."""
+"""The delay before a wait is first reported, and the interval at which the report is repeated, in seconds."""
 
 QUIET_S = 12.0
-"""The seconds without a new node after which no more are expected. An autoscaler decides every 5 s."""
+"""The time in seconds without a new node after which the cluster is assumed to have stopped growing.
+
+For comparison, an autoscaler makes a decision every 5 s.
+"""
 
 _LAG_S = 2.0
-"""The seconds within which a change in the use of resources reaches the autoscaler."""
+"""The time in seconds that an autoscaler may take to notice a change in the use of resources."""
 
 _CLAIM_S, _STALE_S = 5.0, 30.0
-"""The longest wait for Ray to count the resources of new actors, and for another run to release the start lock."""
+"""Two timeouts in seconds that apply when several runs start on one cluster.
+
+`_CLAIM_S` limits the wait for Ray to count the resources of new actors as used. `_STALE_S` limits the wait for another
+run to release the start lock.
+"""
 
 _LOCK = b"nashgossip/starting"
 
@@ -54,7 +61,7 @@ def provide(needed: Demand, wanted: Demand, deployment: Deployment, *, private: 
 
     Raises:
         ShortageError: the cluster cannot provide what is `needed`.
-        StartError: it did not do so in time.
+        StartError: the cluster did not provide the resources in time.
     """
     state = survey()
     shortage = find_shortage(needed, state.nodes)
@@ -77,8 +84,9 @@ def provide(needed: Demand, wanted: Demand, deployment: Deployment, *, private: 
 def require_whole_devices(deployment: Deployment, players: Sequence[Hashable], nodes: Sequence[Node]) -> None:
     """Checks that fractional GPU requests can be placed on the individual devices, with one process per player.
 
-    It refuses fractions whose sum fits the cluster but which cannot be divided among the devices. Such a fraction is
-    meant for each player. Making the players share processes instead could put all of them on one device.
+    The check fails if the sum of the fractions fits the cluster, but the fractions cannot be divided among the devices.
+    The run is then refused, because the user meant each player to get such a fraction. Making the players share
+    processes instead could put all players on one device.
 
     Raises:
         ShortageError: the fractions do not fit on the devices, and `players_per_actor` is not set.
@@ -122,8 +130,9 @@ def turn_to_start(demand: Demand, deployment: Deployment) -> Iterator[None]:
 def _caller_holds_resources() -> bool:
     """Returns whether the caller runs in a Ray task or actor that holds resources which the new actors may need.
 
-    Ray counts them as used, but lends out the CPUs of a caller that waits for a result, and may place the actors in the
-    caller's placement group. Waiting for these resources to become free would never end.
+    Ray counts the caller's resources as used. However, Ray lends out the CPUs of a caller that waits for a result, and
+    it may place the actors in the caller's placement group. The caller must therefore not wait for these resources to
+    become free, because that wait would never end.
     """
     import ray
     from ray._private import worker
@@ -245,7 +254,7 @@ def _await_claim(demand: Demand, before: ClusterState) -> None:
 def _start_lock() -> Iterator[None]:
     """Holds a cluster-wide lock for the duration of the block, so that only one run starts at a time.
 
-    If the holder of the lock has died, the lock is taken over after a while.
+    If the holder of the lock has died, the lock is taken over after 30 s.
     """
     from ray.experimental import internal_kv
 
@@ -298,11 +307,11 @@ class _Verdict:
         self._asked: int | None = None
 
     def pending(self, state: ClusterState) -> set[str]:
-        """Returns the groups that wait for resources."""
+        """Returns the IDs of the tracked placement groups that still wait for resources."""
         return self._ids & state.autoscaler.pending if state.autoscaler else set()
 
     def declined(self, state: ClusterState) -> set[str] | None:
-        """Returns the pending placement groups that the autoscaler cannot satisfy.
+        """Returns the IDs of the pending placement groups that the autoscaler cannot satisfy.
 
         The result is None if the autoscaler has not examined the groups yet.
         """
@@ -317,7 +326,7 @@ class _Verdict:
 
 @final
 class _Wait:
-    """A bounded wait that reports what it is waiting for."""
+    """A wait for cluster resources that has a timeout, and regularly reports what it is waiting for."""
 
     def __init__(self, deployment: Deployment) -> None:
         self._limit, self._say = wait_limit(deployment), deployment.persistence.say
@@ -326,11 +335,11 @@ class _Wait:
 
     @property
     def expired(self) -> bool:
-        """Whether the time is up."""
+        """Whether the timeout of the wait has passed."""
         return time.monotonic() - self._began > self._limit
 
     def pause(self, awaited: str, remedy: str = "request less, or add nodes") -> None:
-        """Sleeps until the next poll, or raises StartError if the time is up."""
+        """Sleeps until the cluster is next polled, or raises StartError if the timeout has passed."""
         if self.expired:
             raise StartError(f"waited {self._limit:g} s for {awaited}; raise cluster.start_timeout, {remedy}")
         now = time.monotonic()

@@ -1,7 +1,8 @@
 """A stand-alone script that kills all processes of a Ray session after its driver has exited.
 
-The kernel ends Ray's servers together with their driver, and the workers follow. Two of Ray's agents survive for
-another minute while they try to report the failure, and so do workers that were still starting.
+The kernel ends Ray's servers together with their driver, and the workers then exit too. Without this script, two of
+Ray's agents would survive for another minute while they try to report the failure. Workers that were still starting
+would survive as well.
 """
 
 import contextlib
@@ -17,10 +18,10 @@ VARIABLE = "NASHGOSSIP_SESSION"
 
 
 def reap(session: str, driver: str = "", since: str = "", folder: str = "") -> None:
-    """Kills every process whose environment named this session when it was started.
+    """Kills every process that was started with this session's ID in its environment.
 
-    Ray's agents overwrite part of their environment with their process title. They are identified by their open log
-    files instead, whose folder is named after the start time and the process that started Ray.
+    Ray's agents overwrite part of their environment with their process title, so they are identified by their open log
+    files instead. The name of the log folder contains the start time and the ID of the process that started Ray.
 
     Arguments:
         session: the value of `VARIABLE` in the environment of the processes.

@@ -1,6 +1,6 @@
 """Starting or joining a Ray session, and running functions on the players' nodes.
 
-Ray is imported when a session is opened, so that experiments can be read and laid out without it.
+Ray is imported when a session is opened, so that experiments can be loaded and planned without importing Ray.
 """
 
 import contextlib
@@ -36,13 +36,13 @@ from .provisioning import provide
 def ray_session(deployment: Deployment) -> Iterator[None]:
     """Connects to Ray for the duration of the block.
 
-    A session that is already open is used and left open. `address`, or RAY_ADDRESS, names a cluster to join. Otherwise
-    Ray is started on this machine with `workers` CPUs. All its processes then end with the block, or with this process
-    if it is killed.
+    If a Ray session is already open, it is used and left open. Otherwise this process joins the cluster that
+    `deployment.address` or RAY_ADDRESS names. Without an address, Ray is started on this machine with
+    `deployment.workers` CPUs. The processes of such a local Ray end with the block, or when this process is killed.
 
     Raises:
         StartError: no cluster answers at the address, or Ray does not start locally. The message gives a remedy.
-        LoopbackError: see `loopback`.
+        LoopbackError: this version of Ray cannot be restricted to the loopback interface; see `loopback`.
     """
     os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0")  # no telemetry
     import ray
@@ -95,7 +95,7 @@ def nodes_to_start(deployment: Deployment) -> list[Node]:
 
 
 FEW_S = 3.0
-"""The seconds after which a progress message reports a step that is still running."""
+"""The time in seconds after which a step that is still running is reported in a progress message."""
 
 
 @contextlib.contextmanager
@@ -112,7 +112,10 @@ def named_while(what: str, say: Callable[[str], None]) -> Iterator[None]:
 
 @contextlib.contextmanager
 def warnings_of_ray(note: Callable[[str], None]) -> Iterator[None]:
-    """Redirects Ray's warnings, such as that of too many processes, from standard output to `note`."""
+    """Redirects Ray's warnings from standard output to the callback `note`, for the duration of the block.
+
+    An example is Ray's warning that too many processes were started.
+    """
     from ray._private import worker
 
     def hear(data: Mapping[str, Any], ignore_prefix: bool = False) -> None:
@@ -136,7 +139,10 @@ def nodes() -> list[Node]:
 _NICENESS = "RAY_worker_niceness"
 
 _HIDES_GPUS = "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO"
-"""The variable that hides GPUs from processes that request none. Since Ray 2.60 they would all use the first GPU."""
+"""The environment variable that makes Ray hide the GPUs from processes that request no GPU.
+
+Since Ray 2.60, all such processes would otherwise use the first GPU.
+"""
 
 _LOCAL = "local"
 """The address that starts a new session on this machine, both here and in `ray.init`."""
@@ -172,7 +178,8 @@ def start_reaper(stack: contextlib.ExitStack, *, driver: str = "", folder: str =
 
     It returns the environment variables with which that node must be started.
 
-    See `reaper.reap` for `driver` and `folder`.
+    `driver` is the ID of the process that starts Ray, and `folder` is a temporary folder that only this session uses.
+    The reaper uses them to recognise the node's processes; see `reaper.reap`.
     """
     session = uuid.uuid4().hex
     command = [sys.executable, "-I", "-S", reaper.__file__, session, driver, time.strftime(reaper.TIME), folder]
@@ -183,7 +190,7 @@ def start_reaper(stack: contextlib.ExitStack, *, driver: str = "", folder: str =
 
 
 _STORE_SHARE, _SMALLEST_STORE = 0.3, 80 * 2**20
-"""The fraction of the memory that Ray gives to its object store, and the smallest store that it accepts."""
+"""The fraction of the memory that Ray gives to its object store, and the store's minimum size in bytes."""
 
 
 def limited_memory() -> tuple[int, int] | None:
@@ -192,7 +199,8 @@ def limited_memory() -> tuple[int, int] | None:
     It returns the bytes for the actors and the bytes for the object store. The result is None if there is no limit, or
     if the limit is not below Ray's own estimate of the available memory.
 
-    Ray reads the limit of a container, but not that of a batch job or of another nested cgroup.
+    This function is needed because Ray detects the memory limit of a container, but not the limit of a batch job or of
+    another nested cgroup.
     """
     from ray._private import ray_constants, utils
 
@@ -212,7 +220,10 @@ _STARTS = 4
 
 
 def patiently(start: Callable[[], _Started]) -> _Started:
-    """Starts a Ray node, and retries after Ray's start-up timeout of 30 s, which a busy machine can exceed."""
+    """Calls `start` to start a Ray node, and tries up to four times if the start times out.
+
+    Ray's start-up timeout is 30 s, which a busy machine can exceed.
+    """
     import ray
 
     for _ in range(_STARTS - 1):
@@ -226,7 +237,10 @@ def patiently(start: Callable[[], _Started]) -> _Started:
 
 
 def _require_token() -> None:
-    """Creates an authentication token if there is none. Ray would write one to a home folder that may be read-only."""
+    """Creates an authentication token for Ray in the environment, if no token exists yet.
+
+    Ray would otherwise write a token to the home folder, which may be read-only.
+    """
     from ray import _raylet
 
     loader: Any = getattr(_raylet, "AuthenticationTokenLoader", None)  # Ray 2.50 knows no tokens
@@ -237,7 +251,10 @@ def _require_token() -> None:
 
 @contextlib.contextmanager
 def own_handlers() -> Iterator[None]:
-    """Preserves this process's signal handlers. Ray's own would exit at once on SIGTERM and print stack traces."""
+    """Keeps Ray from replacing the signal handlers of this process within the block.
+
+    Ray's handlers would exit at once on SIGTERM and print stack traces.
+    """
     from ray._private import ray_constants, utils
 
     before, handler = utils.set_sigterm_handler, signal.getsignal(signal.SIGTERM)
@@ -319,11 +336,17 @@ _SWITCH = "ENABLE_RAY_CLUSTER"
 def loopback() -> Iterator[None]:
     """Restricts a Ray session that is started in the block to 127.0.0.1: `with loopback(): ray.init(...)`.
 
-    By default the control store, the raylet, every worker and this process listen on all interfaces. The only switch
-    that makes Ray's servers bind to 127.0.0.1 is `RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0`, the default on Windows and
-    macOS. `ray.init(_node_ip_address="127.0.0.1")` has no such effect, because Ray replaces it with the address of an
-    interface. The variable is read when `ray` is imported, and child processes inherit it. This function therefore sets
-    both the variable and Ray's constant in this process, and restores them after the block.
+    By default, Ray's control store (`gcs_server`), its node daemon (`raylet`), every worker and this process listen on
+    all interfaces. In a cluster that `ray start` creates with its defaults, the control store uses port 6379, and the
+    workers and the driver use ports 10002 to 19999. The raylet uses two further ports, which `--node-manager-port` and
+    `--object-manager-port` set. Ray's agents and metrics endpoints use further ports, and the metrics need no token.
+    The dashboard and the jobs API use port 8265, and listen only on 127.0.0.1.
+
+    The only switch that makes Ray's servers bind to 127.0.0.1 is `RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER=0`, the default on
+    Windows and macOS. `ray.init(_node_ip_address="127.0.0.1")` has no such effect, because Ray replaces that address
+    with the address of a network interface. The environment variable is read when `ray` is imported, and child
+    processes inherit it. This function therefore sets both the variable and Ray's constant in this process, and
+    restores them after the block.
 
     No other node can join such a session, and this process cannot join a cluster on other machines inside the block.
 
@@ -402,7 +425,8 @@ def call_where_players_live(
 def _require_nodes(labels: Mapping[Hashable, Mapping[str, str]], deployment: Deployment) -> None:
     """Checks that each player has an available node, by running an empty Ray task on such a node.
 
-    It raises StartError if a task does not finish in time. The real task, which runs afterwards, has no timeout.
+    It raises StartError if a task does not finish in time. The check is needed because the tasks of
+    `call_where_players_live`, which run afterwards, have no timeout.
     """
     import ray
 

@@ -13,9 +13,9 @@ from .placement import find_shortage
 def within_share(deployment: Deployment, players: Sequence[Hashable], nodes: Sequence[Node], cpus: float) -> Deployment:
     """Returns a copy of the deployment that is fitted to a share of the cluster, namely `cpus` CPUs.
 
-    The fields `players_per_actor` and `cpus` are chosen as if the cluster had only that many CPUs. Explicit requests
-    are kept, even if they exceed the share. Otherwise a process takes 1/k of a CPU for a whole number k, so that
-    processes fill nodes of any size without a remainder.
+    The fields `players_per_actor` and `cpus` are chosen as if the cluster had only that many CPUs. Explicit CPU
+    requests are kept, even if they exceed the share. A process without an explicit request takes 1/k of a CPU, where k
+    is a whole number, so that processes fill nodes of any size without a remainder.
 
     >>> chosen = within_share(Deployment(), range(100), [Node(16.0)], cpus=2.0)
     >>> chosen.players_per_actor, chosen.cpus

@@ -10,12 +10,16 @@ _NEIGHBOURS = 3
 """The number of nearest real rows of a class that are averaged to give the distance to that class."""
 
 _MOST_ROWS, _LEAST_PER_CLASS = 2000, 20
-"""The budget of real rows, which is divided equally among the classes, and the smallest allowance of one class."""
+"""The total number of real rows that the test keeps, and the lower limit on the number allowed for each class.
+
+The total is divided equally among the classes.
+"""
 
 _LEAST_SHARE = 0.0025
-"""The minimum share of rows that must be typical of a class for it to count as present.
+"""The minimum share of generated rows that must be typical of a class for the class to count as present.
 
-Half of the real rows of a class are typical of it, so this corresponds to a class share of 0.5 %.
+`ClassPresence` defines "typical" so that half of the real rows of a class are typical. This threshold therefore
+corresponds to a class share of 0.5 %.
 """
 
 _SIGNIFICANCE = 0.01
@@ -33,10 +37,11 @@ class ClassPresence:
     the row is typical of c if d_c / (d_c + min_{j≠c} d_j) is at most the median of that ratio over the real rows of c.
     The ratio is near 1/2 both for rows between two classes and for rows far from all of them.
 
-    A class is present if at least 0.25 % of the rows are typical of it, and more than the other classes explain, by a
-    one-sided binomial test at the 1 % level. How often a row of one class is typical of another is measured on the
-    real rows, each left out in turn, and taken at its upper 99 % confidence limit. The test is conservative: it misses
-    classes that are rare and poorly generated, that overlap with another class, or that have fewer than four real rows.
+    A class is present if two conditions hold. First, at least 0.25 % of the rows are typical of the class. Second, this
+    count is larger than confusion with other classes explains, by a one-sided binomial test at the 1 % level. The
+    confusion rate is how often a row of one class is typical of another class. It is measured on the real rows by
+    leave-one-out, and its upper 99 % confidence limit is used. The test is conservative: it misses classes that are
+    rare and poorly generated, that overlap with another class, or that have fewer than four real rows.
 
     Arguments:
         features: the features of real rows in random order, `[n, d]`.
@@ -66,7 +71,10 @@ class ClassPresence:
         np.fill_diagonal(self._confusion, 0.0)
 
     def present(self, features: NDArray[Any]) -> list[int] | None:
-        """Returns the classes present among rows with these features, `[m, d]`, or None with under two real classes."""
+        """Returns the classes that are present among generated rows, given the features of these rows, `[m, d]`.
+
+        The result is None if fewer than two classes have enough real rows for the test.
+        """
         if len(self._real) < 2:
             return None
         count = len(features)
@@ -85,7 +93,8 @@ class ClassPresence:
     def _ratios(self, features: NDArray[Any], left_out: int | None = None) -> NDArray[np.float64]:
         """Returns the distance ratio d_c / (d_c + min_{j≠c} d_j) of each row for each class c, `[m, k]`.
 
-        If the rows are the real rows of a class, `left_out` is that class, and no row counts as its own neighbour.
+        Here d_c is the mean distance of the row to its three nearest real rows of class c. If `features` holds the real
+        rows of one class, `left_out` is the index of that class, and no row counts as its own neighbour.
         """
         rows = np.asarray(features, np.float64)
         distances = np.empty((len(rows), len(self._real)))

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 Number: TypeAlias = float | None
 Count: TypeAlias = int | None
-"""The type of an integer metric that, like a `Number`, is None where it does not apply."""
+"""The type of an integer metric. The value is None where the metric does not apply."""
 
 
 Subject = TypeVar("Subject")
@@ -35,7 +35,8 @@ class Column(Generic[Subject]):
     The result files, their validation and all tables take their metrics from `PLAYER_COLUMNS` and `RUN_COLUMNS`.
 
     Arguments:
-        name: the key in `summary.json` or `players.json`. `a.b` stands for the key b in the section a.
+        name: the key of the metric in `summary.json` or `players.json`. A dotted name `a.b` means key `b` in section
+            `a`.
         kind: the type of the value in that file.
         meaning: a short description, with the unit.
         read: the function that extracts the value from an outcome.
@@ -75,7 +76,10 @@ def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
 
 
 def examined_players(outcome: "Outcome") -> Sequence["PlayerOutcome"]:
-    """Returns the players of a run, or none for a `FleetGame`, whose players are not evaluated individually."""
+    """Returns the results of the individual players of a run.
+
+    The result is empty for a `FleetGame`, whose players are not evaluated individually.
+    """
     return () if isinstance(outcome.players, LazySequence) else outcome.players
 
 
@@ -83,7 +87,7 @@ def metric_names(game: Game | FleetGame) -> list[str]:
     """Returns the names of the user's player metrics in a game.
 
     Raises:
-        ValueError: one of them is the name of a built-in column.
+        ValueError: a user-defined metric has the same name as a built-in column.
     """
     specs = game.specs.values() if isinstance(game, Game) else ()
     names = list(dict.fromkeys(name for spec in specs for name in spec.metrics))
@@ -123,10 +127,10 @@ def _fields(part: str, *, written: bool = True, **meanings: str) -> list[Column[
 
 
 def _gain(name: str, meaning: str, metric: Metric, rows: Rows | None = None) -> list[Column["PlayerOutcome"]]:
-    """Returns the columns of a gain over training alone and of its standard error.
+    """Returns two columns: a player's gain over training alone, and the standard error of that gain.
 
-    They are written to `players.json` only if `rows` is None. The standard error has the suffix `_se`, because studies
-    use `_error` for the standard error over seeds.
+    The columns are written to `players.json` only if `rows` is None. The standard error has the suffix `_se`, because
+    studies use `_error` for the standard error over seeds.
     """
 
     def read(field: str, player: "PlayerOutcome") -> Number:
@@ -226,7 +230,10 @@ PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
 
 
 def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column["Outcome"]]:
-    """Yields columns that read values from the mapping in the outcome's attribute `name`, one for each given key."""
+    """Yields one run column for each key in `meanings`.
+
+    Each column reads its key from the dictionary that an `Outcome` stores in the attribute `name`.
+    """
 
     def reader(key: str) -> Callable[["Outcome"], Any]:
         return lambda outcome: (getattr(outcome, name) or {}).get(key)
@@ -362,4 +369,4 @@ OPTIONAL_COLUMNS = (
     "honest_error",
     "honest_error.hostile_weight",
 )
-"""The keys and sections that a summary contains only if they apply."""
+"""The keys and sections that are left out of a run's summary when they do not apply to the run."""

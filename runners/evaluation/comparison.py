@@ -1,4 +1,4 @@
-"""Statistical comparison of the measured convergence rate and noise floor with theory, and scores of biased senders."""
+"""Statistical tests of a run against theory: its convergence rate, its noise floor, and the bias of its senders."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -21,8 +21,8 @@ class Comparison:
 
     Arguments:
         figure: the metric, either `rate` (the convergence rate) or `floor` (the noise floor).
-        verdict: `agrees`, `disagrees` (by more than noise explains and by more than 5 %), or `not compared` if no
-            standard error is known for a single run.
+        verdict: `agrees`, `disagrees` or `not compared`. The values disagree if their difference exceeds both the noise
+            and 5 % of the prediction. They are not compared if no standard error is known for a single run.
         predicted: the predicted value.
         measured: the measured value.
         error: the standard error of `measured`, or None if it is unknown.
@@ -49,10 +49,11 @@ def compare(
     significance: float,
     before: float = 0.0,
 ) -> tuple[Comparison, ...]:
-    """Compares the convergence rate and the noise floor with theory, if they are both predicted and measured.
+    """Compares the measured convergence rate and noise floor of a run with their predictions.
 
-    If the moves of the run are known, both are compared with its replay, which provides standard errors. Otherwise the
-    noise floor is measured only if the squared error has no trend over the last half of the run.
+    A metric is compared only if it was both predicted and measured. If the moves of the run are known, the predictions
+    and standard errors come from a replay of these moves. Otherwise the noise floor is measured only if the squared
+    error has no trend over the last half of the run.
 
     Arguments:
         times: the time of each record, `[T]`.
@@ -79,7 +80,10 @@ def compare(
 
 
 _LIMIT = 4.0
-"""The number of standard errors by which a run may differ from its replay. Chance exceeds it once in 16,000 runs."""
+"""The number of standard errors by which a measured value may differ from the value that a replay predicts.
+
+A larger difference occurs by chance once in 16,000 runs.
+"""
 
 
 def _replayed_floor(squares: Array, late: NDArray[np.bool_], replay: Replay) -> Comparison | None:
@@ -140,7 +144,10 @@ def _floor(times: Array, squares: Array, prediction: Prediction, significance: f
 
 
 _CLOSE = 0.05
-"""The relative deviation below which theory and measurement agree, since floors are only first order in 1/n."""
+"""The relative difference below which a measurement always counts as agreeing with theory.
+
+This tolerance is needed because predicted noise floors are accurate only to first order in 1/n.
+"""
 
 
 def _judged(
@@ -166,8 +173,9 @@ class Slope:
 
     Arguments:
         value: the slope.
-        error: its standard error or an upper bound on it. It is None if move times or deliveries are random, because
-            they multiply the error by a random factor whose variance cannot be estimated from one run.
+        error: the standard error of the slope, or an upper bound on the standard error. It is None if move times or
+            message deliveries are random. Such randomness multiplies the players' error by a factor whose variance
+            cannot be estimated from one run.
         points: the number of records in the fit.
     """
 
@@ -187,14 +195,17 @@ def measured_slope(
     *,
     before: float = 0.0,
 ) -> Slope | None:
-    """Fits the slope of the log-amplitude by least squares, from `mode.after` until the amplitude reaches the noise.
+    """Measures the convergence rate as the least-squares slope of the log-amplitude of a mode over time.
+
+    The fit starts at the time `mode.after`, and ends when the amplitude falls to the noise level.
 
     Noise of size σ changes the logarithm of an amplitude a by σ/a, so residuals are weighted by a.
 
     In rounds without message loss, the noise along a left eigenvector with eigenvalue λ = e^rate is an autoregressive
-    process that starts at 0: Cov(n_s, n_t) = σ² λ^|s−t| (1 − λ^(2 min(s, t))). The standard error follows from this to
-    first order, using the σ of all statistics together, which is an upper bound. It is scaled up if the residuals are
-    larger than expected (Birge, *The calculation of errors by the method of least squares*, 1932).
+    process that starts at 0: Cov(n_s, n_t) = σ² λ^|s−t| (1 − λ^(2 min(s, t))). The standard error of the slope follows
+    from this covariance to first order. It uses the σ of all statistics together, which is an upper bound. The standard
+    error is scaled up if the residuals are larger than expected (Birge, *The calculation of errors by the method of
+    least squares*, 1932).
 
     Arguments:
         times: the time of each record, in increasing order.
@@ -229,7 +240,10 @@ def _measurable(times: Sequence[float], amplitudes: Sequence[float | None], mode
 
 
 def _line(t: Array, a: Array) -> Array:
-    """Returns the matrix, `[2, T]`, that maps log `a` to the intercept and slope of a line fitted with weights `a`."""
+    """Returns the matrix of a weighted least-squares fit of a line to log `a` over the times `t`, `[2, T]`.
+
+    Multiplying the matrix by log `a` gives the intercept and the slope. Residuals are weighted by the amplitudes `a`.
+    """
     design, w = np.stack([np.ones_like(t), t], axis=1), (a / a.max()) ** 2
     return np.asarray(np.linalg.solve(design.T @ (w[:, None] * design), (w[:, None] * design).T))
 
@@ -290,8 +304,9 @@ def fit(times: Array, values: Array, *, slowest: float | None = None) -> Fit:
     """Fits a line to a time series, `[T]`, with standard errors that allow for autocorrelation.
 
     The residuals are modelled as an AR(1) process, so n values have the effective sample size n (1 − φ)/(1 + φ). φ is
-    the lag-1 autocorrelation of the residuals. If `slowest`, the slope of the slowest mode, is given, φ is at least
-    e^(2·slope·Δ), the correlation of that mode's squared noise between records that are Δ apart.
+    the lag-1 autocorrelation of the residuals. The optional argument `slowest` is the slope of the slowest mode. If it
+    is given, φ is at least e^(2·slope·Δ), where Δ is the time between records. This bound is the autocorrelation of the
+    squared noise of that mode.
 
     Source: Geweke, *Evaluating the accuracy of sampling-based approaches to the calculation of posterior moments*,
     1992, for the problem; Cochrane & Orcutt, *Application of least squares regression to relationships containing
@@ -328,7 +343,7 @@ def critical(significance: float, freedom: float) -> float:
 
 
 FALSE_ALARMS = 0.01
-"""The probability that any sender is flagged in a run in which all players are honest."""
+"""The probability that any sender is wrongly flagged as biased in a run in which all players are honest."""
 
 _MOST_PLAYERS = 120
 """The largest number of players whose covariance can be estimated from the sample paths of a replay."""
@@ -337,15 +352,22 @@ _EXACT = 1e9
 """The finite number that replaces an infinite count of sample paths when the covariance is known exactly."""
 
 _SINGULAR = 1e-9
-"""The relative variance below which a direction counts as singular, as when players receive the same messages."""
+"""The relative variance below which a direction of the players' noise covariance is treated as singular.
+
+Such directions occur, for example, when several players receive the same messages.
+"""
 
 _AS_LIKELY = 2 * float(np.log(100.0))
-"""The difference in χ² that corresponds to a likelihood ratio of 100 between two suspected senders."""
+"""The difference in χ² below which two senders count as equally likely sources of a bias.
+
+It corresponds to a likelihood ratio of 100.
+"""
 
 _REST = 0.2
-"""A further sender is flagged only if its score is at least this fraction of the largest score.
+"""The fraction of the largest bias score that a second or later sender must reach to be flagged as biased.
 
-Smaller scores may be left over from removing the first sender's effect, which is known exactly only in the long run.
+A smaller score may be an artefact of subtracting the first sender's effect, because that effect is known exactly only
+in the long run.
 """
 
 
@@ -353,8 +375,8 @@ Smaller scores may be left over from removing the first sender's effect, which i
 class RunningMean:
     """A running average of the mean parameters over the later part of a run of unknown length.
 
-    A new running sum starts at each of the records 0, 1, 3, 7, …. The average is taken from the second newest sum,
-    which covers between half and three quarters of the run.
+    A new running sum starts at each of the records 0, 1, 3, 7, …. The average is computed from the second newest sum,
+    which covers between half and three quarters of the records so far.
     """
 
     def __init__(self) -> None:
@@ -395,8 +417,9 @@ class SenderScores:
     Arguments:
         scores: for each player, the estimated squared bias of its messages divided by the value expected by chance,
             `[N]`. The scores are 1 on average if all players are honest.
-        accused: the indices of the senders whose scores occur in fewer than 1 of 100 honest runs, the most significant
-            first. Senders that explain the deviation about equally well form one group, which means "one of these".
+        accused: the groups of senders that are flagged as biased, as player indices, with the most significant group
+            first. A sender is flagged if its score occurs in fewer than 1 of 100 honest runs. Senders that explain the
+            deviation about equally well form one group, and the test cannot tell which member is biased.
     """
 
     scores: Array
@@ -410,14 +433,15 @@ def score_senders(
 
     If the messages of player j have the bias b_j, the mean parameters of all players shift by H_·j b_j in the long run,
     where H = (I − W)⁻¹ W. The replay provides the expected mean parameters and the covariance Σ of their noise over
-    players. b_j is estimated from the measured minus the expected mean by generalised least squares. Its square divided
-    by its variance approximately follows an F distribution, whose degrees of freedom are the number of independent
-    statistics and the number of sample paths behind Σ. The effect of the most significant sender is removed, and the
-    test is repeated on the residual. Each statistic is scaled by its noise.
+    players. The bias b_j is estimated by generalised least squares from the difference between the measured and the
+    expected mean parameters. The squared estimate divided by its variance approximately follows an F distribution. The
+    two degrees of freedom are the number of independent statistics, and the number of sample paths from which Σ was
+    estimated. The effect of the most significant sender is then subtracted, and the test is repeated on the residual.
+    Each statistic is scaled by its noise.
 
     Arguments:
         replay: the replay of the run, with `level` and `covariance`.
-        mean: the measured mean parameters, averaged over the same records, `[N, d]`.
+        mean: the measured mean parameters, averaged over the same records as `replay.level`, `[N, d]`.
         closed_form: the closed form of the game.
         game: the game, which is needed if its messages are stratified or rounded.
 

@@ -156,7 +156,8 @@ def _with_measurements(
 def _changes(trace: Sequence[Record], now: float, phases: Phases) -> Iterator[Change]:
     """Yields a `Change` for each time up to `now` at which players joined or left.
 
-    Each change starts a phase, and includes the root mean square error over the last quarter of that phase.
+    Each change starts a new phase of the run. The `Change` includes the root mean square error of the players over the
+    last quarter of that phase.
     """
     ends = [*phases.starts[1:], np.inf]
     for k in range(1, phases.at(now) + 1):

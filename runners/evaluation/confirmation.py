@@ -27,20 +27,26 @@ from .evidence import Evidence
 from .monitor import average
 
 _ONE, _ALL = 3.0, 1.6
-"""The factors by which the RMS error may exceed its noise bound: for one player, and for all players together.
+"""The factors by which the RMS error may exceed its noise bound in a run that counts as converged.
 
-The second factor is larger than √(1.2² + 1), the most that the comparison with a known noise floor allows.
+The first factor applies to a single player, and the second factor to all players together.
+
+The second factor is larger than √(1.2² + 1), which is the largest factor that the test against a known noise floor
+accepts.
 """
 
 _REGRET = 4.0
 """The factor by which the median regret of a player may exceed the bound on the regret that noise causes."""
 
 APPROXIMATE = 0.1
-"""The error allowed beyond noise for an approximate equilibrium, relative to its distance from training alone."""
+"""The extra error that is tolerated, in addition to noise, if the equilibrium is known only approximately.
+
+It is a fraction of the distance between the equilibrium and the model that a player learns by training alone.
+"""
 
 
 def refusals(run: Evidence) -> tuple[str, ...]:
-    """Returns an objection if a player rejected every message that it received in the last half of the run."""
+    """Returns an objection to convergence if a player rejected all messages that it received in the run's last half."""
     if run.counts is None:
         return ()
     first, last = run.counts[run.half][0], run.counts[-1]
@@ -77,7 +83,7 @@ def distances(run: Evidence) -> tuple[str, ...]:
 
 
 def _from_long_run_mean(run: Evidence) -> tuple[str, ...]:
-    """Returns objections if the players are further from their long-run mean than noise explains.
+    """Returns objections to convergence if the players are further from their long-run mean than noise explains.
 
     This check is for runs on recurring graphs. It uses the noise floors that were predicted before the run.
     """
@@ -95,7 +101,7 @@ def beyond_noise(
     *,
     what: str = "distance to the equilibrium",
 ) -> tuple[str, ...]:
-    """Returns an objection if the error of one player, or of all players together, is far above its noise bound.
+    """Returns an objection to convergence if the error of any player, or of all together, far exceeds its noise bound.
 
     Arguments:
         errors: each player's root mean square error over the last half of the run, `[N]`.
@@ -195,9 +201,9 @@ def _of_arrays(run: Evidence) -> tuple[str, ...]:
 
 
 def _without_family(run: Evidence) -> tuple[str, ...]:
-    """Returns objections if models that have mean parameters but no common family are far from their equilibrium.
+    """Returns objections to convergence if models without a common exponential family are far from their equilibrium.
 
-    The mean parameters are compared with μ* = (I − W)⁻¹ D μ̂.
+    The models must expose mean parameters, which are compared with μ* = (I − W)⁻¹ D μ̂.
 
     That equation holds for the means of any statistics that all models fit. μ̂ is what each model learns from its
     private rows alone, and the noise is estimated from the fluctuations during the run.
@@ -222,11 +228,15 @@ def _without_family(run: Evidence) -> tuple[str, ...]:
 
 
 _MOST_STEPS, _STILL = 200, 1e-3
-"""The maximum number of steps in `_trained_alone`, and the relative change of parameters at which it stops early."""
+"""The two stopping criteria of `_trained_alone`.
+
+The first value is the maximum number of training steps. The second value is the relative change of the parameters at
+which training stops early.
+"""
 
 
 def _trained_alone(spec: PlayerSpec) -> Array | None:
-    """Returns the mean parameters of a new model trained on the private rows alone, or None if they are unavailable."""
+    """Trains a new model on a player's private rows alone, and returns its mean parameters, or None if unavailable."""
     if spec.model is None and spec.family is not None:
         return spec.private_mean()
     if not spec.parts or spec.private is not None:

@@ -21,10 +21,16 @@ COPIED = "copied rows"
 """The name of the `Signature` that reports copied rows."""
 
 _LEVEL = 0.01
-"""The maximum probability of a false warning in a run whose generated rows do not depend on the holdout split."""
+"""The significance level of the test for copied rows, over all players of a run.
+
+It bounds the probability of a false warning if the generated rows do not depend on which rows were held out.
+"""
 
 _FEWEST, _ENOUGH = 5, 10
-"""The minimum number of held-out rows for a test, and the number below which a leave-one-out test is added."""
+"""Two thresholds on the number of held-out rows in the test for copied rows.
+
+The test needs at least `_FEWEST` held-out rows. With fewer than `_ENOUGH`, a leave-one-out test is added.
+"""
 
 _MOST_RELAYED = 20_000
 """The maximum total number of other players' generated rows that are searched for one player's private rows."""
@@ -38,9 +44,9 @@ class Copied:
 
     Arguments:
         player: the owner of the rows.
-        share: the share of its training rows that equal a generated row.
-        baseline: the share of its held-out rows that equal a generated row. Without enough held-out rows, the share of
-            its training rows that equal another training row.
+        share: the share of the player's training rows that equal a generated row.
+        baseline: the share of the player's held-out rows that equal a generated row. If there are too few held-out
+            rows, it is the share of training rows that equal another training row.
         p: the one-sided p-value, corrected for all tests of the run, or None if the player has too few rows for a test.
         warning: a sentence for the user.
     """
@@ -57,7 +63,7 @@ class Copying:
     """The result of the search for copies of private rows among generated rows; see `copying_of`.
 
     Arguments:
-        flagged: the players whose rows are copied, each with the test of the smallest p-value.
+        flagged: the evidence for each player whose rows are copied, taken from the player's most significant test.
         unchecked: the players with private rows that could not be checked, because these rows are not in this process
             or are too few, or because the player generated nothing.
     """
@@ -97,9 +103,9 @@ def copying_of(
     """Tests whether generated rows equal training rows more often than they equal held-out rows.
 
     Rows are compared after rounding to the decimals of each column. A row with missing values is compared on its other
-    columns. Each player's private rows are searched for in the rows that it generated at the start and at the end, and
-    in the final rows of all other players, which may relay them. Each search gives Fisher's exact test, with
-    Bonferroni's correction.
+    columns. Each player's private rows are searched for in three sets: the rows that the player generated at the start,
+    the rows that it generated at the end, and the final rows of all other players. Other players are included because
+    they may pass copies on. Each search is evaluated by Fisher's exact test, with Bonferroni's correction.
 
     Arguments:
         game: the game that was played.
@@ -153,7 +159,7 @@ def equal_to_any(rows: _Cells, candidates: _Cells) -> NDArray[np.bool_]:
 
 
 def _columns(game: Game) -> list[Column]:
-    """Returns a column for each variable of the private rows, or an empty list unless they are a table of scalars."""
+    """Returns a `Column` for each variable of the private rows, or an empty list if they are not a table of scalars."""
     described = {column.variable: column for column in table_columns(game)}
     variables = {v.name: v for spec in game.specs.values() for space in row_spaces(spec) for v in space}
     if any(v.shape for v in variables.values()) or (not described and len(variables) < 2):
@@ -220,7 +226,7 @@ def _tests_without_holdout(
 ) -> Iterator[tuple[float, float, float, str]]:
     """Tests for copying without held-out rows, by treating each training row in turn as held out (leave-one-out).
 
-    The results have the same form as those of `_tests`.
+    Like `_tests`, it yields the p-value, the copied share, the baseline share and a description for each test.
 
     The share of rows that have a duplicate estimates how often a new real row equals a training row. This needs rows
     with the same columns, so only the most frequent pattern of missing values is used. The test is conservative: it
@@ -248,14 +254,14 @@ def _tests_without_holdout(
 
 
 def _fisher_p(hits: int, m: int, chance: int, n: int) -> float:
-    """Returns Fisher's exact one-sided p-value for the share `hits` / m being larger than `chance` / n."""
+    """Returns the one-sided p-value of Fisher's exact test that the share `hits` / m exceeds `chance` / n."""
     from scipy.stats import hypergeom  # not at import: only runs on tables need it
 
     return float(hypergeom.sf(hits - 1, m + n, hits + chance, m)) if hits else 1.0
 
 
 def _cells(columns: Sequence[Column], batches: Sequence[Batch]) -> _Cells:
-    """Returns the rows as numbers with the precision of an exported table, `[n, columns]`, with NaN if missing."""
+    """Converts batches to a numeric array, `[n, columns]`, rounded as in an exported table. Missing values are NaN."""
     cells = np.full((sum(map(len, batches)), len(columns)), np.nan)
     ends = np.cumsum([len(batch) for batch in batches], dtype=np.int64)
     for k, column in enumerate(columns):

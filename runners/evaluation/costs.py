@@ -18,7 +18,10 @@ from ...topology.graph import first_names, names_of
 from .monitor import Monitor
 
 _MOST = 2000
-"""The largest number of players for which costs are predicted, since that needs the dense influence matrix."""
+"""The largest number of players for which the effects of attacks and of privacy noise are predicted.
+
+The limit exists because these predictions need the dense influence matrix.
+"""
 
 _NAMED = 10
 
@@ -29,7 +32,10 @@ def has_hostile(game: Game | FleetGame) -> bool:
 
 
 def attack_name(attack: Attack | None) -> str | None:
-    """Returns the name of an attack in experiment files, such as `poisoner`, or else its Python name; None for None."""
+    """Returns the name that experiment files use for an attack, such as `poisoner`.
+
+    For an attack that is not built in, the result is its Python name. If `attack` is None, the result is None.
+    """
     if attack is None:
         return None
     own = getattr(attack, "__name__", type(attack).__name__)
@@ -37,9 +43,9 @@ def attack_name(attack: Attack | None) -> str | None:
 
 
 def honesty_sentence(attacks: Mapping[Any, str | None], honest: Mapping[str, Any] | None) -> str | None:
-    """Returns a sentence, without a full stop, on the Byzantine players and the error of the honest ones.
+    """Returns a sentence that lists the Byzantine players and states the error of the honest players.
 
-    The result is None if all players are honest.
+    The sentence has no full stop. The result is None if all players are honest.
 
     Arguments:
         attacks: the name of each player's attack, or None for an honest player; empty if attacks were not recorded.
@@ -75,10 +81,11 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
         prediction: the result of `monitor.replayed()`.
 
     Returns:
-        A dictionary. `players` is the number of honest players. `max` and `rms` are the root mean square errors of the
-        worst honest player and of all of them. `predicted_shift_rms` is the root mean square of μ − μ* according to
-        `predict_poisoned`, using the weights that defences chose in the same quarter. `predicted_rms` adds the noise
-        floor of the honest game, in which a message of copies of one row counts as one row. Unknown values are None.
+        A dictionary, with None for unknown values. `players` is the number of honest players. `max` is the root mean
+        square error of the worst honest player, and `rms` is the same error over all honest players.
+        `predicted_shift_rms` is the root mean square of μ − μ* according to `predict_poisoned`, using the weights that
+        defences chose in the last quarter. `predicted_rms` combines this shift with the noise floor of the honest game.
+        For that floor, a message that consists of copies of one row counts as a single row.
     """
     if monitor.honest is None:
         return None
@@ -132,7 +139,10 @@ def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
 
 
 def _learns_by_steps(spec: PlayerSpec) -> bool:
-    """Returns whether a model reads its private rows at every move. Families and tree models read them once."""
+    """Returns whether a player's model reads the private rows at every move.
+
+    Exponential families and tree models read the private rows only once.
+    """
     model = spec.traits
     return model is not None and model.name != "TreeModel"
 
@@ -144,7 +154,10 @@ _PRIVACY_FIGURES = (
 
 
 _FAR_BELOW = 2 / 3
-"""If the measured cost is below this fraction of the predicted one, the report notes that theory omits projection."""
+"""The threshold on the ratio of measured to predicted privacy cost below which the report adds an explanation.
+
+The explanation is that theory ignores the projection of noisy statistics onto the valid mean parameters.
+"""
 
 _BEFORE = " before the noisy releases are projected onto the set of valid mean parameters"
 
@@ -163,9 +176,10 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
 
     Returns:
         A dictionary. `budgets` is the number of players with a budget. `epsilon_max` and `delta_max` are the largest
-        amounts spent. `exhausted` is the number of players whose budget is used up, and `exhausted_networks` counts
-        the ones among them whose model would otherwise keep training. `predicted_cost_rms` and `measured_cost_rms` are
-        root mean squares of the shift of μ* that privacy causes; see `games.theory.predict_privacy`.
+        amounts spent. `exhausted` is the number of players whose budget is used up, and `exhausted_networks` counts the
+        exhausted players whose model would otherwise keep training. `predicted_cost_rms` and `measured_cost_rms` are
+        the predicted and the measured root mean square shift of the equilibrium μ* that privacy noise causes; see
+        `games.theory.predict_privacy`.
     """
     if not isinstance(game, Game) or not has_private(game):
         return dict.fromkeys(_PRIVACY_FIGURES)
@@ -212,7 +226,9 @@ def privacy_sentence(figures: Mapping[str, Any], players: int) -> str | None:
 
 
 def unpaid_sentence(players: Sequence[tuple[Hashable, float | None, bool | None]]) -> str | None:
-    """Returns a warning, without a full stop, about networks whose budget allowed no training step, or else None.
+    """Returns a warning about neural networks whose privacy budget did not allow a single training step.
+
+    The warning has no full stop. The result is None if there is no such network.
 
     Arguments:
         players: each player's name, the ε that it spent, and whether its budget is exhausted. The last two are None for

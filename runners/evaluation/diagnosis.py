@@ -26,10 +26,10 @@ from .stratified_collapse import frozen, hidden_collapse
 forward_moved_names(__name__)
 
 OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "budget reached")
-"""The names of outcomes, in the order in which they are tested."""
+"""The names of the ways in which a run can end, in the order in which the diagnosis tests them."""
 
 SIGNIFICANCE = 1e-3
-"""The default false-alarm probability of each test."""
+"""The default false-alarm probability of each statistical test in the diagnosis of a run."""
 
 NOT_TESTED = "only samples of the models are known, so that convergence was not tested"
 """The reason that is reported if the models expose nothing on which convergence can be tested."""
@@ -47,10 +47,13 @@ class Diagnosis:
             appear in `reasons`.
         senders: how well each player's messages fit what its model should generate, or None if that is unknown.
         stationary: whether the players had stopped changing, at the equilibrium or elsewhere.
-        objections: the evidence against convergence other than the trend of the error. It also appears in `reasons`.
+        objections: sentences that give evidence against convergence, other than a trend in the error. They also appear
+            in `reasons`.
         by_class_shares: whether only the class shares of generated rows were tested, as for black-box models.
-        changing_weights: whether the weights changed during play, so that the run was not compared with an equilibrium.
-        final_weights: whether the weights were learned, and the run was compared with the equilibrium of the last ones.
+        changing_weights: whether the aggregation weights changed during play, so that the run was not compared with an
+            equilibrium.
+        final_weights: whether the aggregation weights were learned, and the run was compared with the equilibrium of
+            the final weights.
     """
 
     outcome: str
@@ -81,11 +84,12 @@ def diagnose(
     Arguments:
         trace: the evenly spaced records of the run, at least one.
         significance: the false-alarm probability of each test.
-        tolerance: the fraction by which the root mean square error may exceed the predicted floor, in addition to its
-            standard error. The floor is not exact, but an expansion in 1/n around the equilibrium.
+        tolerance: the fraction by which the root mean square error may exceed the predicted noise floor, in addition to
+            the margin for its standard error. A tolerance is needed because the floor is an approximation, from an
+            expansion in 1/n around the equilibrium.
         before: how long the players had played when the trace began, if it does not cover the whole run.
-        senders: the scores that show whose messages differ from what their models generate, if they are known.
-        measured: whether the records come from measurements, of which even a long run may have few.
+        senders: the bias score of each sender's messages, or None if the scores are unknown.
+        measured: whether the trace has only one record per measurement. Even a long run may then have few records.
 
     Raises:
         ValueError: there are no records, or `significance` or `tolerance` is outside (0, 1).
@@ -121,7 +125,10 @@ def diagnose(
 
 
 def with_objections(diagnosis: Diagnosis, objections: tuple[str, ...]) -> Diagnosis:
-    """Returns the diagnosis with further objections. Any objection turns `converged` into `budget reached`."""
+    """Returns a copy of the diagnosis with further objections to convergence.
+
+    Any objection changes the outcome `converged` to `budget reached`.
+    """
     if not objections:
         return diagnosis
     outcome = "budget reached" if diagnosis.outcome == "converged" else diagnosis.outcome
@@ -199,7 +206,7 @@ def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -
 
 
 _FAR_BELOW = 10.0
-"""The factor by which the squared error must have fallen for a run to converge, if no noise floor is known."""
+"""The factor by which the squared error must fall for a run to count as converged, if no noise floor is known."""
 
 
 def _settled(run: Evidence, significance: float, tolerance: float, *, measured: bool) -> tuple[bool, bool, str]:
@@ -258,15 +265,19 @@ def _settled(run: Evidence, significance: float, tolerance: float, *, measured: 
 
 
 _GROWTH = 4.0
-"""The growth of the squared error over the last half that counts as divergence; the error itself doubles."""
+"""The factor by which the squared error must grow over the last half of a run to count as divergence.
+
+A factor of 4 means that the error itself doubles.
+"""
 
 
 def _diverging(run: Evidence, significance: float, tolerance: float) -> str | None:
     """Returns the reason why the run counts as diverging, or None.
 
-    A run diverges if its error at least doubles over the last half, ends above both its initial value and the floor,
-    and has a logarithm with a significantly positive slope. Without a closed form, the length of the step between
-    records replaces the error. Parameters that are not finite also count as divergence.
+    A run diverges if three conditions hold. Its error at least doubles over the last half of the run. The final error
+    exceeds both the initial error and the noise floor. The logarithm of the error has a significantly positive slope.
+    If the game has no closed form, the change of the parameters between records is used in place of the error.
+    Parameters that are not finite also count as divergence.
     """
     if not all(np.isfinite(values).all() for figures in (run.means, run.errors) for values in figures or ()):
         return "mean parameters are no longer finite numbers"
@@ -294,12 +305,13 @@ def _diverging(run: Evidence, significance: float, tolerance: float) -> str | No
 
 
 def _stalled(run: Evidence, significance: float) -> str | None:
-    """Returns a description of the players that stopped moving or receiving, or None.
+    """Returns a description of the players that stopped moving or receiving messages, or None if there are none.
 
-    A player has stalled if it was inactive for the last quarter of the run, and for so long that this has a probability
-    below `significance` at its own rate. At a Poisson rate r, a pause of length t has probability e^(−rt). A player
-    that never moved is assumed to make one move per unit of time. A player that never received anything is assumed to
-    receive at the rate of the slowest other player, or at rate 1 if that is lower.
+    A player has stalled if it was inactive for the last quarter of the run, and the pause is too long to be chance. The
+    pause must have a probability below `significance`, given the player's earlier rate of moves or messages. At a
+    Poisson rate r, a pause of length t has probability e^(−rt). A player that never moved is assumed to make one move
+    per unit of time. A player that never received anything is assumed to receive at the rate of the slowest other
+    player, or at rate 1 if that is lower.
     """
     texts = []
     for counts, verb in ((run.moves, "moved"), (run.heard, "received a message")):
@@ -326,14 +338,14 @@ def _stalled(run: Evidence, significance: float) -> str | None:
 
 
 _BLOCKS = 16
-"""The maximum number of blocks into which a series is divided."""
+"""The maximum number of time blocks over which the models' variance is averaged in the test for collapse."""
 
 
 def _collapsing(run: Evidence, tolerance: float) -> str | None:
     """Returns the reason why the run counts as collapsing, or None.
 
-    A run collapses if real data does not reach some players, and their variance tr V(μ) falls by the fraction
-    `tolerance` from its highest level.
+    A run collapses if real data does not reach some players, and the variance tr V(μ) of their models falls from its
+    peak by more than the fraction `tolerance`.
     """
     if not run.lost or run.means is None:
         return None
@@ -356,22 +368,27 @@ _SHORTEST, _LONGEST = 24, 512
 """The minimum and maximum numbers of records that are searched for an oscillation."""
 
 _LEAST_PERIODS, _COHERENT, _KEEPS, _SLOWLY = 4.0, 0.5, 0.7, 0.5
-"""The thresholds of `_oscillating`: number of periods, explained variance, retained amplitude, and decay rate."""
+"""The four thresholds of the oscillation test in `_oscillating`.
+
+`_LEAST_PERIODS` is the minimum number of periods. `_COHERENT` is the minimum share of variance that the fitted wave
+must explain. `_KEEPS` is the fraction of its amplitude that the wave must retain. `_SLOWLY` is the largest allowed
+decay rate of the wave, as a fraction of the predicted convergence rate.
+"""
 
 _FINER = 8
 """The factor by which the series is zero-padded for the periodogram."""
 
 
 def _oscillating(run: Evidence, significance: float, tolerance: float) -> str | None:
-    """Describes the strongest periodic component of the movement in its main direction, or returns None.
+    """Tests whether the models oscillate, and returns a description of the oscillation, or None if there is none.
 
     The test uses the last half of the run. The periodogram of the first principal component of μ must have a peak that
     is significant by Fisher's test and spans at least four periods. Two conditions distinguish an oscillation from
-    noise that alternates because W has a negative eigenvalue. First, a sine and cosine fitted to the first part must
-    predict more than half of the variance of the second part. Second, their amplitude must neither fall by more than 30
-    % nor decay at half the predicted slope, because a slow mode with a negative eigenvalue oscillates for a long time
-    before it dies out. If the noise floor is known, the oscillation must exceed it. A period of 2 is detected only if
-    every move is recorded.
+    noise that alternates because W has a negative eigenvalue. First, a sinusoid fitted to the first half of the tested
+    records must predict more than half of the variance in the second half. Second, the amplitude of the sinusoid must
+    neither fall by more than 30 % nor decay at half the predicted rate. The second condition excludes a slow mode with
+    a negative eigenvalue, which oscillates for a long time before it dies out. If the noise floor is known, the
+    oscillation must exceed it. A period of 2 is detected only if every move is recorded.
 
     Arguments:
         significance: the probability that white noise passes Fisher's test.

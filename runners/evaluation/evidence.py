@@ -20,13 +20,13 @@ from .comparison import Array
 from .monitor import Record
 
 _MOST_VALUES = 20_000_000
-"""The maximum of records × players × statistics. A larger trace is thinned."""
+"""The limit on the size of a trace, counted as records × players × statistics. A larger trace is subsampled."""
 
 _ZERO = 1e-7
 """The largest error of a probability that counts as zero. It allows for rounding in single precision."""
 
 _MOST_PLAYERS = 20_000
-"""The largest number of players for which per-player counts and mean parameters are included."""
+"""The largest number of players for which `Evidence` includes each player's counts and mean parameters."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,20 +40,25 @@ class Evidence:
         game: a `Game`, or a `FleetGame`, whose players are aggregated and treated as one.
         times: the time of each record, `[T]`.
         errors: the root mean square of μ_i − μ*_i, T arrays `[N]`.
-        floors: each player's predicted noise floor, for the actual schedule or else for one without loss and delay.
+        floors: each player's predicted noise floor. It is predicted for the actual schedule if possible, and otherwise
+            for a schedule without message loss and delay.
         exact: whether `floors` are for the actual schedule.
-        slowest: the predicted asymptotic slope of the log-error, for the actual schedule or one without loss and delay.
+        slowest: the predicted asymptotic slope of the log-error. Like `floors`, it is predicted for the actual schedule
+            if possible.
         moves: the number of moves so far, T arrays `[N]`.
-        heard: the number of messages received, with rejected and outdated ones but without duplicates, T arrays `[N]`.
-        sent: the expected number of messages to each player per move of each player, without loss, `[N, N]`.
+        heard: the number of messages received so far, T arrays `[N]`. Rejected and outdated messages count, but
+            duplicates do not.
+        sent: a matrix, `[N, N]`, whose entry (i, j) is the expected number of messages sent to player i per move of
+            player j. It ignores message loss.
         staleness: the mean age of the messages that each player holds, T arrays `[N]`.
         means: the mean parameters, T arrays `[N, d]`.
         closed_form: the closed form of the game. A black-box model that declares a family is compared with that family.
-        ideal: the prediction of `closed_form` for the same clock without loss and delay.
+        ideal: the prediction from `closed_form` for the run's clock, assuming no message loss or delay.
         lost: the players that no real data reaches.
         regrets: the regrets in nats, T arrays `[N]`.
         counts: the move and message counts of the players at each record.
-        declared: the game to which `closed_form` belongs.
+        declared: the game in which each black-box model is replaced by its declared family. `closed_form` is the closed
+            form of this game.
         long_run: whether the graphs keep changing, so that errors are measured from the long-run mean.
     """
 
@@ -83,7 +88,7 @@ class Evidence:
 
     @property
     def floor(self) -> float | None:
-        """The root mean square of `floors`, or None unless both floors and errors are known."""
+        """The root mean square of the players' noise floors, or None if the floors or the errors are unknown."""
         return None if self.floors is None or self.errors is None else float(np.sqrt((self.floors**2).mean()))
 
     @cached_property
@@ -126,7 +131,10 @@ class Evidence:
 
 
 def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
-    """Builds the `Evidence` of a trace. Long traces are thinned evenly, and huge games keep only aggregates."""
+    """Converts a trace into the time series (`Evidence`) on which a run is diagnosed.
+
+    A long trace is subsampled evenly. For a game with very many players, only aggregate metrics are kept.
+    """
     floors, slowest = prediction.floors, prediction.asymptotic_rate
     if isinstance(game, FleetGame):
         together = [record.without_players() for record in trace]

@@ -43,8 +43,8 @@ class Variety:
         diversity: the variance of generated rows divided by that of real rows, summed over features that are scaled by
             their real standard deviation. It is 1 if both vary equally, and 0 if all generated rows are the same.
         distance: the energy coefficient between generated and real rows, from 0 (same distribution) to 1.
-        lost: the number of real classes with less than a tenth of their real share, or None if there are no classes.
-            Errors of an evaluation classifier can hide a lost class.
+        lost: the number of classes whose share of the generated rows is below a tenth of their share of the real rows,
+            or None if there are no classes. Errors of an evaluation classifier can hide a lost class.
         distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
         copied: for texts, the share of six-word passages that also occur in a private text.
         unknown: for texts, the share that the evaluation classifier assigns to none of the classes.
@@ -65,17 +65,19 @@ class Measurement:
 
     Arguments:
         time: the time in moves per player.
-        seconds: the seconds since the first publication.
+        seconds: the wall-clock seconds since the players first published messages.
         players: the names of the players.
         shares: the class shares of each player's generated rows, `[k]`.
         total_variations: the total variation distances between these shares and the predicted ones.
         regrets: estimates of lower bounds on the regrets.
         figures: each player's metrics by name; see `agents.measures`.
         scores: each player's scores on the test set.
-        distance_to_expected: the total variation distances between the shares and those expected from the messages
-            received so far. They are known once the run has ended.
+        distance_to_expected: for each player, the total variation distance between its class shares and the shares that
+            are expected from the messages it has received so far. These distances are filled in after the run has
+            ended.
         varieties: the diversity of each player's generated rows. It is not computed for more than 200 players.
-        gains: each player's gains over training alone, by its name as a string. They are measured at the end of a run.
+        gains: each player's gains over training alone, keyed by the player's name as a string. Gains are measured only
+            at the end of a run.
     """
 
     time: float
@@ -110,7 +112,10 @@ class Measurement:
 
     @property
     def bits_together(self) -> float | None:
-        """The bits per byte of the ensemble that averages all players' predictions, or None for a stored run."""
+        """The bits per byte on the test texts of an ensemble that averages the predictions of all players.
+
+        The value is None for a run that was loaded from disk.
+        """
         return bits_together([s.by_byte for s in self.scores if s is not None and s.by_byte is not None])
 
     @property
@@ -212,15 +217,17 @@ _MOST_COMPARED = 200
 @final
 @dataclass(frozen=True, eq=False)
 class Examiner:
-    """Evaluates the rows that players generate. Without references it uses the labels that they generate.
+    """Evaluates the rows that players generate.
+
+    Generated rows are classified by `references`. If there are no references, the label in each generated row is used.
 
     Players may have different variables. No class metrics are computed for a player that lacks the label, or the
     evaluation classifier's input variable.
 
     Arguments:
         references: the classifier of generated rows: `References`, or a `LanguageIdentifier` for words.
-        label: the variable that holds the class. By default it is the only categorical variable of each player, if that
-            is the same for all.
+        label: the variable that holds the class. By default it is the players' only categorical variable, provided that
+            this variable is the same for all players.
         alphabets: the alphabet of each variable that holds words, which is used to display them as text.
     """
 
@@ -241,8 +248,8 @@ class Examiner:
     def predicted(self) -> NDArray[np.float64] | None:
         """The predicted class shares of each player at equilibrium, `[N, k]`.
 
-        It is None without classes, real data or a fixed equilibrium. The row of a player without a prediction is NaN;
-        see `games.theory.predicted_mixtures`.
+        The value is None if the game has no classes, no real data or no fixed equilibrium. The row of a player without
+        a prediction is NaN; see `games.theory.predicted_mixtures`.
         """
         if lacks_fixed_equilibrium(self.game):
             return None
@@ -302,7 +309,10 @@ class Examiner:
         return [int(c) for c in np.unique(np.concatenate(labels))] if labels else []
 
     def shares(self, batch: Batch | None) -> NDArray[np.float64] | None:
-        """Returns the class shares of generated rows, `[k]`, from the evaluation classifier or else their labels."""
+        """Returns the class shares of generated rows, `[k]`, or None if the rows cannot be classified.
+
+        The evaluation classifier assigns the classes. If there is no classifier, the generated labels are used.
+        """
         if not batch:
             return None
         if self.references is not None:
@@ -310,7 +320,10 @@ class Examiner:
         return class_histogram(batch, self.label) if self.label is not None and self.label in batch.space else None
 
     def classes(self, batch: Batch) -> NDArray[Any] | None:
-        """Returns the class of each generated row, `[n]`, from the evaluation classifier or its label, or else None."""
+        """Returns the class of each generated row, `[n]`, or None if the rows cannot be classified.
+
+        The evaluation classifier assigns the classes. If there is no classifier, the generated labels are used.
+        """
         if self.references is not None:
             return self.references.classes(batch)
         return batch[self.label] if self.label is not None and self.label in batch.space else None
@@ -318,9 +331,9 @@ class Examiner:
     def classes_present(self, batch: Batch | None) -> list[int] | None:
         """Returns the classes that occur among generated rows more often than classification errors can explain.
 
-        See `ClassPresence` for the test. The result is None if the test does not apply, because the rows are classified
-        by their own label or by a `Labeller` without features, such as `LanguageIdentifier`, or because they lack the
-        variable that is classified.
+        See `ClassPresence` for the test. The result is None if the test does not apply. This is the case if the rows
+        are classified by their own label, or by a `Labeller` without features, such as `LanguageIdentifier`. It is also
+        the case if the rows lack the classifier's input variable.
         """
         references = self.references
         if not batch or not isinstance(references, References) or not len(references.labels):
@@ -383,8 +396,9 @@ class Examiner:
     ) -> Quality | None:
         """Measures how close a player's generated rows are to real rows.
 
-        The result is None without `References`, generated rows or torchmetrics. A Fréchet distance is omitted unless
-        both samples have more rows than features. Standard errors of class shares are computed if `shares` is given.
+        The result is None if the examiner has no `References`, if there are no generated rows, or if torchmetrics is
+        not installed. A Fréchet distance is omitted unless both samples have more rows than features. Standard errors
+        of class shares are computed if `shares` is given.
         """
         real = self.references
         if not isinstance(real, References) or not batch or real.variable not in batch.space:
@@ -418,18 +432,20 @@ class Examiner:
 # --- diversity relative to the pooled private rows --------------------------------------------------------------------
 
 _ROWS = 300
-"""The number of real rows, and the maximum number of generated rows, that are compared."""
+"""The number of real rows that are sampled to measure diversity, and the maximum number of generated rows used."""
 
 _MOST_FEATURES = 5000
-"""The maximum number of features for which rows are compared directly."""
+"""The maximum number of raw features per row for which diversity is measured without an evaluation classifier."""
 
 _LOST = 0.1
-"""The fraction of its real share below which a class counts as lost."""
+"""A class counts as lost if its share of the generated rows is below this fraction of its share of the real rows."""
 
 
 @final
 class RealRows:
-    """A sample of the private rows of all players. Only the driver has access to these together.
+    """A pooled sample of the private rows of all players, against which the diversity of generated rows is measured.
+
+    Only the driver has access to the rows of all players.
 
     Arguments:
         rows: the rows as feature vectors, `[n, d]`.
@@ -467,7 +483,9 @@ class RealRows:
         return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes)
 
     def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
-        """Returns the diversity of a batch, or None unless it has at least two rows with the compared variables.
+        """Measures the diversity of a batch of generated rows, relative to the real rows.
+
+        The result is None if the batch has fewer than two rows, or lacks a variable that is compared.
 
         Arguments:
             batch: the rows that a player generated.
@@ -489,7 +507,7 @@ def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
 
 
 _PASSAGE = 6
-"""The number of words in a passage."""
+"""The number of consecutive words in a passage, which is the unit in which copied text is detected."""
 
 
 @final
@@ -508,13 +526,16 @@ class PrivateTexts:
 
     @staticmethod
     def of(game: Game) -> "PrivateTexts | None":
-        """Collects the passages of a game, or returns None if no player has texts."""
+        """Collects the word passages of all private texts in a game, or returns None if no player has texts."""
         parts = [part for player in game.players for part in game.specs[player].parts]
         texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
         return PrivateTexts(texts) if texts else None
 
     def copied(self, texts: Sequence[str]) -> float | None:
-        """Returns the share of the passages of `texts` that are private, or None if all texts are too short."""
+        """Returns the share of the passages in `texts` that also occur in a private text.
+
+        The result is None if all texts are shorter than one passage.
+        """
         matches = [passage in self._passages for passage in _passages(texts)]
         return sum(matches) / len(matches) if matches else None
 
@@ -538,13 +559,14 @@ class Resemblance:
     A numeric column scores 1 − D, where D is the Kolmogorov-Smirnov statistic, and a categorical column scores 1 minus
     the total variation distance. A pair of numeric columns without gaps scores 1 − |r − r'| / 2, where r is Pearson's
     correlation. Any other pair scores 1 minus the total variation distance of the joint categories, with numbers
-    divided into ten bins. A gap counts as a value above all others. The scores are not comparable with those of the
-    quality report of SDMetrics, which treats gaps, dates and weakly related pairs differently.
+    divided into ten bins. A gap (missing value) is treated as larger than all other values. The scores are not
+    comparable with those of the quality report of SDMetrics, which treats gaps, dates and weakly related pairs
+    differently.
 
     Arguments:
         names: the names of the columns, at most the first 60.
-        scores: `[k, k]`, with the score of each column on the diagonal and that of each pair off it. An entry is NaN if
-            there is nothing to compare.
+        scores: a matrix, `[k, k]`. The diagonal holds the score of each column, and the other entries hold the score of
+            each pair of columns. An entry is NaN if there is nothing to compare.
     """
 
     names: tuple[str, ...]

@@ -1,4 +1,4 @@
-"""Compares a run whose aggregation weights were learned with a game that has the run's final weights throughout."""
+"""Compares a run that learned its aggregation weights with the equilibrium of the final weights."""
 
 from dataclasses import replace
 from itertools import islice
@@ -16,8 +16,8 @@ from .monitor import Monitor
 def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
     """Returns the graph with the last recorded aggregation weights as its α.
 
-    Edges of weight 0 are removed, except for one edge of each player that would otherwise be isolated. The result is
-    None unless the run has a fixed graph, and `learned` is its only weighting rule.
+    Edges of weight 0 are removed, but a player that would become isolated keeps one edge. The result is None if the
+    graph changes during the run, or if `learned` is not the only weighting rule in the game.
     """
     rules = [spec.weighting for spec in game.specs.values() if spec.weighting is not None]
     if monitor.changing or not rules or not all(isinstance(rule, LearnedWeights) for rule in rules):
@@ -38,7 +38,9 @@ def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
 
 
 def with_final_weights(game: Game, monitor: Monitor, graph: "nx.DiGraph[Any]") -> tuple[Game, Monitor] | None:
-    """Returns the game with the weights of `graph`, and a monitor that compares the records with its equilibrium.
+    """Returns a copy of the game with the weights of `graph`, and a new monitor for that game.
+
+    The new monitor holds the records of the run, compared with the equilibrium of the new game.
 
     No convergence rate is predicted, because the early moves had other weights. The result is None if that game has no
     equilibrium in closed form, as for black-box models.

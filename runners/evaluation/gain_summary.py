@@ -15,12 +15,16 @@ ROWS: Final[Mapping[Rows, str]] = {
     "test": "the test rows",
     "pooled": "the held-out rows of all players",
 }
-"""The kinds of evaluation rows, with their descriptions. The first kind that a run has gives its main gain."""
+"""The kinds of rows on which gains over training alone are measured, with their descriptions.
+
+The main gain of a run is measured on the first of these kinds that the run has.
+"""
 
 METRICS: Final[Mapping[Metric, str]] = {"log_likelihood": "log-likelihood", "auc": "AUC", "accuracy": "accuracy"}
 """The metrics in which gains are measured, with their display names.
 
-The metric that is available for the most players decides which players gained or lost. A tie goes to the earlier one.
+The metric that is available for the most players decides which players gained or lost. In a tie, the metric that is
+listed first decides.
 """
 
 GAIN_HEADS: Final = ("metric", "alone", "played", "mean gain", "worst (player)", "gained", "lost")
@@ -76,9 +80,10 @@ def gain_headline(summary: Mapping[str, Any]) -> str:
 
 
 def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]]]]:
-    """Yields the description and the table of gains for each kind of evaluation rows.
+    """Yields a table of the gains over training alone for each kind of evaluation rows.
 
-    A table has one row per metric, and the columns `GAIN_HEADS`.
+    Each item is a pair of a description of the evaluation rows and the table. The table has one row per metric, and the
+    columns `GAIN_HEADS`.
     """
     for rows, description in ROWS.items():
         if summary.get(rows):
@@ -86,7 +91,10 @@ def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]
 
 
 def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
-    """Returns a player's gains as plain values, by kind of rows and then by metric, or None if it has none."""
+    """Returns a player's gains over training alone as plain values for JSON, or None if it has no gains.
+
+    The result is keyed first by the kind of evaluation rows, and then by the metric.
+    """
     result: dict[str, dict[str, Any]] = {}
     for gain in () if gains is None else gains.measured:
         names = ("error", "verdict", "played", "alone", "count")

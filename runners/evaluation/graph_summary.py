@@ -59,14 +59,17 @@ def graph_figures(
         graph: a graph with weights α.
         game: the game on the graph, if there is one.
         runner: the name of the engine that would play the game.
-        played: the schedule on which it would be played.
-        prediction: the prediction for that schedule, if it is not that of the game from its start.
-        influenced: whether to include influence and effective sources, whose cost is proportional to players × edges.
+        played: the schedule on which the game would be played.
+        prediction: the prediction for the schedule `played`. By default it is computed for the game from its initial
+            state.
+        influenced: whether to include the influence matrix and the effective number of sources. The time to compute
+            them is proportional to players × edges.
 
     Returns:
         A dictionary for JSON, with None for unknown values. `predicted` has the keys `synchronous` and `poisson`, and
-            `as_played` if a schedule is given. Each `rate` is the convergence rate from a generic start, and
-            `rate_from_start` is that of the slowest mode that the actual start raises above the noise.
+        `as_played` if a schedule is given. Each `rate` is the convergence rate from a generic initial state.
+        `rate_from_start` is the convergence rate of the slowest mode whose amplitude in the actual initial state
+        exceeds the noise.
     """
     rho = spectral_radius(graph) if game is None else game_radius(game)
     predicted: dict[str, Any] = {
@@ -133,7 +136,10 @@ def _influence(graph: Any) -> dict[str, Any]:
 
 
 def array_figures(game: FleetGame, played: FleetSchedule, *, runner: str = "fleet") -> dict[str, Any]:
-    """Returns `graph_figures` for a `FleetGame`, with estimated floors and no values for single players."""
+    """Returns the properties of the graph of a `FleetGame` and its predictions, in the format of `graph_figures`.
+
+    The noise floors are estimates, and no values are reported for individual players.
+    """
     closed_form = FleetClosedForm(game)
 
     @cache  # With a million players, each estimate takes half a minute.

@@ -22,22 +22,32 @@ LONG_RUN_NOTES = {
     "simulation": f"{_REFERENCE}, which is estimated from a simulated pilot run",
     "unknown": "the graph keeps changing, and the long-run mean of this game is not known",
 }
-"""For each value of `Prediction.long_run`, a sentence on what the errors of the run are measured from."""
+"""Maps each value of `Prediction.long_run` to a sentence that names the reference point of the run's errors."""
 
 _SEED = 2**31 - 49
 """The seed of pilot runs, chosen to differ from the seeds that users are likely to pick."""
 
 _MOVES, _FEWEST, _MOST = 15_000, 100, 500
-"""The total number of moves over which a pilot run averages, and the minimum and maximum number per player."""
+"""The length of the averaging window of a pilot run, in moves.
+
+`_MOVES` is the target for the total over all players. `_FEWEST` and `_MOST` are the minimum and the maximum per player.
+"""
 
 _GRAPHS, _LONGEST = 30, 3000
-"""The minimum number of random graphs over which a pilot run averages, and its maximum number of moves per player."""
+"""Two limits on the length of a pilot run.
+
+`_GRAPHS` is the minimum number of random graphs over which the pilot run averages. `_LONGEST` is the maximum number of
+moves per player.
+"""
 
 _TIME_CONSTANTS, _DECAY = 3, 24
 """The burn-in of a pilot run in time constants, and the number of moves used to measure the convergence rate."""
 
 _LEFT = 0.02
-"""The convergence rate is fitted until the error falls to this fraction. Below it, individual moves dominate."""
+"""The fraction of the initial error at which a pilot run stops fitting the convergence rate.
+
+Below this level, the remaining error is dominated by individual moves.
+"""
 
 
 def reference_name(long_run: str | None) -> str:
@@ -49,11 +59,14 @@ def reference_name(long_run: str | None) -> str:
 
 
 def predict_long_run(engine: BaseEngine, game: Game) -> LongRun | None:
-    """Predicts the long-run mean and the noise floor before the run. Neither depends on its seed or length.
+    """Predicts the long-run mean and the noise floor of a game on recurring graphs, before the game is played.
+
+    The prediction depends on neither the seed nor the length of the run.
 
     Returns:
-        None if the graphs do not recur, if the game has no closed form, or if it has more than 1,000 players. Where no
-            formula applies it is also None for decreasing steps, and if the pilot run would be too long.
+        The prediction, or None if the graphs do not recur, the game has no closed form, or it has more than 1,000
+        players. If no formula applies, a pilot run is needed. The result is then also None if the step size decreases,
+        or if the pilot run would be too long.
     """
     graphs = engine.traits.graphs
     if graphs is None or (recurrence := graphs.recurrence) is None or len(game.players) > MOST_PLAYERS:

@@ -40,20 +40,23 @@ from .shares import SharesTrace
 
 @dataclass(frozen=True, eq=False)
 class Record:
-    """One observation compared with the closed form of the game. Without a closed form, the comparisons are None.
+    """The metrics of a run at one observation, including the players' distance from the equilibrium.
+
+    If the game has no closed form, `regrets`, `errors` and `amplitude` are None.
 
     Arguments:
         time: the progress of the run; see `Observation.time`.
-        seconds: the wall-clock time since the first publication.
+        seconds: the wall-clock seconds since the players first published messages.
         messages: the number of messages delivered so far.
-        bytes: the total size of their values.
+        bytes: the total size of the values in the delivered messages, in bytes.
         players: a view of each player, in the order of the graph.
         regrets: the regrets in nats, `[N]`. They are NaN for absent players.
         errors: the root mean square of μ_i − μ*_i over the statistics, `[N]`. It is NaN for absent players.
         amplitude: the component of the error along the mode whose convergence rate is measured.
         undelivered: the number of messages that never reached their receiver.
-        totals: the aggregate metrics, if those of single players have been dropped.
-        present: a mask of the players that take part, `[N]`, or None for all. Aggregates cover only these.
+        totals: the metrics aggregated over all players. It is set only if the per-player metrics have been dropped.
+        present: a mask of the players that take part, `[N]`, or None if all players do. Aggregate metrics cover only
+            these players.
         honest: a mask of the honest players, `[N]`, or None if all are honest.
         simulated_time: the time on the simulated clock, or None if the engine has none.
         moves: the mean number of moves that a player has made.
@@ -89,7 +92,7 @@ class Record:
 
     @property
     def honest_error_rms(self) -> float | None:
-        """The root mean square of `errors` over present honest players, or None if all are honest."""
+        """The RMS of `errors` over the honest players that are present, or None if no player is Byzantine."""
         if self.honest is None or self.errors is None:
             return None
         errors = self.errors[self.honest if self.present is None else self.honest & self.present]
@@ -112,7 +115,7 @@ class Record:
 
     @property
     def all_players(self) -> "Totals":
-        """The aggregate metrics, which remain when those of single players are dropped."""
+        """The metrics aggregated over all players. They remain available after per-player metrics are dropped."""
         if self.totals is not None:
             return self.totals
         regrets, errors = (
@@ -146,7 +149,11 @@ class Totals:
 
 
 _KEPT = 2048
-"""The maximum number of records in a trace. It must be even, as the ring buffer needs one more slot before thinning."""
+"""The maximum number of records in a trace.
+
+The number must be even, because the ring buffer has the next odd number of slots, and needs the extra slot for the
+record that triggers thinning.
+"""
 
 _IN_MEMORY = 2**24
 """The size in bytes above which the file of a trace moves from memory to disk."""
@@ -156,13 +163,13 @@ _IN_MEMORY = 2**24
 class Trace(Sequence[Record]):
     """The records of a run, evenly thinned to at most 2,048, so that memory does not grow with time.
 
-    The metrics of single players are stored in a temporary file, and are read whenever a record is accessed. A pass
-    over a long trace should therefore keep the values that it needs, not the records. Of each player, the trace keeps
-    only counts, staleness and mean parameters; see `PlayerArrays.of`.
+    Per-player metrics are stored in a temporary file, and are read whenever a record is accessed. Code that iterates
+    over a long trace should therefore keep only the values that it needs, not the records. For each player, the trace
+    keeps only counts, staleness and mean parameters; see `PlayerArrays.of`.
 
     Arguments:
         records: the initial records.
-        detailed: the number of newest records that keep the metrics of single players, or None for all.
+        detailed: the number of newest records that keep their per-player metrics, or None if all records do.
 
     Attributes:
         together: the same records with aggregate metrics only. These are held in memory.
@@ -251,7 +258,7 @@ def aggregates_of(trace: Sequence[Record]) -> Sequence[Record]:
 
 
 def _encode(record: Record, *, means: bool) -> bytes:
-    """Serialises the known metrics of single players as safetensors, with one `[N, …]` array for each."""
+    """Serialises the per-player metrics of a record as safetensors, with one `[N, …]` array for each known metric."""
     arrays: dict[str, NDArray[Any] | None] = {"regrets": record.regrets, "errors": record.errors}
     if record.players:
         players = PlayerArrays.of(record.players, record.present)
@@ -273,7 +280,10 @@ def judged_without_equilibrium(game: Game) -> bool:
 
 
 def average(arrays: Iterable[NDArray[Any]]) -> NDArray[np.float64] | Any:
-    """Returns the mean of arrays of one shape, holding one at a time, or None if there are none."""
+    """Returns the elementwise mean of arrays of equal shape, or None if there are no arrays.
+
+    Only one of the arrays is held in memory at a time.
+    """
     total, count = np.zeros(()), 0
     for count, array in enumerate(arrays, 1):  # noqa: B007 - the final count is used after the loop
         total = total + array
@@ -296,16 +306,19 @@ class Monitor:
 
     Arguments:
         schedule: the schedule whose prediction the run is compared with.
-        graphs: a sequence of graphs. Each record is then compared with the equilibrium of its own graph, unless the
-            graphs recur.
-        unit: the length of one unit of the records' time, in the time of `graphs`.
-        examiner: the `Examiner` that evaluates measurements. Without one they are not kept.
-        phases: the phases between joins and departures, each with its prediction. By default they are derived from
-            `graphs` and `schedule`. Absent players are left out, and `prediction` is that of the last phase, with NaN
-            as their floors.
+        graphs: the sequence of graphs, if the graph changes. Each record is then compared with the equilibrium of the
+            graph at that time, unless the graphs recur.
+        unit: the duration of one unit of `Record.time`, in the time units of `graphs`.
+        examiner: the `Examiner` that evaluates measurements. If it is None, no measurements are kept.
+        phases: the phases of the run between joins and departures of players, each with its prediction. By default they
+            are derived from `graphs` and `schedule`. Absent players are left out of the metrics. The attribute
+            `prediction` then holds the prediction for the last phase, with NaN as the noise floor of each absent
+            player.
         known: the prediction for the game and the schedule, if the caller already has it.
-        long_run: the reference for graphs that recur. Without it their records have no errors and regrets.
-        mean_outage: as in `Traits`. It distinguishes players that are slow from players that have stopped.
+        long_run: the predicted long-run mean, from which errors are measured if the graphs recur. If it is None, the
+            records of such a run have no errors and no regrets.
+        mean_outage: the mean duration of a player's outage; see `Traits`. It is used to distinguish slow players from
+            players that have stopped.
     """
 
     def __init__(
@@ -396,7 +409,7 @@ class Monitor:
         return record
 
     def remember(self, record: Record) -> None:
-        """Adds a record of the same run, as read back from disk, to the trace."""
+        """Adds a stored record of this run to the trace, after the record has been read back from disk."""
         self._period = self._period_at(record.time)
         self._late_means.add(record.time, None)
         self._keep(record)
@@ -425,10 +438,10 @@ class Monitor:
     def evidence(self) -> Sequence[Record]:
         """The records from which a run is diagnosed.
 
-        These are normally the trace. Black-box models have no closed form, but their class shares may have one: the
-        share of a class is a mean over a model's rows, and its equilibrium is Σ_j B_ij h_j for any model that can
-        represent a mixture. In that case there is one record per measurement, which holds the errors of the class
-        shares.
+        These records are normally the trace itself. Black-box models are the exception: they have no closed form, but
+        their class shares may have a known equilibrium. The share of a class is a mean over a model's rows, so its
+        equilibrium is Σ_j B_ij h_j for any model that can represent a mixture. In that case there is one record per
+        measurement, and its errors are the errors of the class shares.
         """
         predicted = None if self._examiner is None else self._examiner.predicted
         black_boxes = self._game is not None and all(spec.family is None for spec in self._game.specs.values())
@@ -455,16 +468,16 @@ class Monitor:
         return LazySequence(len(late), lambda k: self.trace[int(late[k])])
 
     def regrets(self) -> NDArray[np.float64] | None:
-        """Returns each player's mean regret over the window, in nats, `[N]`."""
+        """Returns each player's regret in nats, `[N]`, averaged over the late records in `window`."""
         return average(r.regrets for r in self.window if r.regrets is not None)
 
     def errors(self) -> NDArray[np.float64] | None:
-        """Returns each player's root mean square error over the window, `[N]`."""
+        """Returns each player's root mean square error, `[N]`, over the late records in `window`."""
         squares = average(r.errors**2 for r in self.window if r.errors is not None)
         return None if squares is None else np.sqrt(squares)
 
     def nash_gap(self) -> float | None:
-        """Returns the mean of the largest regret over the window, in nats."""
+        """Returns the Nash gap (the largest regret) in nats, averaged over the late records in `window`."""
         regrets = [gap for r in self.window if (gap := r.nash_gap) is not None]
         return float(np.mean(regrets)) if regrets else None
 
@@ -488,9 +501,9 @@ class Monitor:
 
         The result includes the replay, and has the noise floors and the convergence rate of that actual schedule.
 
-        In rounds where every message arrives, the floors from before the run are exact and are kept, unless
-        the game is too large to have any. The whole prediction is kept if the moves are unknown or the theory does not
-        cover them.
+        In synchronous rounds in which every message arrives, the noise floors predicted before the run are exact. These
+        floors are kept, unless the game was too large to compute them. The prediction is returned unchanged if the
+        moves are unknown or the theory does not cover them.
         """
         prediction, mode, times = self.prediction, self.prediction.mode, self._times
         try:
@@ -568,10 +581,12 @@ class Monitor:
         return tuple(measurements)
 
     def senders(self, replay: Replay | None) -> SenderScores | None:
-        """Scores the bias of each sender's messages. Returns None without a closed form or a fixed graph.
+        """Scores the bias of each sender's messages.
+
+        The result is None if the game has no closed form, or if its graph changes.
 
         Arguments:
-            replay: the replay of the prediction that `replayed` returns.
+            replay: the attribute `replay` of the prediction that `replayed` returns.
         """
         mean, closed_form = self._late_means.mean, self.closed_form
         if replay is None or mean is None or self.changing or not isinstance(closed_form, ClosedForm):
@@ -613,7 +628,10 @@ class Monitor:
 
 
 def _games_on(game: Game, graphs: GraphSequence) -> list[Game]:
-    """Returns the game on each graph, and thereby validates all graphs. A repeated graph object is built once."""
+    """Builds the game on each graph of a sequence, which also validates the graphs.
+
+    If the same graph object occurs several times, its game is built only once.
+    """
     games = {key: game_on(game, graph) for key, graph in {id(graph): graph for graph in graphs.graphs}.items()}
     return [games[id(graph)] for graph in graphs.graphs]
 

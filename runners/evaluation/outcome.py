@@ -67,11 +67,14 @@ class PlayerOutcome:
         conduct: the name of its attack in experiment files, such as `poisoner`, or None for an honest player.
         variety: the diversity of its generated rows relative to real rows.
         verified: the share of received rows that its verifier accepted, or None if it has no verifier.
-        owner: the name of the owner of its rows in the user's table, or None if that is unknown or the player's name.
+        owner: the name of the data owner in the user's table whose rows the player holds. It is None if the owner is
+            unknown or has the same name as the player.
         class_names: the names of the classes in the user's table, by class number; empty if they have no names.
-        classes_present: see `Examiner.classes_present`. It is None if no evaluation classifier assigns the classes.
+        classes_present: the classes that occur in its generated rows more often than classification errors explain; see
+            `Examiner.classes_present`. It is None if no evaluation classifier assigns the classes.
         gains: its gains over training alone, for each kind of rows and each metric. It is None for an absent player.
-        staleness_since_sent: the same age since the messages were sent, or None if the engine does not know it.
+        staleness_since_sent: the mean age of the messages that it holds, counted from when they were sent. It is None
+            if the engine does not know the sending times.
     """
 
     player: Hashable
@@ -137,7 +140,10 @@ class PlayerOutcome:
 
     @property
     def accuracy(self) -> float | None:
-        """The classification accuracy on the test set, or without one on the held-out rows of all players."""
+        """The classification accuracy on the test set.
+
+        If the player has no test set, the accuracy is measured on the pooled held-out rows of all players.
+        """
         return self._on_pooled_rows("accuracy") if self.scores is None else self.scores.accuracy
 
     @property
@@ -177,7 +183,8 @@ class Outcome:
         seed: the seed of all random streams.
         outcome: how the run ended, one of `diagnosis.OUTCOMES`.
         nash_gap: the largest and the mean regret in nats, each averaged over the last quarter of the run.
-        equilibrium_error: the root mean square error over the last quarter, of the worst player and of all players.
+        equilibrium_error: the root mean square distance to the equilibrium over the last quarter of the run. The key
+            `max` holds the value of the worst player, and `rms` the value over all players.
         prediction: the prediction of theory.
         rate: the measured slope of the log-error per unit of `time`.
         players: the results of the players, in the order of the graph.
@@ -190,11 +197,11 @@ class Outcome:
         measurements: the measurements of the run. A `FleetGame` has none.
         examiner: the `Examiner` that evaluated the measurements.
         changes: the changes in the set of present players, in order of time.
-        aside: the players that failed and without which the run continued, each with the reason.
+        aside: the players that failed and were set aside while the run continued, each with the reason for the failure.
         honest_error: the error of the honest players alone, or None if all are honest; see `costs.honest_error`.
         privacy: the privacy budget that was spent, and its cost; see `costs.privacy_figures`.
         graph: the graph at the end of the run, with its weights α, or None for a `FleetGame`.
-        privacy_caveats: one sentence for each thing that the ε of the players does not cover.
+        privacy_caveats: sentences that each name something that the players' privacy guarantee ε does not cover.
         copying: which players' private rows were found among generated rows, or None unless the data is a table.
         clock: the units of `time` and of `simulated_time` in the records.
     """
@@ -246,7 +253,10 @@ class Outcome:
 
     @cached_property
     def table_quality(self) -> TableQuality | None:
-        """The quality report of the rows generated at the end, computed on first use; None unless they are a table."""
+        """The quality report of the table rows generated at the end of the run, or None if the data is not a table.
+
+        The report is computed on first access.
+        """
         return None if self.examiner is None else table_quality(self.examiner.game, self.after)
 
     @cached_property
@@ -319,7 +329,10 @@ class Outcome:
         return f"{who} players learned all {len(goal)} classes"
 
     def figures(self) -> dict[str, Any]:
-        """Returns the metrics of `RUN_COLUMNS` by name, without those of `OPTIONAL_COLUMNS` that do not apply."""
+        """Returns the metrics of the run by name, as listed in `RUN_COLUMNS`.
+
+        A metric in `OPTIONAL_COLUMNS` is left out if it does not apply.
+        """
         columns = [c for c in RUN_COLUMNS if self.honest_error is not None or not c.name.startswith("honest_error.")]
         figures = {column.name: column.read(self) for column in columns}
         return {name: value for name, value in figures.items() if value is not None or name not in OPTIONAL_COLUMNS}
@@ -328,9 +341,10 @@ class Outcome:
         """Returns a table as a pandas frame.
 
         Arguments:
-            name: `outcome` has a row for each player with the columns of `players.json`, the empty ones last. `weights`
-                has the columns `time`, `player`, `source` and `weight` for the players with a weighting rule. For a
-                long run it holds the newest 200,000 weights; a run directory holds all of them.
+            name: the table to return, `outcome` or `weights`. The table `outcome` has one row per player and the
+                columns of `players.json`, with empty columns last. The table `weights` holds the aggregation weights of
+                the players with a weighting rule, in the columns `time`, `player`, `source` and `weight`. For a long
+                run it holds only the newest 200,000 weights, whereas a run directory stores all of them.
 
         Raises:
             UnknownNameError: no table has this name.
@@ -361,8 +375,8 @@ class Outcome:
         """Plots error and regret with their predictions. Returns None without a closed form.
 
         Arguments:
-            axis: `simulated_time`, `moves`, `bytes`, wall-clock `seconds`, or `time`. The default is simulated time if
-                the engine has it, and otherwise `time`.
+            axis: the quantity on the horizontal axis: `simulated_time`, `moves`, `bytes`, wall-clock `seconds`, or
+                `time`. The default is simulated time if the engine has a simulated clock, and otherwise `time`.
 
         Raises:
             ValueError: the run does not have this axis.
@@ -431,7 +445,10 @@ def short_html(headline: str, figures: Mapping[str, Any], picture: "Picture | No
 
 
 def class_names_of(examiner: Examiner | None) -> tuple[str, ...]:
-    """Returns the names of the classes by number, or an empty tuple if they have none or are named by their numbers."""
+    """Returns the class names, ordered by class number.
+
+    The result is an empty tuple if the classes have no names, or if their names are just their numbers.
+    """
     if examiner is not None and isinstance(examiner.references, References) and examiner.references.names:
         return examiner.references.names
     if examiner is None or examiner.label is None:

@@ -26,7 +26,10 @@ from .long_run import reference_name
 from .monitor import Record, aggregates_of
 
 COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#8C6D31", "#7F7F7F", "#332288", "#882255")
-"""The colours of successive series. The first six, from Okabe and Ito (2008), suit red-green colour blindness."""
+"""The colours of successive series in a plot.
+
+The first six colours are from Okabe and Ito (2008), and can be distinguished with red-green colour blindness.
+"""
 
 MARKS = ("o", "s", "^", "D", "v", "P", "X", "*", "<", ">", "p", "d")
 """The markers of successive series."""
@@ -188,12 +191,13 @@ class Curves:
         errors: the root mean square distance to the equilibrium, `[T]`.
         largest: the largest regret (the Nash gap), in nats, `[T]`.
         mean: the mean regret, in nats, `[T]`.
-        band: the error that theory predicts for the run's actual schedule, and the limits 2 standard deviations below
-            and above it, each `[T]`. None if there is no such prediction.
+        band: three arrays, each `[T]`: the error that theory predicts for the run's actual schedule, the limit 2
+            standard deviations below it, and the limit 2 standard deviations above it. It is None if there is no such
+            prediction.
         floor: the predicted noise floor, which is shown if there is no band.
         mode: the amplitude of the slowest mode that is present in the initial error, `[T]`.
         rate: the predicted slope of the logarithm of that amplitude.
-        changes: the times at which players joined or left. The floor applies after the last of them.
+        changes: the times at which players joined or left. `floor` applies only after the last of these times.
         reference: the name of the point from which the errors are measured.
     """
 

@@ -15,7 +15,7 @@ from ...games import Batch, Game, PlayerSpec
 from ...games.model_traits import building_on_cpu
 
 _MOST_PLAYERS = 200
-"""The largest number of players that are evaluated on the pooled rows."""
+"""The largest number of players for which gains are measured on the pooled held-out rows of all players."""
 
 
 def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) -> dict[str, Gains]:

@@ -51,7 +51,8 @@ def monitor_of(
 def predict_as_played(engine: BaseEngine, game: Game, *, moves: int) -> Prediction:
     """Returns the prediction for a game on the schedule of the given engine.
 
-    The prediction comes from formulas. If the formulas give no noise floor, it comes from `simulate_run`.
+    The prediction comes from formulas. If the formulas give no noise floor, the prediction is simulated with
+    `simulate_run`.
     """
     if (graphs := engine.traits.graphs) is not None and graphs.recurrence is not None:
         return monitor_of(engine, game).prediction
@@ -63,12 +64,15 @@ def predict_as_played(engine: BaseEngine, game: Game, *, moves: int) -> Predicti
 
 
 _MOST_MOVES = 20_000
-"""The limit on the total number of simulated moves. It is raised to allow `_FEWEST` moves per player."""
+"""The limit on the total number of moves in `simulate_run`.
+
+The limit is exceeded if it would allow fewer than `_FEWEST` moves per player.
+"""
 
 _FEWEST = 60
 
 _VANISHED = 1e-6
-"""The fraction of the initial error below which rounding hides the convergence rate."""
+"""The fraction of the initial error below which floating-point rounding prevents measuring the convergence rate."""
 
 
 def simulate_run(

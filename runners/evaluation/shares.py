@@ -10,7 +10,10 @@ from numpy.typing import NDArray
 from ...agents.views import PlayerView
 
 Share: TypeAlias = tuple[float, Hashable, Hashable, float]
-"""The time of a record, a player with a rule, one of its neighbours, and the weight of that neighbour."""
+"""One recorded aggregation weight, as a tuple (time, player, neighbour, weight).
+
+The weight is the one that the player's weighting rule gave to the neighbour at that time.
+"""
 
 _NUMBERS_KEPT = 200_000
 
@@ -61,7 +64,8 @@ class SharesTrace:
 
         Arguments:
             since: the time of the first record to include.
-            listening: `[N, N]`, the rows for the players without a rule, with α_ii on the diagonal.
+            listening: the mixing matrix of the graph, `[N, N]`, with α_ii on the diagonal. It supplies the rows of the
+                players that have no weighting rule.
         """
         kept = [shares for time, shares in self._kept if time >= since]
         if not kept:
@@ -81,8 +85,8 @@ class SharesTrace:
 def weights_frame(shares: Iterable[Share]) -> Any:
     """Returns a pandas frame of aggregation weights, with the columns `time`, `player`, `source` and `weight`.
 
-    If the source is the player itself, the weight is 1 minus the weights of its neighbours. It includes the weight of
-    the player's own last message (`echo`).
+    If the source is the player itself, the weight is 1 minus the weights of its neighbours. This self-weight includes
+    the weight of the player's own last message (`echo`).
     """
     import pandas as pd
 

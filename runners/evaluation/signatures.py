@@ -85,12 +85,15 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
 
     Returns the `Signature` of this failure mode, and the error that the bias causes in each player, `[N]`.
 
-    Let b_i be the mean of μ_i minus its best response m_i, plus the change of μ_i per move. Apart from noise, b is 0 if
-    every player plays its best response and sends samples of its model. A sender j whose rows have bias δ gives b =
-    W_·j δ, and a player j that does not fit its training data gives b = e_j δ. The candidate that explains most of b is
-    tested on block means over the last half of the run, with a correction for the number of candidates. It is reported
-    if the shift (I − W)⁻¹ b of some receiver exceeds twice its noise floor, and if delayed messages from models that
-    are still moving do not explain b.
+    Let b_i be the time average of μ_i minus its best response m_i, plus the change of μ_i per move. Apart from noise, b
+    is 0 if every player plays its best response and sends samples of its model. There are two candidate explanations
+    for each player j. If the rows that j sends have the bias δ, then b = W_·j δ. If j does not fit its training data,
+    then b = e_j δ.
+
+    The candidate that explains most of b is tested on block means over the last half of the run, with a correction for
+    the number of candidates. The candidate is reported if it shifts some receiver by more than twice the receiver's
+    noise floor, where the shift is (I − W)⁻¹ b. It is not reported if delayed messages from models that are still
+    changing explain b.
     """
     means, half, names = run.means, run.half, run.game.players
     if means is None or run.floors is None or len(names) > _MOST or (biases := _biases(run)) is None:
@@ -142,7 +145,10 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
 
 
 _MESSAGES = 3.0
-"""The number of messages per neighbour that a block must span, so that blocks do not share the noise of a message."""
+"""The minimum number of messages per neighbour that each time block must span in the test for biased senders.
+
+Shorter blocks would be correlated, because they would share the noise of the same message.
+"""
 
 
 def _biases(run: Evidence) -> tuple[Array, NDArray[np.bool_]] | None:
@@ -173,9 +179,10 @@ def _biases(run: Evidence) -> tuple[Array, NDArray[np.bool_]] | None:
 
 
 _AHEAD = 2.0
-"""The factor by which a player's error beyond noise must exceed the median of all players to count as lagging.
+"""The factor by which a player's excess error must exceed the median over all players to count as lagging.
 
-A margin is needed because the receivers of a lagging player lag too.
+The excess error is the part of the error above the noise floor. A margin is needed because the receivers of a lagging
+player lag too.
 """
 
 
@@ -227,11 +234,17 @@ def _lagging(run: Evidence, blame: Array | None, significance: float, tolerance:
 
 
 _BEHIND = 2.0
-"""The factor by which a player must be slower, staler or further from real data than the median to explain a lag."""
+"""The factor by which a lagging player must differ from the median player for the difference to explain the lag.
+
+It applies to the number of moves, the staleness of messages, and the distance from real data.
+"""
 
 
 def _cause(run: Evidence, player: int) -> tuple[str, str] | None:
-    """Returns why a player lags and a remedy, or None if its move rate, weights and staleness do not explain it."""
+    """Returns the reason why a player lags behind the others, and a remedy.
+
+    The result is None if neither its move rate, nor its weights, nor the staleness of its messages explain the lag.
+    """
     graph, name = run.game.graph, run.game.players[player]
     if run.moves is not None:
         moves, usual = float(run.moves[-1][player]), float(np.median(run.moves[-1]))
@@ -261,14 +274,17 @@ def _cause(run: Evidence, player: int) -> tuple[str, str] | None:
 
 
 _SLOWER = 0.5
-"""The fraction of the convergence rate without loss and delay below which communication counts as a bottleneck."""
+"""The threshold on the convergence rate below which communication counts as a bottleneck.
+
+It is a fraction of the convergence rate without message loss and delay.
+"""
 
 
 def _bottleneck(run: Evidence) -> Signature | None:
     """Detects that lost or delayed messages reduce the convergence rate to less than half.
 
-    The reference is the rate of the same mode on Poisson clocks without loss and delay, 1 − |λ|, which is a lower bound
-    for all clocks.
+    The reference is the convergence rate of the same mode on Poisson clocks without loss and delay. This rate, 1 − |λ|,
+    is a lower bound for all clocks.
     """
     ideal = run.ideal
     if ideal is None or ideal.rate is None or not ideal.rate < 0 or run.loss_and_delay is None:
@@ -297,7 +313,7 @@ def _bottleneck(run: Evidence) -> Signature | None:
 
 
 def misleading_senders(senders: SenderScores, names: Sequence[Hashable]) -> Signature:
-    """Returns the signature for senders whose messages do not appear to be samples of their models."""
+    """Returns the `Signature` (failure mode) for senders whose messages do not appear to be samples of their models."""
     groups = [[names[k] for k in group] for group in senders.accused]
     certain = [group[0] for group in groups if len(group) == 1]
     subjects = [names_of(certain)] if certain else []

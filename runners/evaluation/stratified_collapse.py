@@ -18,9 +18,10 @@ def hidden_collapse(run: Evidence, tolerance: float) -> str | None:
 
     Only the players that no real data reaches are tested.
 
-    Stratification protects the variance of each common value, but neither rare values nor correlations. The run
-    collapses if the fraction `tolerance` of the statistics no longer varies in any of these players, or if their
-    Gaussian models have lost this fraction of their volume (see `games.theory.volume.log_volume`).
+    Stratification preserves the variance of each common value, but it preserves neither rare values nor correlations.
+    The run counts as collapsing if more than the fraction `tolerance` of the statistics no longer vary in any of these
+    players. Gaussian models count as collapsing if they have lost this fraction of their volume (see
+    `games.theory.volume.log_volume`).
     """
     if not run.lost or run.means is None or not _stratifies(run):
         return None

@@ -12,7 +12,10 @@ from .table_rows import Sample
 _FOLDS = 3
 
 _MOST_CATEGORIES = 250
-"""The number of categories that are kept. Rarer ones are merged, as scikit-learn's boosting takes at most 255."""
+"""The number of categories of a column that are kept as classifier features.
+
+Rarer categories are merged, because scikit-learn's gradient boosting accepts at most 255.
+"""
 
 
 class Metric(NamedTuple):
@@ -49,7 +52,7 @@ def tstr_auc(
 
     Arguments:
         fields: the columns.
-        label: the position of the class, which all rows must have.
+        label: the index of the column that holds the class. No row may lack a value in this column.
         classes: the classes whose one-vs-rest AUCs are averaged. All others are merged into one.
         training, generated: the rows that the two classifiers are trained on.
         test: the real rows on which both are scored.
@@ -75,9 +78,10 @@ def nearest_is_training(fields: Sequence[Field], training: Sample, held_out: Sam
     The value of the result is the share of generated rows whose nearest real row is a training row. Its reference is
     the share that is expected by chance.
 
-    The distance is Gower's, and ties are split evenly. If the model ignores which rows were held out, a real row is a
-    training row with the probability that holds for its own player. The reference is computed from these
-    probabilities, so it remains valid if players hold different populations or hold out different shares.
+    The distance is Gower's, and ties are split evenly. Suppose that the model does not depend on which rows were held
+    out. The nearest real row is then a training row with a probability equal to the training share of the player that
+    owns the row. The reference is computed from these probabilities, so it remains valid if players hold different
+    populations or hold out different shares.
     """
     values, states = (np.concatenate(pair) for pair in zip(training.cells, held_out.cells, strict=True))
     distances = np.zeros((len(generated.values), len(values)), np.float32)

@@ -19,10 +19,14 @@ from .table_rows import Sample, TableRows, table_columns, table_rows
 _TITLES = {"detector": "detector AUC", "tstr": "TSTR AUC", "rules": "broken rules", "closeness": "closeness"}
 
 _FEWEST, _FEWEST_NEIGHBOURS, _FEWEST_OF_CLASS = 100, 20, 10
-"""The minimum numbers of rows: per sample for the detector and TSTR, per sample for closeness, and per class."""
+"""The minimum numbers of rows that the table quality metrics need.
+
+The detector and TSTR need `_FEWEST` rows in each sample, and closeness needs `_FEWEST_NEIGHBOURS`. TSTR scores a class
+only if it has `_FEWEST_OF_CLASS` held-out rows.
+"""
 
 _FEW = 500
-"""Below this number of rows the report warns that the detector is weak."""
+"""The number of rows below which the report warns that the detector of generated rows finds only large differences."""
 
 _MOST_CLASSIFIED, _MOST_SEARCHED, _MOST_CLASSES, _MOST_PLAYERS = 2_000, 500, 10, 1_000
 
@@ -36,7 +40,7 @@ _SENTENCES = {"determines": "{0} determines {1}", "bands": "{1} names intervals 
 
 
 class BrokenRule(NamedTuple):
-    """A rule that the training rows follow, and how often generated rows and held-out rows break it, as shares."""
+    """A rule that the training rows follow, with the shares of generated rows and of held-out rows that break it."""
 
     rule: str
     generated: float
@@ -48,9 +52,10 @@ class TableQuality:
     """The quality of the rows that all players generated at the end of a run on a table.
 
     Arguments:
-        metrics: those of `detector`, `tstr`, `rules` and `closeness` that could be measured, each with its `value`,
-            its `reference` for real rows, and its standard `error`.
-        details: for each of the four, the rows that it was measured on, or why it was not measured.
+        metrics: the metrics that could be measured, out of `detector`, `tstr`, `rules` and `closeness`. Each metric has
+            a `value`, a `reference` value for real rows, and a standard `error`.
+        details: for each of these four metrics, a description of the rows that it was measured on, or the reason why it
+            was not measured.
         rules: the rules that hold in the training rows, the most often broken first.
         notes: sentences on what the metrics do not cover.
     """
@@ -61,7 +66,7 @@ class TableQuality:
     notes: tuple[str, ...] = ()
 
     def lines(self) -> list[tuple[str, str]]:
-        """Returns the title of each metric with its result in words."""
+        """Returns one pair of strings for each metric: its title, and a description of its result."""
         lines = []
         for name, detail in self.details.items():
             result = _result(name, self.metrics[name]) if name in self.metrics else "not measured"
@@ -132,7 +137,10 @@ def _result(name: str, metric: Metric) -> str:
 # --- the metrics ------------------------------------------------------------------------------------------------------
 
 _Result = tuple[Metric | None, str]
-"""A metric and a description of the rows that it was measured on, or None and the reason why it was not measured."""
+"""A pair of a metric and a description of the rows that it was measured on.
+
+If the metric was not measured, the pair holds None and the reason.
+"""
 
 
 def _detector(rows: TableRows) -> _Result:
@@ -178,7 +186,7 @@ def _rules(rows: TableRows) -> tuple[tuple[BrokenRule, ...], _Result]:
         return (), (None, f"no rule between two columns was found in {rows.training.size:,} training rows")
 
     def shares(sample: Sample) -> list[float]:
-        """Returns the share of rows that break each rule, followed by the share that break any."""
+        """Returns the share of rows that break each rule, followed by the share that break at least one rule."""
         broken = np.array([breaks(rule, reference, sample.cells) for rule in rules])
         return [*broken.mean(axis=1).tolist(), float(broken.any(axis=0).mean())]
 
@@ -204,7 +212,7 @@ def _closeness(rows: TableRows) -> _Result:
 
 
 def _shortage(rows: TableRows, fewest: int) -> str | None:
-    """Returns why the rows do not suffice for a metric, or None if they do."""
+    """Returns the reason why there are too few rows or columns to compute a metric, or None if there are enough."""
     if rows.held_out.size < fewest:
         return f"it needs {fewest} held-out rows, and the run has {rows.held_out.size or 'none'} (data.holdout)"
     if rows.generated.size < fewest:

@@ -46,13 +46,14 @@ class TableRows:
     Each player contributes to each sample in proportion to its number of real rows.
 
     Arguments:
-        columns: the compared columns of the user's table. A gap variable is part of its column.
-        fields: the same columns as `games.rules` takes them.
+        columns: the columns of the user's table that are compared. A missing-value indicator belongs to its column, and
+            is not listed separately.
+        fields: the same columns, in the form that `games.rules` expects.
         players: the players that have real rows in this process and generated rows.
         training: rows that the players learned from.
         held_out: rows that they did not learn from.
         generated: rows that they generated.
-        omitted: the number of further columns, beyond `MOST_COLUMNS`.
+        omitted: the number of columns that were left out because the table has more than `MOST_COLUMNS`.
     """
 
     columns: tuple[Column, ...]
@@ -65,7 +66,7 @@ class TableRows:
 
 
 def table_columns(game: Game | FleetGame) -> tuple[Column, ...]:
-    """Returns the distinct columns of the tables that the players' rows come from, or none for other data."""
+    """Returns the distinct columns of the players' tables, or an empty tuple if the data is not a table."""
     columns: dict[str, Column] = {}
     for spec in () if isinstance(game, FleetGame) else game.specs.values():
         for column in spec.columns:
@@ -74,7 +75,9 @@ def table_columns(game: Game | FleetGame) -> tuple[Column, ...]:
 
 
 def table_rows(game: Game, generated: Mapping[Hashable, Batch | None], label: str | None = None) -> TableRows | None:
-    """Samples the rows of a run with a fixed seed, or returns None if no player has real and generated table rows.
+    """Samples the training, held-out and generated table rows of a run, with a fixed seed.
+
+    The result is None if no player has both real and generated table rows.
 
     Arguments:
         game: the game that was played.

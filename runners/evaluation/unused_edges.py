@@ -31,7 +31,8 @@ def unused_edges(
 ) -> tuple[str, ...]:
     """Returns an objection to convergence if a receiver used no new message from one of its senders.
 
-    Only the moves between the records `first` and `last` count, and only edges on which messages were expected.
+    The check covers only the moves between the records `first` and `last`, and only the edges on which messages were
+    expected.
 
     The gossip policy and the overall delivery rate give the expected number λ of messages on each edge. An unused edge
     is reported if the probability e^(−λ) of no message is below `significance` divided by the number of edges.

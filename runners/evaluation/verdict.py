@@ -114,9 +114,10 @@ def _of_one_graph(
 
 
 _CLASSIFIED = 1 / 3
-"""The allowed error of class shares beyond noise, relative to their distance from training alone.
+"""The extra error of class shares that is tolerated in addition to noise, if an evaluation classifier is used.
 
-It replaces `APPROXIMATE` if an evaluation classifier assigns the classes, because misclassifications add bias.
+It is a fraction of the distance between the predicted class shares and the shares in a player's private rows. It is
+larger than `APPROXIMATE`, which applies otherwise, because misclassifications add bias.
 """
 
 
@@ -136,7 +137,7 @@ def _class_shares(game: Game, evidence: Sequence[Record], examiner: Examiner, ro
 
 
 def _of_last_players(monitor: Monitor, phases: Phases, prediction: Prediction) -> Diagnosis:
-    """Diagnoses the records since a player last joined or left."""
+    """Diagnoses a run from only the records after the last time that a player joined or left."""
     trace, begun = final_phase(monitor.trace, phases)
     if prediction.replay is None or prediction.floors is None:
         prediction = phases.prediction(len(phases) - 1)
@@ -164,8 +165,9 @@ def _stable_since(monitor: Monitor, final: Game) -> float:
 def _of_last_graph(final: Game, monitor: Monitor, prediction: Prediction, since: float) -> Diagnosis:
     """Diagnoses a run whose graph changed. Only the records from the time `since` on can show convergence.
 
-    The noise floor of the whole run includes the lag behind a moving equilibrium. It is used to compare theory and
-    measurement, but a run that lags as predicted has not converged.
+    The noise floor of the whole run includes the players' lag behind a moving equilibrium. This floor is used to
+    compare theory with measurement. It is not used to test convergence, because players that lag as predicted have
+    still not converged.
     """
     whole = diagnose(final, monitor.trace, prediction)
     if whole.outcome not in ("converged", "budget reached") or prediction.noise_floor_rms == 0:

@@ -18,7 +18,10 @@ from .needs import require_budgets
 
 
 def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
-    """Returns the budgets of the players with a finite ε. The noise differs between players and between seeds."""
+    """Returns the privacy budget of each player that has a finite ε.
+
+    The seed of the privacy noise depends on both the player and the seed of the experiment.
+    """
     sections = by_player(experiment.privacy.players, players, "privacy.players")
     budgets = {}
     for k, player in enumerate(players):
@@ -38,13 +41,13 @@ def private_learning(
 
     The result is keyed by player position, and has an entry for each player that has rows and a finite ε.
 
-    The plan is to train once on the private rows alone, and then `play.moves` times. A run can deviate from it if
-    players move more or less often than average, or if their α change. The budget is still respected, because the plan
-    determines only the noise level.
+    The plan is to train once on the private rows alone, and then `play.moves` times. A run can deviate from the plan if
+    players move more or less often than average, or if their weights α change. The budget is still respected, because
+    the plan determines only the noise level.
 
     Arguments:
         players: all nodes of the graph, in its order.
-        rows: the number of private rows of each player that is needed, by position.
+        rows: the number of private rows of each player to consider, keyed by the player's position.
     """
     budgets = budgets_of(experiment, players)
     learners = [k for k, count in rows.items() if count and players[k] in budgets]
@@ -78,7 +81,8 @@ def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, Play
 def _require_whole_rows(experiment: Experiment) -> None:
     """Raises `ExperimentError` if the schema allows missing values and the model is an exponential family.
 
-    A family needs complete rows, so a later failure would reveal that a private row has a missing value.
+    An exponential family needs complete rows. The check uses only the schema, because a failure on the actual rows
+    would reveal that a private row has a missing value.
     """
     if experiment.model.family is None or experiment.data.schema is None:
         return

@@ -50,7 +50,7 @@ def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, 
 
 
 def game_of(experiment: Experiment, graph: Any, specs: Mapping[Any, PlayerSpec]) -> Game:
-    """Builds the game of an experiment from its graph without weights and the players' specifications."""
+    """Builds the game of an experiment from the players' specifications and a graph that has no weights yet."""
     sizes = {player: spec.rows for player, spec in specs.items()}
     graph = designed_graph(experiment, specs) if data_inputs(experiment.topology) else graph.copy()
     for player, spec in specs.items():

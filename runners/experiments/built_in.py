@@ -9,7 +9,9 @@ _KEY = "description: "
 
 
 def built_in_names(folder: str) -> dict[str, str]:
-    """Returns the descriptions of the built-in `experiments` or `studies`, sorted by name.
+    """Returns a mapping from the name of each built-in experiment or study to its description, sorted by name.
+
+    `folder` is `experiments` or `studies`.
 
     >>> built_in_names("experiments")["ring"]
     'A minimal game of ten players on a ring.'

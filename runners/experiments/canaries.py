@@ -11,7 +11,10 @@ from .data import Purpose, spawned_rng
 from .experiment import Experiment, ExperimentError
 
 DECOYS = 5000
-"""The number of non-member canaries per player, enough to estimate a false-positive rate of 0.1 % and its error."""
+"""The number of non-member canaries per player in a membership inference audit.
+
+This number is enough to estimate a false-positive rate of 0.1 % and the error of that estimate.
+"""
 
 
 def plant_canaries(
@@ -41,7 +44,10 @@ def plant_canaries(
 
 
 def canaries_of(experiment: Experiment, spec: PlayerSpec, index: int) -> tuple[Batch, Batch, Batch]:
-    """Returns a player's own rows, its inserted canaries, and `DECOYS` non-members from the same distribution.
+    """Returns three batches for the membership inference audit of one player.
+
+    The batches are the player's real rows, the canaries that were added to its training rows, and `DECOYS` non-member
+    canaries from the same distribution.
 
     Arguments:
         experiment: an experiment with `audit.canaries` above 0.

@@ -12,9 +12,9 @@ def review_times(experiment: Experiment, timeline: Timeline) -> dict[str, str | 
 
     The result maps each key that schedules events to a warning, or to None if the key needs no warning.
 
-    A key gets a warning if all of its events lie after the end of the run, or if they cannot follow the simulated
-    clock. If players wait for rounds, the simulated end time is not known before play. Only the graph changes, which
-    are then timed in rounds, can be checked.
+    A key gets a warning if all of its events lie after the end of the run, or if its events cannot follow the simulated
+    clock. If players wait for rounds, the simulated end time is not known before play. In that case only graph changes
+    are checked, because they are timed in rounds.
 
     Raises:
         ExperimentError: the events of a file with dates or units all lie after the end of the run.

@@ -50,7 +50,7 @@ For these kinds and for exponential families, a table column of numeric codes is
 """
 
 BLIND_SPLITS = ("iid", "quantity")
-"""The splits that assign each row to at most one player, independently of the row's values."""
+"""The kinds of data split that assign each row to at most one player, independently of the row's values."""
 
 
 @unique
@@ -114,7 +114,7 @@ class Part:
 
 
 def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, Part]:
-    """Loads the data of the players in `wanted`, and returns each player's part of its data set, by position.
+    """Loads the data of the players at the positions `wanted`, and returns each player's `Part`, keyed by position.
 
     Players with the same data options split one data set among them.
     """
@@ -182,7 +182,10 @@ def _training_limits(experiment: Experiment, rows: int | list[int] | SizeRange, 
 
 
 def groups_of(experiment: Experiment, players: Sequence[Hashable]) -> list[tuple[dict[str, Any], list[int]]]:
-    """Groups the players by their options in `data.players`, and returns the options and positions of each group."""
+    """Groups together the players that have the same options in `data.players`.
+
+    Returns one pair for each group: the options, and the positions of the group's players.
+    """
     groups: dict[str, tuple[dict[str, Any], list[int]]] = {}
     for k, (_, own) in enumerate(entries_of("data.players", experiment.data.players, players)):
         options = {**experiment.data.options, **(own or {})}
@@ -271,7 +274,7 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
 def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
     """Adds independent Gaussian noise to the real variables and removes their bounds, so that they have a density.
 
-    Rows that are loaded with different `options`, such as test rows or those of one player, get different noise.
+    Rows that are loaded with different `options`, such as the test rows or the rows of one player, get different noise.
     """
     sigma = experiment.data.noise
     if sigma == 0:
@@ -308,8 +311,8 @@ def rows_to_deal(experiment: Experiment) -> Dataset:
 def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Dataset] | None:
     """Returns the test set of each player, or None if the experiment has no test rows.
 
-    Players of the same data set share one object. The test rows depend only on the data settings and the seed, so all
-    methods are evaluated on the same rows.
+    Players that use the same data set share one test set object. The test rows depend only on the data settings and the
+    seed, so all methods are evaluated on the same rows.
     """
     section = experiment.data
     if section.test is None and section.test_share == 0:
@@ -331,7 +334,10 @@ def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Data
 
 
 def _split_off_tests(experiment: Experiment, dataset: Dataset) -> tuple[Dataset, Dataset]:
-    """Returns the rows for the players and the test rows, which are the fraction `data.test_share` of each class."""
+    """Splits a data set, and returns the rows for the players and the test rows.
+
+    The test rows are the fraction `data.test_share` of each class.
+    """
     share = experiment.data.test_share
     if share == 0:
         return dataset, dataset

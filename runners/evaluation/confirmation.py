@@ -59,7 +59,7 @@ def refusals(run: Evidence) -> tuple[str, ...]:
 
 
 def distances(run: Evidence) -> tuple[str, ...]:
-    """Returns objections if stationary players are further from the equilibrium than noise explains."""
+    """Returns objections to convergence if players settled further from the equilibrium than noise explains."""
     game = run.game
     if isinstance(game, FleetGame):
         return _of_arrays(run) if run.floors is None else ()
@@ -130,7 +130,10 @@ def _all_beyond_noise(
 
 
 def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tuple[str, ...]:
-    """Returns objections if regrets or errors exceed their noise bounds, in a game with a closed form."""
+    """Returns objections to convergence if regrets or errors exceed their noise bounds.
+
+    This check is for games whose equilibrium has a closed form.
+    """
     game: Game = run.game
     specs = [game.specs[player] for player in game.players]
     family, at = closed_form.family, closed_form.equilibrium
@@ -193,7 +196,7 @@ _MOST_RECORDS = 128
 
 
 def _of_arrays(run: Evidence) -> tuple[str, ...]:
-    """Returns an objection if the joint error of the players of a `FleetGame` exceeds its noise bound."""
+    """Returns an objection to convergence if the overall RMS error of a `FleetGame` exceeds its noise bound."""
     if run.squares is None:
         return ()
     bound = variance_bound(run.game.listening, FleetClosedForm(run.game).variances()[:, None])

@@ -253,7 +253,7 @@ class Trace(Sequence[Record]):
 
 
 def aggregates_of(trace: Sequence[Record]) -> Sequence[Record]:
-    """Returns the records of a trace with their aggregate metrics only, without reading those of single players."""
+    """Returns the records of a trace with only their aggregate metrics, without reading per-player metrics."""
     return trace.together if isinstance(trace, Trace) else [record.without_players() for record in trace]
 
 
@@ -490,7 +490,7 @@ class Monitor:
         return None if mode is None else self._slope([record.amplitude for record in self.trace.together], mode)
 
     def _slope(self, amplitudes: Sequence[float | None], mode: Mode) -> float | None:
-        """Fits the slope of the amplitudes since a player last joined or left; see `measured_slope`."""
+        """Fits the slope of the log-amplitude since a player last joined or left; see `measured_slope`."""
         times = self._times - (0.0 if self.phases is None else self.phases.starts[-1])
         first = int(np.searchsorted(times, 0.0))
         slope = measured_slope(times[first:].tolist(), amplitudes[first:], mode, self.prediction.schedule)

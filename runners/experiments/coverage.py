@@ -96,7 +96,7 @@ def reaching(experiment: Experiment, time: float) -> str:
 
 
 def too_late(experiment: Experiment, first: float) -> str:
-    """Returns the explanation and the remedy for a timetable that begins after the end of the run."""
+    """Returns the error text for events that all lie after the end of the run, with settings that fix the problem."""
     return (
         f"the run ends at time {nominal_length(experiment):.12g}, and the first change is at {first:.12g}; to reach "
         f"it, set at least {reaching(experiment, first)}"

@@ -33,13 +33,16 @@ _WIDE = 79
 
 @dataclass(frozen=True, eq=False)
 class DataView:
-    """A description of how data was interpreted. It holds the data sets, but never prints their rows.
+    """A description of how the data of an experiment was interpreted.
+
+    The description holds the data sets, but never prints their rows.
 
     Arguments:
         datasets: the distinct data sets.
-        notes: what was omitted, guessed or decided, beyond the description of each column in `Dataset.columns`.
+        notes: sentences on what the loader omitted, guessed or decided. They do not repeat the description of each
+            column in `Dataset.columns`.
         rows: the number of rows of each player, including held-out rows.
-        unplayed: the number of rows of each owner that has no player.
+        unplayed: the number of rows of each data owner that is not assigned to any player.
         spare: the number of rows that are test rows, or that the split assigns to no player.
         source: the value of `data.source`.
     """
@@ -146,9 +149,12 @@ def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mappi
 
 
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:
-    """Returns the lines that describe the data before a run: at most `most` lines, followed by the privacy caveats.
+    """Returns the lines of text that describe the data before a run starts.
 
-    If the notes do not all fit, those on omissions and decisions take precedence over descriptions of ordinary columns.
+    The description has at most `most` lines, and is followed by the privacy caveats.
+
+    If the notes do not all fit, the notes on omissions and decisions take precedence over descriptions of ordinary
+    columns.
 
     Arguments:
         game: the game whose players hold the rows.
@@ -189,7 +195,10 @@ def rows_line(rows: Mapping[str, int]) -> str:
 
 
 def _rules(dataset: Dataset) -> list[str]:
-    """Returns a sentence for each significant rule between two columns of a table, such as an order."""
+    """Returns a sentence for each significant rule between two columns of a table.
+
+    An example of a rule is that one column never exceeds another.
+    """
     grid, space = Grid(dataset.batch.space), dataset.batch.space
     cells = grid.cells([dataset.batch])
     for name, place in grid.places.items() if dataset.gaps is not None else ():
@@ -222,6 +231,6 @@ def _source_of(path: Path) -> str:
 
 
 def _remarks(datasets: Sequence[Dataset], notes: Sequence[str]) -> tuple[str, ...]:
-    """Returns the notes without those that only repeat the description of a column."""
+    """Returns the notes, except for any note that only repeats the description of a column."""
     column_notes = {f"{view.column}: {view.meaning}" for dataset in datasets for view in dataset.views}
     return tuple(note for note in notes if note not in column_notes)

@@ -10,7 +10,10 @@ from .models import device_of
 
 
 def devices_of(experiment: Experiment) -> set[str]:
-    """Returns the values of `device` of an experiment's models. No model is built, and invalid ones are skipped."""
+    """Returns the set of compute devices that an experiment's models request with their option `device`.
+
+    No model is built, and models with invalid settings are skipped.
+    """
     model, devices = experiment.model, set[str | None]()
     models: list[Any] = [] if model.family is not None else [{}, *model.players.values()]
     for own in models:
@@ -26,7 +29,11 @@ def devices_of(experiment: Experiment) -> set[str]:
 
 
 def on_present_devices(experiment: Experiment) -> tuple[Experiment, list[str]]:
-    """Returns the experiment with unavailable accelerators replaced by the CPU, and a note if any was replaced."""
+    """Replaces the accelerators that are not available on this machine by the CPU.
+
+    Returns the changed experiment and a list of notes. The list has one note if a device was replaced, and is otherwise
+    empty.
+    """
     absent = _absent(devices_of(experiment))
     if not absent:
         return experiment, []

@@ -15,22 +15,24 @@ def is_built_in(experiment: Experiment) -> bool:
 
 
 def engine_uses(experiment: Experiment, key: str) -> bool:
-    """Returns whether a setting, such as `play.workers`, affects the experiment's engine, according to `USED_BY`."""
+    """Returns whether the experiment's engine uses a setting, such as `play.workers`, according to `USED_BY`."""
     return experiment.play.runner in USED_BY[key]
 
 
 def collapse_clock(experiment: Experiment) -> Literal["rounds", "poisson"]:
-    """Returns the clock with which `topology.fates` predicts the collapse of an experiment's players."""
+    """Returns the clock, `rounds` or `poisson`, that `topology.fates` needs to predict collapse for an experiment."""
     runner, mode = experiment.play.runner, experiment.play.mode
     return "rounds" if runner == "rounds" or (runner == "virtual" and mode != "asynchronous") else "poisson"
 
 
 def twin(experiment: Experiment) -> Experiment:
-    """Converts an experiment on the `ray` engine to an equivalent in-process one. Others are returned unchanged.
+    """Converts an experiment on the `ray` engine to an equivalent experiment that runs in a single process.
 
-    Synchronous play becomes rounds, and asynchronous play becomes Poisson clocks in simulated time. Rounds in which
-    players join or leave are also played in simulated time, with moves of one unit and no latency. The result lacks the
-    effects of real time, such as late or replaced messages and slow machines.
+    An experiment on any other engine is returned unchanged.
+
+    Synchronous play becomes rounds, and asynchronous play becomes Poisson clocks in simulated time. If players join or
+    leave, synchronous rounds are also played in simulated time, with one time unit per move and no latency. The result
+    lacks the effects of real time, such as late or replaced messages and slow machines.
     """
     if experiment.play.runner != "ray":
         return experiment

@@ -30,7 +30,7 @@ from .quantities import without_units
 class ExperimentError(ValueError):
     """An experiment file or a `--set` override is invalid.
 
-    Unlike `GameError`, it is raised for individual keys, before a game exists.
+    Unlike `GameError`, this error is raised for individual keys, before a game exists.
     """
 
 
@@ -68,12 +68,14 @@ class TopologySection(Section):
 
 
 class AlphaSection(Section):
-    """The aggregation weights α, given by a scheme and a self-weight, which is one number or a mapping by player.
+    """The section `alpha` of an experiment, which defines the aggregation weights α by a scheme and a self-weight.
 
-    In the mapping, `default` covers the players that are not named. `anchored: false` allows games in which real data
-    does not reach every player; such games drift and collapse. Without a scheme, the α of the graph file or of `edges`
-    are used if there are any, and otherwise the edge weights, which may be uniform. `rule` is a weighting rule that
-    changes the weights during play: `learned`, `screen`, `trust` or `my_module:Name`.
+    `self_weight` is one number for all players, or a mapping by player in which `default` covers the players that are
+    not named. If no `scheme` is given, the α from the graph file or from `edges` are used. If there are none, the edge
+    weights of the graph are used, which may be uniform.
+
+    `anchored: false` allows games in which real data does not reach every player. Such games drift and collapse. `rule`
+    is a weighting rule that changes the weights during play: `learned`, `screen`, `trust` or `my_module:Name`.
     """
 
     scheme: str | None = None
@@ -101,7 +103,10 @@ _Size = Annotated[int, Field(ge=1, le=1_000_000_000_000)]
 
 
 class SizeRange(Section):
-    """Numbers of rows in geometric progression from `min` to `max`, which are assigned to the players at random."""
+    """A range of training set sizes for the players.
+
+    The sizes form a geometric progression from `min` to `max` rows, and are assigned to the players at random.
+    """
 
     min: _Size
     max: _Size
@@ -140,27 +145,31 @@ with warnings.catch_warnings():
 
 
 class DataSection(_WithSchema):
-    """The private data, which is a named data set with options, a file, or `synthetic` rows of the model's family.
+    """The section `data` of an experiment, which defines the players' private data.
+
+    The source is a named data set with options, a file, or `synthetic` rows that are drawn from the model's family.
 
     A file is a `table`, an archive of arrays (`npz`), or a folder of `images` or of `text`. `label` names the class of
     each row, and `player` names the table column that assigns rows to players. `columns` lists the only columns to
     keep, and `drop` lists columns to remove. `schema` declares the columns of a table, as a mapping or a YAML file.
 
-    The fraction `holdout` of each player's rows is held out. `train_rows` limits the remaining training rows to one
-    number for all players, a list with one number per player, or a `SizeRange`; the surplus is held out too.
+    The fraction `holdout` of each player's rows is held out. `train_rows` limits the number of remaining training rows.
+    It is one number for all players, a list with one number per player, or a `SizeRange`. Rows beyond the limit are
+    held out too.
 
     Several keys are meant for black-box models. `noise` is the standard deviation of Gaussian noise that is added once
     to real values. With `judge`, the driver trains an evaluation classifier on all rows to classify generated rows.
     `test` holds the options that load the test set (`part: test`); alternatively, the fraction `test_share` of the rows
     is set aside before the rest is partitioned. `test_groups` names a variable by whose values accuracy is broken down.
-    `distil` adds to each player's rows copies that are labelled by classifiers trained on the other players' rows, and
-    `pool` adds the other players' rows themselves. `observed` names the variables that a player's rows contain, and
-    `missing` is the share of its rows that lack a variable (`default` covers the other players).
+    `distil` extends each player's data with copies of its rows, which are labelled by classifiers trained on the other
+    players' rows. `pool` extends each player's data with the other players' real rows. `observed` names the variables
+    that each player's rows contain. `missing` gives the share of each player's rows that lack a variable. In both
+    mappings, the entry `default` covers the players that are not named.
 
     `players` gives individual players (or `default`) their own data set options; players with the same options split
     one data set. `where` chooses whether the driver or the players' own processes read the rows. With a `stream`, each
-    move draws new rows from the private ones. If the stream is `shared`, every player has the rows of all players and
-    draws the same ones.
+    move draws a new sample from the player's private rows. If the stream is `shared`, every player holds the rows of
+    all players, and all players draw the same sample.
     """
 
     source: str = "synthetic"
@@ -209,7 +218,9 @@ class DataSection(_WithSchema):
 
 
 class ModelSection(Section):
-    """The model that the players train, either an exponential family or a black box of a `kind` with `options`.
+    """The section `model` of an experiment, which defines the model that the players train.
+
+    The model is either an exponential `family`, or a black-box model that is given by its `kind` and `options`.
 
     `players` overrides `kind` and `options` for individual players.
     """
@@ -237,7 +248,10 @@ class ModelSection(Section):
 
 
 def _duration(value: Any) -> Any:
-    """Expands the short forms of a duration: a number is a constant time, and a string is a kind."""
+    """Expands the short form of a duration to a mapping.
+
+    A number stands for a constant duration, and a string names the kind of distribution.
+    """
     if isinstance(value, str):
         return {"kind": value}
     return {"mean": value} if isinstance(value, int | float) and not isinstance(value, bool) else value
@@ -268,8 +282,8 @@ class PartitionSection(Section):
 class SitesSection(Section):
     """The physical network, given as a `file` or as a table of `regions`; see `runners.Routes.read`.
 
-    `file` may name a public network. If that is not on this machine, `if_missing` chooses between downloading it and
-    playing a generated network of the same size, which a warning reports.
+    `file` may name a public network. If that network is not on this machine, `if_missing` chooses whether to download
+    it or to use a generated network of the same size instead. Using the generated network causes a warning.
     """
 
     file: str | None = None
@@ -318,8 +332,8 @@ class SitesSection(Section):
 class NetworkSection(Section):
     """The simulated network of the `virtual` engine (discrete-event simulation); see `runners.Network`.
 
-    `events_file` is a table with the columns time, player and what. `time_origin` is the date or number in the files of
-    events and contacts at which the run begins.
+    `events_file` is a table with the columns time, player and what. `time_origin` is the date or number that
+    corresponds to the start of the run in the event files and the contact list.
     """
 
     compute: Duration = Duration()
@@ -364,7 +378,9 @@ RECURRING_KINDS: tuple[str, ...] = get_args(_Recurring)
 
 
 class ChangesSection(Section):
-    """How the graph changes: by `rewiring`, by `failing-edges`, by a sequence of graph files, or by `membership`.
+    """The section `changes` of an experiment, which defines how the graph changes during a run.
+
+    The graph can change by `rewiring`, by `failing-edges`, by a sequence of graph files, or by `membership`.
 
     `files` lists pairs of a time and the graph file that applies from then on. `membership` takes
     `events` of the form (time, player, join or leave) or an `events_file`, and the `rule` by which the other players
@@ -400,7 +416,10 @@ class ChangesSection(Section):
 
 
 class ConductSection(Section):
-    """The Byzantine players, given as `players` by name and as a `share` of all players with one `behaviour`.
+    """The section `conduct` of an experiment, which defines the Byzantine (hostile) players and their attacks.
+
+    `players` maps the names of individual players to their behaviour. In addition, the fraction `share` of all players
+    is drawn at random and given the common `behaviour`.
 
     A behaviour consists of a `kind` from `games.adversaries.ATTACKS` and its options. `seed` determines which players
     are drawn for the share.
@@ -415,7 +434,7 @@ class ConductSection(Section):
 class OneDefenceSection(Section):
     """A player's defence (robust aggregation) against Byzantine neighbours; see `games.Defence`.
 
-    `{}` as the value of `screen` or `trust` enables it with its defaults. `kind` names a custom defence,
+    Setting `screen` or `trust` to `{}` enables that defence with its default options. `kind` names a custom defence,
     `my_module:Name`, which receives `options`.
     """
 
@@ -435,10 +454,12 @@ class DefenceSection(OneDefenceSection):
 
 
 class OneVerifierSection(Section):
-    """A filter on received rows, which keeps the best fraction `keep` or those with a score of at least `least`.
+    """A player's verifier, which scores the received rows and filters them.
 
-    `kind` is one of `games.adversaries.SCORES`, `judge` (an evaluation classifier) or `my_module:Name`, and receives
-    `options`.
+    It keeps either the fraction `keep` of the rows with the best scores, or the rows that score at least `least`.
+
+    `kind` names the scoring function: one of `games.adversaries.SCORES`, `judge` (an evaluation classifier) or
+    `my_module:Name`. `options` are passed to the scoring function.
     """
 
     kind: str | None = None
@@ -508,8 +529,8 @@ class AuditSection(Section):
 
     That command performs membership inference attacks on the stored messages.
 
-    The run keeps every `stride`-th batch that a sender publishes, and of these the newest `batches`. `canaries` is the
-    number of artificial rows that are inserted into each player's private rows.
+    The run stores every `stride`-th batch that a sender publishes. `batches` is the number of newest stored batches
+    that are kept. `canaries` is the number of artificial rows that are inserted into each player's private rows.
     """
 
     batches: int = Field(0, ge=0, le=1000)
@@ -559,18 +580,27 @@ class _ObserverSection(Section):
 
 
 class TensorBoardSection(_ObserverSection):
-    """TensorBoard event files in the run directory. Up to `series` players get a curve of their own."""
+    """The settings for writing TensorBoard event files to the run directory.
+
+    Up to `series` players get a curve of their own.
+    """
 
 
 class MlflowSection(_ObserverSection):
-    """MLflow tracking, to a file store in the run directory or to the store or server at the URI `tracking`."""
+    """The settings for MLflow tracking.
+
+    Metrics are written to a file store in the run directory, or to the store or server at the URI `tracking`.
+    """
 
     experiment: str = "nashgossip"
     tracking: str | None = None
 
 
 class WandbSection(_ObserverSection):
-    """Weights & Biases logging to files in the run directory. Metrics are uploaded during the run only if `online`."""
+    """The settings for logging to Weights & Biases.
+
+    Metrics are written to files in the run directory. They are uploaded during the run only if `online` is true.
+    """
 
     project: str = "nashgossip"
     entity: str | None = None
@@ -624,7 +654,10 @@ class Experiment(Section):
     @model_validator(mode="before")
     @classmethod
     def _model_of_tables(cls, value: Any) -> Any:
-        """Sets the default model for tables: `trees`, or `naive-bayes` if parameters are averaged, as trees have none.
+        """Chooses the model of an experiment on a table if the experiment names no model.
+
+        The default is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no parameters
+        to average.
 
         A stored experiment always names its model, so this default does not affect it.
         """

@@ -19,16 +19,16 @@ from .needs import require_unused
 T = TypeVar("T")
 
 NETWORK_INPUTS = ("delays", "time_to_error")
-"""The arguments of generators that an experiment computes from its network; see `overlays.designed_graph`."""
+"""The graph generator arguments that are computed from the experiment's network; see `overlays.designed_graph`."""
 
 
 def bare_graph(
     section: TopologySection, specs: Specs | None = None, of_network: Mapping[str, Any] | None = None
 ) -> Any:
-    """Builds the graph of an experiment without assigning α. Any α in a graph file are preserved.
+    """Builds the graph of an experiment without assigning aggregation weights α. Any α in a graph file are kept.
 
-    Some generators take arguments that are computed from the data or the network; see `data_inputs`. They need the
-    players' `specs`, and the properties of the network in `of_network`. Without `specs`, the result for such a
+    Some generators take arguments that are computed from the data or the network; see `data_inputs`. These generators
+    need the players' `specs`, and the properties of the network in `of_network`. Without `specs`, the result for such a
     generator has all players but no edges.
     """
     if section.file is not None:
@@ -86,7 +86,10 @@ def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping
 
 
 def graph_with_alpha(graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int]) -> "nx.DiGraph[Any]":
-    """Returns the graph with the α that the section defines. `sizes` are the row counts for the scheme `size`."""
+    """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
+
+    `sizes` holds the number of rows of each player, which the scheme `size` needs.
+    """
     self_weight: Any = section.self_weight
     if isinstance(self_weight, dict):
         own = by_player({name: a for name, a in self_weight.items() if name != "default"}, graph, "alpha.self_weight")
@@ -151,10 +154,12 @@ def _default_scheme(graph: Any, explicit: Any) -> str:
 
 
 def players_named(names: Iterable[str], players: Iterable[Hashable], key: str) -> list[Any]:
-    """Resolves the player names under an experiment key to graph nodes, ignoring outer spaces and Unicode form.
+    """Converts the player names that are given under the experiment key `key` to graph nodes.
+
+    Names are matched regardless of leading or trailing spaces and of Unicode normalisation.
 
     Raises:
-        ExperimentError: no player has one of the names; the nearest is suggested.
+        ExperimentError: a name matches no player. The message suggests the closest player name.
     """
     exact = {str(player): player for player in players}
     normalized = {plain_name(name): player for name, player in exact.items()}

@@ -19,17 +19,19 @@ from .graph import graph_with_alpha, players_named
 from .timeline import Contacts, nominal_length
 
 _MOST_ENTRIES = 1_000_000
-"""The limit on the players and directed edges of all graphs of a contact list together."""
+"""The limit on the total size of the graphs built from a contact list, counted as players plus directed edges."""
 
 _Edges: TypeAlias = tuple[tuple[tuple[int, int], float], ...]
-"""The edges of a window in ascending order, as the positions of sender and receiver, with a weight."""
+"""The edges of one time window of a contact list, as sorted entries ((sender index, receiver index), weight)."""
 
 
 def file_graphs(experiment: Experiment, game: Game) -> GraphSequence:
-    """Returns the sequence of graphs in `changes.files`. The graph of the game applies until the first one starts.
+    """Returns the sequence of graphs in `changes.files`.
+
+    The game's own graph applies until the time of the first file.
 
     The α in a file are used unchanged. A file without α gets its weights from the section `alpha`, and the players that
-    it does not name learn alone.
+    the file does not name learn alone.
     """
     pieces: list[tuple[float, AnyGraph]] = []
     for time, file in experiment.changes.files:
@@ -50,10 +52,11 @@ def file_graphs(experiment: Experiment, game: Game) -> GraphSequence:
 
 
 def contact_graphs(experiment: Experiment, game: Game, contacts: Contacts, until: float) -> GraphSequence:
-    """Returns the graphs of a contact list up to a time, one for each window of length `changes.every`.
+    """Converts a contact list to a sequence of graphs, with one graph per time window up to the time `until`.
 
-    The graph of a window has the contacts that overlap it. The weight of an edge is their number, or the sum of their
-    weights. A player without a contact learns alone. Equal windows share one graph.
+    Each window has the length `changes.every`. Its graph has an edge for the contacts that overlap the window. The
+    weight of an edge is the number of these contacts, or the sum of their weights. A player without a contact learns
+    alone. Windows with the same edges share one graph object.
 
     Raises:
         ExperimentError: no contact is in the run, the graphs would be too large, or α is given edge by edge.
@@ -147,8 +150,8 @@ def _windows(
 def _window_numbers(contacts: Contacts, every: float) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
     """Returns the range of time windows that each contact overlaps, as two arrays `[n]`.
 
-    The first array holds the index of each contact's first window. The second holds the index of its last window plus
-    1.
+    The first array holds the index of each contact's first window. The second array holds the index that follows each
+    contact's last window.
     """
     first = np.floor((contacts.starts / every).round(9))
     return first, np.maximum(first + 1, np.ceil((contacts.ends / every).round(9)))

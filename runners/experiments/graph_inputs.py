@@ -15,7 +15,10 @@ Specs = Mapping[Any, PlayerSpec]
 
 
 def class_shares(specs: Specs) -> Array:
-    """Returns each player's class proportions, `[N, classes]`. Under a privacy budget these are the noisy ones."""
+    """Returns each player's class proportions, `[N, classes]`.
+
+    For a player with a privacy budget, the proportions include the privacy noise.
+    """
     _require_rows(specs, "class_shares")
     shares = {player: _class_shares(spec) for player, spec in specs.items()}
     unknown = [player for player, own in shares.items() if own is None]
@@ -35,8 +38,9 @@ def class_shares(specs: Specs) -> Array:
 def feature_means(specs: Specs) -> Array:
     """Returns each player's feature means, `[N, d]`, in units of their standard deviation under the pooled data.
 
-    The features of an exponential family are its sufficient statistics, as released under a privacy budget. Otherwise
-    they are the values of the variables that all players have, with one indicator for each category.
+    For an exponential family, the features are its sufficient statistics. If a player has a privacy budget, its noisy
+    released statistics are used. For other models, the features are the values of the variables that all players have,
+    with categories one-hot encoded.
     """
     _require_rows(specs, "feature_means")
     rows, family = [spec.rows for spec in specs.values()], next(iter(specs.values())).family
@@ -51,7 +55,7 @@ def feature_means(specs: Specs) -> Array:
 
 
 GRAPH_INPUTS: Mapping[str, Callable[[Specs], Array]] = {"class_shares": class_shares, "feature_means": feature_means}
-"""The arguments of generators that an experiment computes from its data."""
+"""Maps each graph generator argument that is computed from the players' data to the function that computes it."""
 
 
 def _class_shares(spec: PlayerSpec) -> Array | None:

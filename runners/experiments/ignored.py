@@ -34,10 +34,16 @@ from .experiment import (
 from .timeline import Timeline, read_timeline
 
 Review: TypeAlias = dict[str, str | None]
-"""Maps each dotted key with a non-default value to a warning that it has no effect, or to None if it has one."""
+"""The result of checking which settings of an experiment have an effect.
+
+It maps the dotted key of each checked non-default setting to a warning, or to None if the setting has an effect.
+"""
 
 EXECUTION_KEYS = ("cluster", "play.rate", "play.patience", "play.workers", "play.checkpoint_seconds", "play.precision")
-"""The keys of `USED_BY` that control how a run is executed. They cause a warning, not an error, if they are unused."""
+"""The keys of `USED_BY` that control only how a run is executed.
+
+Setting such a key for an engine that does not use it causes a warning instead of an error.
+"""
 
 
 def review_settings(experiment: Experiment) -> Review:
@@ -67,7 +73,10 @@ def _stand_in(sites: SitesSection) -> Review:
 
 
 def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Timeline | None = None) -> Review:
-    """Finds the settings that have no effect for this game and timeline. By default the timeline is read here."""
+    """Finds the settings of an experiment that have no effect on the given game and timeline.
+
+    If `timeline` is None, it is read from the experiment's files.
+    """
     if not isinstance(game, Game):
         return {}
     # If the setting takes effect, its key is omitted instead of mapped to None. A study therefore warns even if only
@@ -91,12 +100,14 @@ def warnings_of(*reviews: Review) -> dict[str, str]:
 
 @dataclass(frozen=True)
 class _Rule:
-    """Settings that have no effect under a condition.
+    """A rule that warns about settings which have no effect under some condition.
 
     Arguments:
         keys: dotted keys within the section, separated by spaces.
-        when: the condition. It takes the section, and in `_GAME_RULES` also the game.
-        reason: why there is no effect. `{s}` is the section, and `{at}` its dotted key with a trailing dot.
+        when: a function that returns true if the settings have no effect. It takes the section. A rule in `_GAME_RULES`
+            also takes the game.
+        reason: a format string that explains why the settings have no effect. `{s}` stands for the section, and `{at}`
+            for the section's dotted key with a trailing dot.
         remedy: what makes the setting take effect, with the same placeholders.
         section: the type of the section. The rule applies to every section of this type, including per-player ones.
     """
@@ -431,7 +442,10 @@ _RULES = (
     _only_if_enabled(MlflowSection),
     _only_if_enabled(WandbSection),
 )
-"""The rules that need only the experiment. For each key, the first rule that applies gives the warning."""
+"""The rules for settings without effect that can be checked from the experiment alone.
+
+If several rules apply to a key, the first one gives the warning.
+"""
 
 _GAME_RULES = (
     _Rule(
@@ -462,4 +476,4 @@ _GAME_RULES = (
     _replaced_for_all("verifier", "kind options keep least"),
     _replaced_for_all("privacy", "epsilon delta clip noise"),
 )
-"""The rules whose conditions also need the game."""
+"""The rules for settings without effect that can be checked only after the game has been built."""

@@ -1,7 +1,8 @@
 """The file `inputs.json`, which lets a run or a study find its input files again and detect changes to them.
 
-It contains checksums and relative folders, but no data and no absolute paths. The absolute folders are kept in the
-user's cache, so that a directory that was moved without its inputs still finds them on the same machine.
+The file contains checksums and relative folders, but no data and no absolute paths. The absolute paths of the folders
+are kept in the user's cache. A run or study that is moved without its input files can therefore still find them on the
+same machine.
 """
 
 import hashlib
@@ -51,8 +52,8 @@ def record_inputs(directory: RunPath, inputs: Iterable[Input]) -> None:
 def search_beside(file: RunPath) -> Search:
     """Returns the folders in which the inputs of an experiment file or a study file are looked up.
 
-    The first is the folder of the file. If the file is stored in a run or study directory, the folders in which its
-    inputs were originally found follow, and then the parent of `runs`.
+    The first folder is the one that contains the file. If the file is stored in a run or study directory, further
+    folders follow: the folders in which the inputs were originally found, and then the parent folder of `runs`.
     """
     directory = file.parent
     own = [os.path.abspath(directory)] if isinstance(directory, Path) else []
@@ -67,7 +68,7 @@ def verified_search(
 ) -> tuple[Search, str | None]:
     """Finds the input files that a run or study has recorded, and checks that they are unchanged.
 
-    Each input is pinned to the first folder that holds a file with the recorded checksum.
+    Each input is taken from the first folder that holds a file with the recorded checksum.
 
     Arguments:
         directory: the directory of a run or a study.
@@ -75,7 +76,9 @@ def verified_search(
         names: the `normalised` paths that are needed; by default all that are recorded.
 
     Returns:
-        The search with the pinned inputs, and a message on the first input that is missing or has changed, if any.
+        A pair of a `Search` and an error message. The `Search` records the folder in which each unchanged input was
+        found. The message describes the first input that is missing or has changed, and is None if there is no such
+        input.
     """
     pinned, problems = {}, []
     for name, entry in _read(directory)["files"].items():
@@ -154,7 +157,7 @@ def _checksum(folder: str, name: str) -> str:
     """Returns the SHA-256 of a file, or of the names and contents of the files in a folder.
 
     Raises:
-        OSError: it cannot be read, or can be read only once, like a pipe.
+        OSError: the file cannot be read, or can be read only once, like a pipe.
     """
     path = Path(folder, os.path.expanduser(name))
     if path.is_dir():
@@ -167,7 +170,7 @@ def _checksum(folder: str, name: str) -> str:
 
 
 def _files_in(folder: Path, above: tuple[Path, ...] = ()) -> Iterator[Path]:
-    """Yields the files below a folder, except hidden ones and the results of runs and studies."""
+    """Yields all files in a folder and its subfolders, except hidden files and the results of runs and studies."""
     real = folder.resolve()
     has_results = any((folder / name).is_file() for name in ("experiment.yaml", "study.yaml"))
     if real in above or (has_results and (folder / "about.json").is_file()):

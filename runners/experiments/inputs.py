@@ -10,16 +10,19 @@ from typing import Any, Literal, TypeAlias
 from ..engines.public_networks import GENERATED, PUBLIC_NETWORKS
 
 SEARCH = "_search"
-"""The key that passes a `Search` to another process inside an experiment's mapping. It is never written to a file."""
+"""The key under which an experiment's mapping carries the `Search` for its input files to another process.
+
+This key is never written to a file.
+"""
 
 GAME_INPUTS = ("data.", "model.", "topology.")
 """The prefixes of the keys whose input files are needed to build a game."""
 
 Role: TypeAlias = Literal["file", "model", "unchecked"]
-"""The role of an input path.
+"""The kind of input that a path refers to: `file`, `model` or `unchecked`.
 
-A `model` may also be a name on a model hub. An `unchecked` input is copied into the stored experiment, or is a
-public data set's folder, so a resumed run does not verify its checksum.
+A `model` path may also be the name of a model on a model hub. An `unchecked` input is either copied into the stored
+experiment, or is the folder of a public data set. A resumed run therefore does not verify its checksum.
 """
 
 _DATA_OPTIONS = ("data.options", "data.players.*", "data.test")
@@ -39,7 +42,7 @@ _KEYS: dict[Role, tuple[str, ...]] = {
         *("network.compute.file", "network.latency.file", "network.edges.*.latency.file"),
     ),
 }
-"""The keys whose values are paths. A star stands for every item of a list or a mapping."""
+"""The experiment keys whose values are input paths, by `Role`. A star stands for every item of a list or a mapping."""
 
 _OUTPUTS = ("graph.graphml", "words.txt", "written.jsonl")
 """The output files of a run that could be mistaken for an input of the same name."""
@@ -51,7 +54,8 @@ class Search:
 
     Arguments:
         folders: the absolute folders that are tried after the working directory, in this order.
-        pinned: maps a `normalised` path to a folder that is tried before the working directory.
+        pinned: maps a `normalised` input path to a folder that is searched first for this path, even before the working
+            directory.
     """
 
     folders: Sequence[str] = ()
@@ -71,11 +75,11 @@ class Input:
     """A path to an input file or folder that an experiment names.
 
     Arguments:
-        key: its dotted key.
-        name: the path as it is written.
-        role: see `Role`.
-        folder: the absolute folder from which it was found, or None if it was not found.
-        path: the value of the key in the loaded experiment.
+        key: the dotted experiment key that names the input.
+        name: the path as the user wrote it.
+        role: the kind of input; see `Role`.
+        folder: the absolute folder in which the path was found, or None if it was not found.
+        path: the resolved path, which is the value of the key in the loaded experiment.
     """
 
     key: str
@@ -87,7 +91,10 @@ class Input:
 
 @dataclass(frozen=True)
 class Inputs:
-    """The result of looking up the paths of an experiment. It is ignored when experiments are compared."""
+    """The input files of an experiment, and the folders that were searched for them.
+
+    This information is ignored when two experiments are compared.
+    """
 
     search: Search = field(default_factory=Search, compare=False)
     entries: tuple[Input, ...] = field(default=(), compare=False)
@@ -99,12 +106,15 @@ class Inputs:
         return names.get(value, value) if names else value
 
     def restored(self, content: dict[str, Any]) -> dict[str, Any]:
-        """Returns the mapping of the loaded experiment with its paths as they were written."""
+        """Returns an experiment's mapping with each resolved input path replaced by the path that the user wrote."""
         return _with_paths(content, lambda key, name, role: self.as_written(name))
 
     @contextmanager
     def naming_places(self) -> Iterator[None]:
-        """Adds the searched folders to the message of an error about a missing input. The error's type is preserved."""
+        """A context manager that adds the searched folders to the message of any error about a missing input file.
+
+        The type of the error is preserved.
+        """
         try:
             yield
         except Exception as error:
@@ -129,7 +139,9 @@ _TRIED = "looked for"
 
 
 def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inputs]:
-    """Resolves the input paths in the mapping of an experiment, and returns the new mapping and the `Inputs`.
+    """Resolves the input paths in the mapping of an experiment.
+
+    Returns the mapping with the resolved paths, and an `Inputs` object that records where each input was found.
 
     A path that exists in the working directory, or that is not found anywhere, is left unchanged.
     """
@@ -172,7 +184,10 @@ def places_text(folders: Sequence[str]) -> str:
 
 
 def _with_paths(content: dict[str, Any], change: Callable[[str, str, Role], str]) -> dict[str, Any]:
-    """Returns the mapping with each path replaced by `change(key, path, role)`. The mapping need not be valid."""
+    """Returns an experiment's mapping with each input path replaced by `change(key, path, role)`.
+
+    The mapping does not have to be a valid experiment.
+    """
 
     def changed(value: Any, rest: Sequence[str], key: str, role: Role) -> Any:
         if not rest:

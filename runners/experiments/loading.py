@@ -40,20 +40,20 @@ def experiment_names() -> dict[str, str]:
 def load_experiment(source: str | RunPath, settings: list[str] | None = None, *, to_play: bool = True) -> Experiment:
     """Loads a built-in experiment or a YAML file, and applies settings to it.
 
-    A relative path of an input is looked up in the working directory, and then beside the file.
+    A relative path of an input is looked up in the working directory, and then in the folder of the YAML file.
 
     Arguments:
         source: a name from `experiment_names()`, or the path or URL of a YAML file.
         settings: overrides of the form `key=value`; see `override`.
-        to_play: whether the experiment will be played. The owner of a Ray cluster can run code on the machines that
-            join it, so a cluster that the file names must then be named in `settings` too. The same holds for remote
-            trackers in `observe`, unless a run that was already allowed to use them is resumed.
+        to_play: whether the experiment will be played. If so, a Ray cluster that the file names must also be named in
+            `settings`, because the owner of a cluster can run code on the machines that join it. Remote trackers in
+            `observe` must be named in `settings` too, except when resuming a run that was already allowed to use them.
 
     Raises:
         UnknownNameError: there is neither a built-in experiment nor a file of this name.
         StorageError: the storage of the URL cannot be reached with what is installed.
-        ExperimentError: the file cannot be read, a key or value is invalid (the nearest key is suggested), or only the
-            file names a Ray cluster or a remote tracker.
+        ExperimentError: the file cannot be read, a key or value is invalid (the nearest key is suggested), or the file
+            names a Ray cluster or a remote tracker that `settings` does not confirm.
         NewerVersionError: the file belongs to a run of a newer version.
     """
     where = run_path(source)
@@ -118,7 +118,9 @@ def parse_experiment(text: str, source: str = "the experiment", settings: list[s
 def experiment_of(
     content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
 ) -> Experiment:
-    """Validates a mapping of plain values as an experiment, after applying settings. Errors name `source`.
+    """Applies settings to a mapping of plain values, and validates the result as an experiment.
+
+    `source` is the name by which error messages refer to the experiment.
 
     Raises:
         ExperimentError: a key or value is invalid. The nearest key is suggested.
@@ -175,7 +177,7 @@ def plain_content(value: Any) -> Any:
 
 
 def dump_experiment(experiment: Experiment) -> str:
-    """Returns the experiment as YAML, with every default written out and its paths as they were written."""
+    """Returns the experiment as YAML, with all defaults included and with input paths as the user wrote them."""
     return dump_yaml(written_content(experiment))
 
 
@@ -194,7 +196,7 @@ def reloadable_content(experiment: Experiment) -> dict[str, Any]:
 
 
 def as_written(experiment: Experiment) -> Experiment:
-    """Returns the experiment with its paths as they were written, for display."""
+    """Returns the experiment with its input paths as the user wrote them, for display."""
     moved = any(one.path != one.name for one in inputs_of(experiment).entries)
     return Experiment.model_validate(written_content(experiment)) if moved else experiment
 
@@ -210,7 +212,8 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     The added settings make the experiment hold out the same rows, and parse tables in the same way, as when it was
     stored.
 
-    Runs without `data.holdout_gaps` held out complete rows only, and read tables by version 1 of the rules.
+    Runs that were stored without the key `data.holdout_gaps` held out only complete rows, and parsed tables with
+    `rules_version` 1.
     """
     data = content.get("data")
     if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
@@ -223,8 +226,8 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
 def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
     """Returns the mapping of an experiment without the keys that the engine `runner` does not use.
 
-    By default an unused `network` section is kept, so that validation rejects it. With `network=True` it is removed
-    too, which is needed for runs of format 1, because they ignored the section.
+    By default an unused `network` section is kept, so that validation rejects it. With `network=True` that section is
+    removed too. This is needed for runs that were stored in format 1, because they ignored the section.
     """
     unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
     kept = {key: value for key, value in content.items() if key not in unused}

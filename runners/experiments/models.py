@@ -42,7 +42,7 @@ def black_box(
             architecture) and `label` (whether to model the class). For `conditional-gaussian` and `table`, `step` is a
             mapping with `size` and `horizon`. Every kind takes two further options. `variables` names the variables to
             model; the default is all of them, without the label for kinds that do not model it. `generator` gives the
-            `kind` and `options` of a second model that generates the rows, so that this one only classifies.
+            `kind` and `options` of a second model that generates the rows, so that the first model only classifies.
         dataset: the data set whose variables are modelled.
         seed: the seed of the initial weights.
         private: the arguments `privacy` and `plan` for differentially private training, or None.
@@ -110,7 +110,10 @@ def black_box(
 
 
 def device_of(kind: str, options: Mapping[str, Any]) -> str | None:
-    """Returns the option `device` of a kind of model, or its default. It is None if the kind has no such option."""
+    """Returns the device that a model of this kind would use: its option `device`, or the default of that option.
+
+    The result is None if the kind of model has no such option.
+    """
     chosen = named("model kind", kind, _KINDS)
     parameter = _parameters(chosen.load() if isinstance(chosen, _Kind) else chosen).get("device")
     device = options.get("device", None if parameter is None else parameter.default)
@@ -158,7 +161,10 @@ def neural(name: str) -> Any:
 
 
 def judge_of(dataset: Dataset) -> tuple[Any, str]:
-    """Returns an evaluation classifier trained on all images or texts of a data set, and the variable it classifies."""
+    """Trains an evaluation classifier on all images or texts of a data set.
+
+    Returns the classifier, and the name of the variable that it takes as input.
+    """
     labels, space = dataset.labels, dataset.batch.space
     images = [v.name for v in space if len(v.shape) == 2]
     texts = [v.name for v in space if is_text(v)]
@@ -177,17 +183,18 @@ class _Kind:
     """A kind of black-box model that an experiment can name.
 
     Arguments:
-        load: returns the model class, whose parameters are the options. It is called only if a game uses this kind.
-        make: builds the model from its space and options, or None to call the class itself. Its keyword-only parameters
-            are options too.
+        load: a function that returns the model class, whose parameters are the options. It is called only if a game
+            uses this kind.
+        make: a function that builds the model from its space and options, or None to call the class itself. The
+            keyword-only parameters of this function are options too.
         whole: whether all parameters of the class are options, and not only the keyword-only ones.
         seeded: whether the model takes a `seed`.
         labelled: whether the model includes the class label by default.
         switched: whether the option `label` determines if the model includes the class label.
         private: whether the model can be trained with a privacy budget.
         gaps: whether the model includes the variables that indicate missing values.
-        name: the class name of a large model that cannot complete rows. If set, the traits are known without building
-            the model.
+        name: the class name of the model, which is given only for a large model that cannot fill in missing values. If
+            it is set, the model's traits are known without building the model.
     """
 
     load: Callable[[], Any]

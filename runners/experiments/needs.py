@@ -26,7 +26,7 @@ NO_DATA_SET = "data.source is 'synthetic', which makes rows only for an exponent
 def require_game(experiment: Experiment, *, warn: bool = True) -> None:
     """Raises `ExperimentError` if the settings that define the game of an experiment conflict.
 
-    If `warn`, each accepted setting without effect gets an `IgnoredSettingWarning`.
+    If `warn` is true, an `IgnoredSettingWarning` is issued for each valid setting that has no effect.
     """
     if ":" not in experiment.data.source:  # first, or a misspelt source would be reported as a conflict
         require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
@@ -94,10 +94,10 @@ def require_unused(beside: str, section: Any, names: Sequence[str]) -> None:
 
 @dataclass(frozen=True)
 class _Clash:
-    """Settings that are rejected under a condition.
+    """A rule that rejects some settings of an experiment under a condition.
 
     Arguments:
-        keys: the dotted keys, separated by spaces, that must keep their defaults.
+        keys: the dotted keys, separated by spaces, that must keep their defaults if the condition is true.
         when: the condition, as a function of the experiment.
         error: the message, with the reason and the remedy. `{key}` is the dotted key, `{name}` its last part, `{value}`
             its value, and `{e}` the experiment.
@@ -250,7 +250,7 @@ _GAME = (
     ),
     _Clash("model.kind", lambda e: e.data.source == "synthetic", NO_DATA_SET),
 )
-"""The conflicts that are checked before a game is built."""
+"""The conflicts between settings that are checked before a game is built."""
 
 
 _BUDGET = (
@@ -379,4 +379,4 @@ _PLAY = (
         "cannot distinguish from their own; set {key}=false, or audit.batches=0",
     ),
 )
-"""The conflicts that are checked before play."""
+"""The conflicts between settings that are checked before a game is played."""

@@ -49,7 +49,10 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
 
 
 def network_notes(experiment: Experiment, engine: BaseEngine) -> list[str]:
-    """Returns notes on the network's sites and, if times are in seconds, on its main times and bandwidths."""
+    """Returns notes that describe the simulated network to the user.
+
+    The notes cover the network's sites. If times are in seconds, they also list the main times and bandwidths.
+    """
     network = engine.network if isinstance(engine, Virtual) else None
     if network is None:
         return []
@@ -90,7 +93,11 @@ def _routes(section: SitesSection, players: Sequence[Hashable]) -> Routes | None
 def _of_each(
     given: float | dict[str, float] | None, players: Sequence[Hashable], key: str
 ) -> float | dict[Any, float] | None:
-    """Converts a mapping by player name to one by graph node, and expands `default`. Other values are unchanged."""
+    """Converts a mapping keyed by player name to a mapping keyed by graph node.
+
+    The entry `default` is applied to every player that is not named. A value that is not a mapping is returned
+    unchanged.
+    """
     if not isinstance(given, dict):
         return given
     named = by_player({name: value for name, value in given.items() if name != "default"}, players, key)

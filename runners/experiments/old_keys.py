@@ -20,13 +20,16 @@ _NEW_VALUES = {
     "cluster.placement": {"pack": "default"},
     "model.kind": {"conditionals": "dependency-network"},
 }
-"""Maps the old values of each key to the current ones. `model.players.NAME.kind` uses the entry of `model.kind`."""
+"""For each experiment key, a mapping from its old values to their current names.
+
+The key `model.players.NAME.kind` uses the entry of `model.kind`.
+"""
 
 
 def renewed(content: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns a copy of the mapping of an experiment file with the current keys and values.
+    """Returns a copy of an experiment's mapping in which old keys and values are replaced by their current names.
 
-    A warning names each new key once per process, unless a run of format 1 wrote the file.
+    Each replacement logs a warning, once per process. No warning is logged if the file was stored by a run in format 1.
 
     >>> renewed({"play": {"moves": 10, "measurements": 5}, "model": {"kind": "hvae"}})
     {'play': {'moves': 10, 'measurements': 5}, 'model': {'kind': 'hvae'}}
@@ -96,8 +99,8 @@ def is_whole_of_format_1(content: Mapping[str, Any]) -> bool:
 def _old_key(key: str, value: Any = None) -> str:
     """Expands the short form of an old key, and returns any other key unchanged.
 
-    The short key `keep` is ambiguous. As a current key it is a fraction, so with an integer above 1 it is read as the
-    old key `gossip.keep`.
+    The short key `keep` is ambiguous. It can mean the current key `verifier.keep`, whose value is a fraction, or the
+    old key `gossip.keep`. It is read as `gossip.keep` if its value is an integer above 1.
     """
     if key == "keep":
         counts = value if isinstance(value, list) else [value]
@@ -106,7 +109,10 @@ def _old_key(key: str, value: Any = None) -> str:
 
 
 def _renewed(tree: Mapping[str, Any], prefix: str, *, warn: bool) -> dict[str, Any]:
-    """Migrates the mapping below the dotted `prefix`, and warns about old keys and values if `warn` is true."""
+    """Replaces old keys and values by current ones in the section whose dotted key is `prefix`.
+
+    If `warn` is true, each replacement logs a warning.
+    """
     current: dict[str, Any] = {}
     for name, value in tree.items():
         key = f"{prefix}{name}"
@@ -138,8 +144,8 @@ def _renewed_value(key: str, value: Any, *, warn: bool) -> Any:
 def _graph_files(file: Any) -> list[Any]:
     """Reads the times and graph files from a JSON list of entries such as `{"time": 0, "file": "ring.graphml"}`.
 
-    File names are relative to the folder of the list. An unreadable list is treated as a graph file, so that playing
-    reports the error and stored runs still open.
+    File names are relative to the folder of the list. If the list cannot be read, it is treated as a single graph file.
+    A stored run then still opens, and the error is reported only when the experiment is played.
     """
     if file is None:
         return []

@@ -21,7 +21,10 @@ _MOST_ROUNDS = 2_000
 
 
 def designed_graph(experiment: Experiment, specs: Specs) -> Any:
-    """Returns the graph of an experiment without α. Its generator may need the players' data or the network."""
+    """Builds the graph of an experiment, without aggregation weights α.
+
+    If the graph generator needs properties of the players' data or of the physical network, they are computed here.
+    """
     needed = [name for name in data_inputs(experiment.topology) if name in NETWORK_INPUTS]
     inputs = _Inputs(experiment, specs) if needed else None
     return bare_graph(experiment.topology, specs, {name: getattr(inputs, name) for name in needed})
@@ -57,8 +60,9 @@ class _Inputs:
 
         Returns the predicted time and the predicted noise floor.
 
-        The squared error of a round is taken as that without noise plus the squared noise floor. A player ends round
-        r at t_i(r) = c_i + max(t_i(r − 1), max_j t_j(r − 1) + d_ji), which is a recursion in max-plus algebra.
+        The squared error after a round is modelled as the squared error of noiseless play plus the squared noise floor.
+        Player i ends round r at the time t_i(r) = c_i + max(t_i(r − 1), max_j t_j(r − 1) + d_ji), where c_i is its
+        compute time and d_ji is the delivery time from player j. This is a recursion in max-plus algebra.
         """
         experiment, sizes = self._experiment, {player: spec.rows for player, spec in self._specs.items()}
         game = Game(graph_with_alpha(graph, experiment.alpha, sizes), self._specs, anchored=experiment.alpha.anchored)
@@ -97,7 +101,7 @@ class _Inputs:
 
     @cached_property
     def _paths(self) -> tuple[Array, Array]:
-        """The mean latency and the bandwidth from each player to each other one."""
+        """Two matrices, `[N, N]`: the mean latency and the bandwidth from each player to each other player."""
         network, n = self._network, len(self._players)
         assert network.routes is not None
         latency, bandwidth = np.empty((n, n)), np.empty((n, n))

@@ -15,14 +15,17 @@ from .old_keys import renewed_settings
 from .plain_yaml import YamlError, read_yaml
 
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics"}
-"""Short keys that were unambiguous in a released version, and that keep their meaning."""
+"""Maps abbreviated keys that have become ambiguous to the full keys that they meant in a released version."""
 
 _REFERENCES = ("rule", "order", "latency", "compute")
-"""Keys whose value `NAME` is short for `{kind: NAME}`, so that a setting can add options to it."""
+"""The keys for which a plain value `NAME` is short for `{kind: NAME}`.
+
+The short form is expanded when a setting adds options to such a key.
+"""
 
 
 def override(content: dict[str, Any], setting: str) -> None:
-    """Applies a setting `key=value` in place.
+    """Applies a setting of the form `key=value` to an experiment's mapping, in place.
 
     The key is dotted, as in `play.moves`. Its last part is enough if no other key ends with it.
 
@@ -40,7 +43,10 @@ def override(content: dict[str, Any], setting: str) -> None:
 
 
 def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
-    """Returns a copy with the settings applied. Variants (`NAME=CHOICE`) come first, so that other settings prevail."""
+    """Returns a copy of an experiment's mapping with the settings applied.
+
+    Choices of variants (`NAME=CHOICE`) are applied first, so that the other settings override them.
+    """
     content = copy.deepcopy(content)
     variants = content.get("variants")
     chosen: dict[str, str] = {}
@@ -100,7 +106,7 @@ def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
 
     A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. Within a
     group, a key such as `scale=paper` holds settings that apply only together with that choice. The section `chosen`
-    records the choices, and is not applied again when a file is loaded.
+    only records the choices. Loading a file does not apply them again.
     """
     sections = _Variants(variants=content["variants"], chosen=content.get("chosen") or {})
     variants, all_chosen = sections.variants, sections.chosen | chosen
@@ -127,7 +133,7 @@ def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
 
 
 def _full_key(key: str) -> str:
-    """Returns the full dotted key for a key or for the last part of one."""
+    """Expands an abbreviated key, such as `moves`, to its full dotted key. A full key is returned unchanged."""
     keys = _keys(Experiment)
     if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
         return key

@@ -22,10 +22,16 @@ _NAMES = re.compile(
     r"|(experiment\.)?(data\.(columns|drop)|cluster\.(labels|nodes\..*))"
     r"|schema|(.*\.)?data\.(options\.)?schema(\..*)?"
 )
-"""Matches the dotted keys below which scalars are names of players, classes, columns or machines."""
+"""A pattern for the dotted keys whose values are names of players, classes, columns or machines.
+
+Such values are kept as written, except that integers become numbers.
+"""
 
 _SWITCHES = re.compile(r"(.*\.)?(arguments|mlflow|observe|options|set|tensorboard|variants|vary|wandb)")
-"""Matches free-form sections, where yes, no, on and off are booleans. Typed sections convert these themselves."""
+"""A pattern for the keys of free-form sections, in which yes, no, on and off are parsed as booleans.
+
+Sections with typed fields convert these words themselves.
+"""
 
 _INT = re.compile(r"[-+]?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:_\d{3})+|0x[0-9a-fA-F]+)")
 _FLOAT = re.compile(
@@ -46,13 +52,13 @@ class YamlError(ValueError):
 def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
     """Parses YAML text into dictionaries, lists, strings, numbers, booleans and None.
 
-    Scalars follow YAML 1.2: `1e-3` is a number, while `12:30`, `010`, `NO` and dates are strings. Names, which are all
-    keys and the values below keys such as `edges`, are kept as written, so `1.10` does not become 1.1. Among names,
-    only integers are converted to numbers.
+    Scalars follow YAML 1.2: `1e-3` is a number, while `12:30`, `010`, `NO` and dates are strings. Mapping keys, and the
+    values under keys such as `edges`, are treated as names. A name is kept as written, so `1.10` does not become 1.1.
+    The only exception is that a name that is an integer becomes a number.
 
     Arguments:
         text: at most 16 MiB of text, with at most 1,000,000 values after aliases are expanded.
-        key: the dotted key whose value the text is, if any.
+        key: the dotted experiment key that the text is the value of. It is empty for a whole file.
         stored: whether this package wrote the text, in which case the rules of YAML 1.1 apply.
 
     Raises:
@@ -72,7 +78,10 @@ def read_yaml(text: str, *, key: str = "", stored: bool = False) -> Any:
 
 @lru_cache(maxsize=128)
 def _parse_cached(text: str, key: str, stored: bool) -> Any:
-    """Parses a short text once: PyYAML is slow, and commands and studies read the same experiment many times."""
+    """Parses a short YAML text and caches the result.
+
+    PyYAML is slow, and commands and studies read the same experiment many times.
+    """
     return _parse(text, key, stored)
 
 

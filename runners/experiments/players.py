@@ -43,10 +43,10 @@ from .private_rows import (
 def player_specs(
     experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int] | None = None
 ) -> dict[Hashable, PlayerSpec]:
-    """Builds the specification of each wanted player, by default of all players.
+    """Builds the specifications of the players at the positions `wanted`, by default of all players.
 
-    A specification includes the player's model, rows, attack, defence, verifier, privacy budget and canaries. It does
-    not depend on which other players are wanted.
+    A specification includes the player's model, rows, attack, defence, verifier, privacy budget and canaries. A
+    player's specification is the same regardless of which other players are built with it.
 
     Raises:
         ValueError: `games` or a model rejects a setting, and the message gives the reason.
@@ -59,7 +59,8 @@ def specs_and_parts(
 ) -> tuple[dict[Hashable, PlayerSpec], dict[int, Part]]:
     """Builds the player specifications as `player_specs` does, and also returns the data that was loaded for them.
 
-    The result is the specifications by player, and each player's part of its data set by position.
+    The result is a pair of mappings. The first maps each player to its specification. The second maps each player's
+    position to its part of the data set, and is empty for synthetic data, which is sampled and not loaded.
 
     There are no parts for synthetic data, which is drawn and not loaded.
     """
@@ -198,7 +199,10 @@ def _black_box_specs(
 
 
 def _class_shares(parts: Sequence[Part], *, pooled: bool) -> list[NDArray[np.float64] | None]:
-    """Returns the class shares of each player's rows, or of all rows if `pooled`. They are None without labels."""
+    """Returns the class shares of each player's training rows, or None for a player without labels.
+
+    If `pooled` is true, every player gets the class shares of the rows of all players together.
+    """
     shares = []
     for part in parts:
         label, rows, gaps = part.dataset.label, part.shard.train, part.shard.gaps
@@ -220,9 +224,9 @@ def _distilled(
 
     There is one copy for each other player.
 
-    Each classifier is trained only on its owner's rows, with `play.moves` calls of `learn`. The driver does this,
-    because no player may reveal its rows or its classifier to another. It uses the CPU if the model's device is not
-    available.
+    Each classifier is trained only on its owner's rows, with `play.moves` calls of `learn`. The driver does this
+    training, because no player may reveal its rows or its classifier to another player. The driver uses the CPU if the
+    model's device is not available.
 
     Source: Hinton, Vinyals & Dean, *Distilling the Knowledge in a Neural Network*, 2015, with hard labels.
     """

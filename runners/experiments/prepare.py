@@ -49,7 +49,11 @@ from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources
 from .timeline import Timeline, read_timeline
 
 _MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
-"""The maximum numbers of test rows per data set, and of real reference rows for evaluating generated rows."""
+"""Two limits on the number of rows that are used for evaluation.
+
+`_MOST_TESTS` limits the test rows of each data set. `_MOST_REFERENCES` limits the real rows with which generated rows
+are compared.
+"""
 
 
 @dataclass(frozen=True, eq=False)
@@ -61,9 +65,10 @@ class Prepared:
         game: its game.
         engine: its engine.
         measurements: which player metrics are measured, and how often.
-        examiner: compares generated rows with real ones. It is None for a game of arrays, or if it was not requested.
+        examiner: the `Examiner` that compares generated rows with real rows. It is None for a `FleetGame`, or if it was
+            not requested.
         ignored: a warning for each setting without effect, by key.
-        notes: how a user's file was interpreted.
+        notes: sentences on how the user's data file was interpreted.
         timing_notes: how the network and the event files were interpreted, and which events the run covers.
     """
 
@@ -78,7 +83,7 @@ class Prepared:
 
     @property
     def options(self) -> dict[str, Any]:
-        """The settings of the engine, as the keyword arguments that `play` takes with its name."""
+        """The settings of the engine, as the keyword arguments that `play` takes if the engine is given by name."""
         return self.engine.options
 
     def playthrough(self, **more: Any) -> Playthrough:
@@ -104,7 +109,7 @@ class Prepared:
 def prepare(
     plan: Experiment, read: SpecReader | None = None, *, game: Game | FleetGame | None = None, examined: bool = True
 ) -> Prepared:
-    """Builds everything that an experiment needs, and finds its errors before anything is written.
+    """Builds the game, the engine and the evaluation of an experiment, and reports errors before any file is written.
 
     Each setting without effect causes an `IgnoredSettingWarning`.
 
@@ -160,8 +165,9 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
 def reading(plan: Experiment) -> Iterator[SpecReader | None]:
     """Yields the `SpecReader` for `prepare`, or None if the data is read in this process.
 
-    It stays connected to a Ray cluster during the block, in which the run is also played. One task reads the data that
-    players share. A player's own data is read on a node where its actor may run.
+    A reader stays connected to a Ray cluster until the `with` block ends, so the run should be played inside the block.
+    A data set that several players share is read by a single task. A player's own data set is read on a node where the
+    player's actor may run.
 
     Raises:
         StartError: no node accepts a task, or its process dies.

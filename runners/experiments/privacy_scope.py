@@ -9,7 +9,7 @@ from .data import BLIND_SPLITS, LOADERS, is_table
 from .experiment import Experiment
 
 _GUESSABLE = 2**32
-"""The limit below which a seed could be found by exhaustive search."""
+"""The value below which the seed of the privacy noise counts as guessable by exhaustive search."""
 
 
 def exclusions(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
@@ -50,7 +50,7 @@ def _may_be_empty(schema: Schema, spec: PlayerSpec) -> bool:
 
 
 def _inferred_variables(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
-    """Returns sentences on what ε does not cover if the data consists of arrays, images or texts.
+    """Returns sentences on what the privacy guarantee ε does not cover for arrays, images or texts.
 
     Such data has no schema. This function is the counterpart of `inferred_columns`, which handles tables.
     """

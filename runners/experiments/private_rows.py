@@ -19,7 +19,11 @@ FamilyShard: TypeAlias = tuple[ExponentialFamily, Shard]
 
 
 _MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000
-"""The limits on synthetic data: the rows of one player, and the values of all players together."""
+"""The size limits of synthetic data.
+
+`_MOST_ROWS` is the maximum number of rows of one player. `_MOST_VALUES` is the maximum number of values of all players
+together.
+"""
 
 
 def family_shards(experiment: Experiment, parts: Mapping[int, Part]) -> dict[int, FamilyShard]:
@@ -53,7 +57,10 @@ def family_shards(experiment: Experiment, parts: Mapping[int, Part]) -> dict[int
 
 
 def synthetic_shards(experiment: Experiment, n_players: int, wanted: Sequence[int]) -> dict[int, FamilyShard]:
-    """Returns the exponential family and the synthetic rows of each wanted player, after checking their size."""
+    """Generates synthetic data, and returns the exponential family and the rows of each player in `wanted`.
+
+    The requested amount of data is first checked against the size limits.
+    """
     section, family = experiment.data, family_of_synthetic(experiment)
     if section.rows > _MOST_ROWS:
         raise ExperimentError(
@@ -84,11 +91,11 @@ def private_rows(
 ) -> list[tuple[PrivateRows, Batch]]:
     """Returns each player's training rows and held-out rows.
 
-    The rows contain the variables that are in both the player's model and the data set and, if `data.observed` is set,
-    that the player observes. `data.missing` removes a variable from round(share · n) of the n training rows, which are
-    drawn at random for each player and variable. Rows without any value are dropped. Rows with the same variables form
-    one batch, and the complete rows come first. Only complete held-out rows are returned; `holdouts_with_gaps` returns
-    all of them.
+    The rows contain the variables that are in both the player's model and the data set. If `data.observed` is set, they
+    are further restricted to the variables that the player observes. `data.missing` removes a variable from round(share
+    · n) of the n training rows, which are drawn at random for each player and variable. Rows without any value are
+    dropped. Rows with the same variables form one batch, and the complete rows come first. Only complete held-out rows
+    are returned. Use `holdouts_with_gaps` to get the incomplete ones as well.
 
     `spaces` lists the variables of each player's model. Both `spaces` and the result are in the order of `parts`.
     """
@@ -135,9 +142,9 @@ def holdouts_with_gaps(
 ) -> dict[int, tuple[Batch, ...]]:
     """Returns each player's held-out rows including incomplete ones (`PlayerSpec.holdout_with_gaps`), by position.
 
-    Held-out rows keep the missing values of the data set, and `data.missing` removes the same shares as from the
-    training rows. A player's entry is empty if no value is missing, or if only complete rows were held out. `holdouts`
-    are the held-out rows that `private_rows` returns.
+    Held-out rows keep the missing values of the data set, and `data.missing` removes the same share of values from them
+    as from the training rows. A player's entry is empty if no value is missing, or if only complete rows were held out.
+    `holdouts` are the held-out rows that `private_rows` returns.
     """
     all_missing = entries_of("data.missing", experiment.data.missing, players)
     result: dict[int, tuple[Batch, ...]] = dict.fromkeys(parts, ())
@@ -174,7 +181,7 @@ def _require_modelled(key: str, names: Iterable[str], player: Hashable, space: S
 def _with_missing(
     rows: Batch, shares: Mapping[str, float], key: str, rng: np.random.Generator, gaps: NDArray[np.bool_] | None
 ) -> tuple[Batch, ...]:
-    """Removes a share of each variable's values at random, and groups the rows as `by_variables` does."""
+    """Removes a share of each variable's values at random, and groups the rows into batches by their variables."""
     present: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
     for name, share in shares.items():
         if name not in rows.space:
@@ -187,7 +194,9 @@ def _with_missing(
 
 
 def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:
-    """Groups rows by the variables that they hold, complete rows first; empty rows are left out.
+    """Groups rows into batches, so that the rows of a batch have values for the same variables.
+
+    The batch of complete rows comes first. Rows without any value are left out.
 
     Arguments:
         rows: the rows, with placeholders for missing values.
@@ -204,7 +213,9 @@ def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:
 
 
 def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tuple[Batch, ...]]:
-    """Returns the pooled rows of all players for each player, restricted to the variables of its model.
+    """Pools the rows of all players, and returns this pool once for each player.
+
+    Each player's pool is restricted to the variables of its model.
 
     A player's own rows come first, and all rows have equal weight. Missing values stay missing, and rows that share no
     variable with the model are dropped. In the game, real rows never leave a player; pooling is a baseline that shows

@@ -6,7 +6,7 @@ from typing import Any
 from ..engines.units import Dimension, Timed, is_quantity, quantity
 
 _DURATIONS = ("network.compute", "network.latency", "network.edges.*.latency")
-"""The keys whose string value may be either a quantity or the name of a distribution."""
+"""The experiment keys whose value may be either a duration with a unit or the name of a distribution."""
 
 _KEYS: dict[Dimension, tuple[str, ...]] = {
     "time": (

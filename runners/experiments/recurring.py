@@ -13,11 +13,17 @@ from .experiment import Experiment, ExperimentError, TopologySection
 from .graph import bare_graph, graph_with_alpha, players_named
 
 _MOST_AVERAGED = 300
-"""The largest number of players for which the time-averaged graph is built. For random graphs it is complete."""
+"""The largest number of players for which the time-averaged graph is built.
+
+The limit exists because the time average of random graphs is a complete graph.
+"""
 
 
 def build_recurring(experiment: Experiment, game: Game, until: float, unit: float) -> GraphSequence:
-    """Builds the graphs of one of `RECURRING_KINDS`, up to the time `until`. A move takes the time `unit`."""
+    """Builds the sequence of graphs up to the time `until`, if `changes.kind` is one of `RECURRING_KINDS`.
+
+    `unit` is the duration of one move.
+    """
     section, players = experiment.changes, game.players
     every = section.moves_per_graph * unit
     rows = {player: spec.rows for player, spec in game.specs.items()}

@@ -24,9 +24,10 @@ from .players import player_specs
 SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
 """A function that reads an experiment's data in other processes, and returns specifications without rows.
 
-It receives the experiment as YAML text, and a list of players or None. For None, one process reads all data and returns
-all players in the order of the graph (`summaries`). Listed players have their own data sets, each of which is read
-where it is stored (`summary_here`); the results are in the order of the list.
+The function receives the experiment as YAML text, and either a list of players or None. If it receives None, one
+process reads all data (`summaries`), and the result covers all players in the order of the graph. If it receives a
+list, each listed player has its own data set, which is read where it is stored (`summary_here`). The result is then in
+the order of the list.
 """
 
 _READING = Lock()
@@ -58,7 +59,8 @@ def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
         specs: the specifications of all players in the order of the graph, as `summaries` returns them.
 
     Raises:
-        ExperimentError: their number differs from the number of players, or some contain rows.
+        ExperimentError: the number of specifications differs from the number of players, or a specification contains
+            rows.
         ValueError: `topology` or `games` rejects a setting.
     """
     graph = bare_graph(experiment.topology)
@@ -91,10 +93,12 @@ def summaries(experiment_yaml: str) -> list[PlayerSpec]:
 
 
 def summary_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
-    """Reads one player's data set in this process, and returns its specification without rows. No rows are kept.
+    """Reads one player's data set in this process, and returns the player's specification without its rows.
+
+    The rows are not cached.
 
     Raises:
-        ValueError: as for `summaries`, or no player has this name.
+        ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
     """
     return without_rows(_read_spec(experiment_yaml, player, {}))
 
@@ -111,8 +115,9 @@ def spec_sources(experiment: Experiment) -> Callable[[Hashable], Callable[[], Pl
 def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
     """Returns the specification of one player with its rows. The result is identical in every process.
 
-    Only the player's own data set is opened. If other players share it, the parts of all of them are cached in this
-    process; call `forget_specs` after all are built. A data set that belongs to one player is not cached.
+    Only the player's own data set is opened. If other players share this data set, the rows of all these players are
+    cached in this process. Call `forget_specs` to clear the cache after all players have been built. A data set that
+    belongs to one player is not cached.
 
     Arguments:
         experiment_yaml: the experiment as `dump_experiment` writes it. Its paths, including that of a graph file, refer
@@ -120,7 +125,7 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
         player: a node of the graph.
 
     Raises:
-        ValueError: as for `summaries`, or no player has this name.
+        ValueError: the experiment, a loader, the split or a model rejects a setting, or no player has this name.
     """
     with _READING:  # players of one process may be built in several threads
         return _read_spec(experiment_yaml, player, _spec_cache(experiment_yaml))

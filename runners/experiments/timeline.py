@@ -22,8 +22,9 @@ class Contacts:
 
     Arguments:
         content: the edges, one for each contact.
-        starts: `[n]`, the simulated time of each contact.
-        ends: `[n]`, the end of its interval, which equals the start for an instant.
+        starts: `[n]`, the simulated time at which each contact starts.
+        ends: `[n]`, the simulated time at which each contact ends. It equals the start time for an instantaneous
+            contact.
     """
 
     content: FileGraph
@@ -36,9 +37,9 @@ class Timeline:
     """The timetables of an experiment, in simulated time.
 
     Arguments:
-        events: the files of events, by key.
+        events: the event table of each event file, keyed by the experiment key that names the file.
         contacts: the contact list, if it is played as a changing graph.
-        in_seconds: the keys of the files whose times are in seconds.
+        in_seconds: the experiment keys that name files whose times are in seconds.
         notes: how the files were interpreted.
     """
 
@@ -49,11 +50,11 @@ class Timeline:
 
 
 def read_timeline(experiment: Experiment) -> Timeline:
-    """Reads the timetables of an experiment.
+    """Reads the event files and the contact list of an experiment, and converts their times to simulated time.
 
-    Dates and Unix times count in seconds from the earliest one in any file. Other times count from 0, except that a
-    run begins with the first contact if the contact list is the only file that has such times. `network.time_origin`
-    replaces either origin. An event before the origin happens at time 0.
+    Dates and Unix times are converted to seconds since the earliest such time in any file. Other times count from 0,
+    with one exception: if the contact list is the only file with such times, they count from the first contact. The
+    setting `network.time_origin` replaces either of these origins. An event before the origin happens at time 0.
 
     Raises:
         ExperimentError: a file cannot be read or has an invalid line, or the origin does not fit the files.
@@ -97,7 +98,10 @@ def _timeline(experiment: Experiment) -> Timeline:
 
 
 def _trace_notes(experiment: Experiment) -> list[str]:
-    """Returns notes on how the trace files were interpreted. Missing files are skipped, as stored runs need none."""
+    """Returns notes on how the files of recorded compute times and latencies were interpreted.
+
+    Missing files are skipped, because a stored run does not need them.
+    """
     network, notes = experiment.network, []
     durations = (network.compute, network.latency, *(edge.latency for edge in network.edges))
     for file in dict.fromkeys(one.file for one in durations if one is not None and one.kind == "trace"):

@@ -7,17 +7,20 @@ from ..engines.clocks import AxisError, Clock, shared_axis
 from .study import StudyError
 
 IN_SIMULATED_TIME = ("simulated_time", "time_per_round", "time_to_target", "predicted_time_to_target")
-"""The columns in the unit of simulated time."""
+"""The columns of a study's table whose values are simulated times."""
 
 RATES = ("measured_rate", "predicted_rate")
 """The columns that hold convergence rates, per unit of the column `time`."""
 
 _IN_MOVES = {"time": "moves", "moves_to_target": "moves_made_to_target"}
-"""Maps each column in the unit of `time` to its counterpart that counts moves on every engine."""
+"""Maps each study column that is measured in the engine's unit of `time` to a column that counts moves instead.
+
+The second column is comparable across all engines.
+"""
 
 
 def clocks_of(rows: Sequence[Mapping[str, Any]]) -> set[Clock]:
-    """Returns the distinct clocks of the trials in these rows.
+    """Returns the set of clocks (units of time) that the trials in these rows of a study's table use.
 
     A trial that was stored without a time unit takes the unit of other trials on the same engine.
     """
@@ -32,7 +35,8 @@ def comparable_column(name: str, clocks: set[Clock]) -> str:
     measured in moves.
 
     Raises:
-        StudyError: the column is a simulated time, in seconds in some trials and in arbitrary units in others.
+        StudyError: the column holds simulated times, which are in seconds in some trials and in arbitrary units in
+            others.
     """
     if name in IN_SIMULATED_TIME:
         require_axis("simulated_time", {clock for clock in clocks if clock.simulated_time_unit is not None})
@@ -47,7 +51,10 @@ def incomparable_columns(clocks: set[Clock]) -> tuple[str, ...]:
 
 
 def require_axis(axis: str | None, clocks: set[Clock]) -> str:
-    """Returns the horizontal axis that `shared_axis` chooses for the clocks, and raises its errors as `StudyError`."""
+    """Returns the horizontal axis on which trials with these clocks can be plotted together; see `shared_axis`.
+
+    If there is no such axis, it raises `StudyError`.
+    """
     try:
         return shared_axis(clocks, axis)
     except AxisError as error:

@@ -15,7 +15,7 @@ from .study import FigureSection, StudyError, StudyFile
 _TEXTS = ("time_unit", "simulated_time_unit", "predicted_long_run")
 
 _NOT_METRICS = ("trial", "point", "replicate", "seed", "outcome", "error", "runner", "reached", *_TEXTS)
-"""The columns that identify a trial or hold no numbers."""
+"""The columns of a study's table that cannot be an objective, because they identify a trial or are not numeric."""
 
 
 def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> list[str]:
@@ -41,7 +41,8 @@ def require_objective(
 
     Returns True if the check passed, and False if the columns are not yet known well enough to decide.
 
-    The columns of the user's study metrics are known only once each of them has returned something other than None.
+    The columns of the user's study metrics are known only after each of these metrics has returned a value other than
+    None.
 
     Arguments:
         study: the study.

@@ -31,7 +31,7 @@ from .study import FigureSection, StudyError, StudyFile
 from .trials import Trial
 
 _APART = ("name", "description", "seed", "variants", "observe", "cluster", "audit")
-"""The sections of an experiment that are ignored when runs are grouped into points."""
+"""The top-level experiment keys that are ignored when runs with the same settings are grouped together."""
 
 _CURVES = ("error_rms", "nash_gap", "total_variation", "bits_per_byte", "accuracy", *(m.name for m in MEASURES))
 """The built-in curve columns that a comparison plots."""
@@ -44,17 +44,18 @@ def compare(
 ) -> Study:
     """Builds a study whose trials are finished runs.
 
-    Runs that differ only in their seed are the replicates of one point.
+    Runs that differ only in their seed are treated as replicates of the same setting (point).
 
     Arguments:
         runs: at least two runs, as directories, URLs or `Run` objects.
         out: the directory of the study. By default it is a new one in `runs`.
         axis: the horizontal axis of the curves: `simulated_time`, `moves`, `bytes`, wall-clock `seconds`, or `time`.
-            The default is simulated time if all runs have it in one unit, else `time` if it counts the same in all,
-            and else moves.
+            The default is simulated time if all runs have it in the same unit. Otherwise it is `time` if all runs count
+            time in the same unit, and `moves` if they do not.
 
     Raises:
-        StudyError: there are fewer than two runs, one has not ended or lacks the axis, or `out` holds something else.
+        StudyError: there are fewer than two runs, a run has not ended or lacks the axis, or the directory `out` already
+            holds something else.
         RunDirectoryError: a path is not a run directory.
     """
     read = [run if isinstance(run, Run) else Run.existing(run) for run in runs]
@@ -96,10 +97,12 @@ def _differences(
 ) -> tuple[list[dict[str, Any]], dict[str, Any]]:
     """Finds the settings that differ between several runs, and expresses them as the varied key of a study.
 
-    Returns a list that maps the varied key to its value for each run, and the `variants` section of the study.
+    Returns a pair. The first element is a list with one mapping for each run, from the varied key to its value in that
+    run. The second element is the `variants` section of the study.
 
-    If exactly one key differs and has scalar values, it is the varied key. Otherwise each setting becomes a variant of
-    `run`, named after the folder of its first run. If nothing differs, nothing is varied.
+    If exactly one key differs and has scalar values, it is the varied key. Otherwise the varied key is a variant called
+    `run`. Each distinct combination of settings becomes one choice of this variant, and is named after the folder of
+    the first run that has these settings. If nothing differs, nothing is varied.
     """
     settings = [dict(_leaves({key: value for key, value in plan.items() if key not in _APART})) for plan in plans]
     shared = {key for key, value in settings[0].items() if all(key in one and one[key] == value for one in settings)}

@@ -13,13 +13,20 @@ CURVE_POINTS = 100
 """The largest number of records in the curve of a trial."""
 
 RECORDED_CURVES = ("time", "messages", "bytes", "nash_gap", "error_rms", "amplitude", "simulated_time", "moves")
-"""The columns of a curve that come from records."""
+"""The columns of a trial's curve that are copied from the records of its run."""
 
 PREDICTED_CURVES = ("predicted_error_rms", "predicted_error_low", "predicted_error_high")
-"""The error that theory expects for the moves that were made, and the limits of 2 standard deviations around it."""
+"""The three curve columns of the predicted error.
+
+They hold the error that theory expects for the moves that were made, and the limits 2 standard deviations below and
+above that error.
+"""
 
 _AXES = ("simulated_time", "moves", "bytes", "seconds")
-"""The columns that also have a value at measurements, so that any curve can be drawn against them."""
+"""The curve columns that can be the horizontal axis of any curve.
+
+Their values are interpolated at the time of each measurement.
+"""
 
 _MEASURED_CURVES: dict[str, Callable[[Measurement], float | None]] = {
     "bits_per_byte": lambda measurement: measurement.bits_per_byte,
@@ -27,7 +34,10 @@ _MEASURED_CURVES: dict[str, Callable[[Measurement], float | None]] = {
     "total_variation": lambda measurement: mean_or_none(measurement.total_variations),
     "accuracy": lambda measurement: mean_or_none(measurement.accuracies),
 }
-"""The columns of a curve that come from measurements, apart from the means of player metrics."""
+"""The curve columns that are computed from measurements, each with the function that computes it.
+
+The means of player metrics are added separately.
+"""
 
 CURVE_COLUMNS = (
     "trial",
@@ -36,13 +46,13 @@ CURVE_COLUMNS = (
     *_MEASURED_CURVES,
     *(measure.name for measure in MEASURES),
 )
-"""The built-in columns of `curves.parquet`. Each of the user's player metrics adds one."""
+"""The built-in columns of `curves.parquet`. The file also has a column for each of the user's player metrics."""
 
 
 def curve_of(records: Mapping[str, Sequence[Any]], measurements: Iterable[Measurement]) -> dict[str, list[Any]]:
     """Returns the curve of a trial, as a list of values over time for each column. Missing values are None.
 
-    The curve has a point at each of a number of evenly spaced records, and a point at every measurement.
+    The curve has a point at each of up to `CURVE_POINTS` evenly spaced records, and a point at every measurement.
 
     Arguments:
         records: the values of all records by column. Wall-clock `seconds` are kept if they are given.

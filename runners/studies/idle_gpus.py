@@ -10,9 +10,9 @@ def study_gpu_notes(devices: set[str], with_actors: Iterable[Experiment], gpus: 
     """Returns the notes on idle GPUs that are shown once before the trials start.
 
     Arguments:
-        devices: the devices of the models of the trials that have no actors and request no GPU.
-        with_actors: the experiments of the other trials.
-        gpus: the GPUs of the cluster, or 0 without one.
+        devices: the devices that models use in the trials that have no Ray actors and request no GPU.
+        with_actors: the experiments of the trials whose players run in Ray actors.
+        gpus: the number of GPUs in the cluster, or 0 if there is no cluster.
         serial: whether the trials are played in this process, instead of in tasks.
     """
     notes = idle_gpu_notes(devices) if serial else []

@@ -1,4 +1,4 @@
-"""Finds the input files of a study, and checks them when it is resumed."""
+"""Finds the input files of a study, and checks that they are unchanged when the study is resumed."""
 
 import os
 from collections.abc import Mapping
@@ -11,10 +11,10 @@ from ..storage.paths import RunPath, run_path
 
 
 def experiment_beside(experiment: Any, study: RunPath) -> Any:
-    """Resolves the key `experiment` of a study file, so that it can be loaded from the working directory.
+    """Resolves the value of `experiment` in a study file, so that the experiment loads from the working directory.
 
     Raises:
-        FileNotFoundError: it names a YAML file that is in none of the searched folders.
+        FileNotFoundError: the value names a YAML file that is in none of the searched folders.
     """
     search = search_beside(study)
     if isinstance(experiment, dict):
@@ -39,7 +39,7 @@ def study_search(
     The message is None unless an input file has changed or gone missing since the study began.
 
     Arguments:
-        source: the argument of `study`.
+        source: the argument `source` of `study`, which is a name, a path or a mapping.
         experiment: the value of `experiment` in the study.
         out: the directory of the study, if it is known.
     """

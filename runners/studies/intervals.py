@@ -10,7 +10,10 @@ from scipy.special import stdtrit
 
 @dataclass(frozen=True)
 class Sample:
-    """The trials over which one mean is taken: their `seeds`, and their `values`, `[trials]` or `[trials, times]`."""
+    """The trials that are averaged into one mean in a figure.
+
+    `seeds` holds the seed of each trial. `values` holds their values, with the shape `[trials]` or `[trials, times]`.
+    """
 
     seeds: Sequence[int]
     values: NDArray[np.float64]
@@ -21,7 +24,7 @@ class Intervals:
     """Student's 95 % intervals for several samples.
 
     Arguments:
-        halves: the half-width for each sample, which is 0 for a single trial.
+        halves: the half-width of each sample's interval. It is 0 for a sample with a single trial.
         reference: the index of the sample from which within-seed differences were taken. None if each interval
             describes the sample's own mean.
     """
@@ -44,8 +47,8 @@ class Intervals:
 def intervals_of(samples: Sequence[Sample], *, comparable: bool = True, reference: int | None = None) -> Intervals:
     """Returns a 95 % confidence interval for each of the samples that a figure compares.
 
-    If all samples have the same seeds, each interval is that of the seed-by-seed difference from a reference sample.
-    Otherwise each interval is that of the sample's own mean.
+    If all samples have the same seeds, each interval is computed from the seed-by-seed differences between the sample
+    and a reference sample. Otherwise each interval is computed for the sample's own mean.
 
     The effect that a seed has on all settings cancels in a difference. An interval that is drawn around a sample's mean
     then excludes the mean of the reference if and only if a paired t-test is significant at the 5 % level.

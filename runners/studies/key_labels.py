@@ -111,7 +111,11 @@ _LABELS = {
     "cluster.gpus": "GPUs per actor",
     "cluster.players_per_actor": "players per actor",
 }
-"""The label of each key. `{time}` stands for the unit of simulated time, and `{tick}` for one such unit."""
+"""The figure label of each experiment key.
+
+In a label, `{time}` stands for the unit of simulated time, as in "latency (s)". `{tick}` stands for its singular form,
+as in "bytes per unit of time".
+"""
 
 _SECTIONS = {
     "topology.arguments": "graph parameter",
@@ -124,7 +128,7 @@ _SECTIONS = {
     "conduct": "attack",
     "play": "",
 }
-"""The words that replace the beginning of a key which has no label of its own."""
+"""Maps a key prefix to the words that replace it in the label of a key that is not listed in `_LABELS`."""
 
 
 def key_label(key: str, time_unit: str | None = None) -> str:

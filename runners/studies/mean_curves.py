@@ -11,7 +11,7 @@ LARGEST = 1e150
 """The largest magnitude that can be drawn. The squares of larger numbers overflow."""
 
 _GRID = 240
-"""The number of points of a common grid."""
+"""The number of grid points at which curves are interpolated before they are averaged."""
 
 
 class Curve(NamedTuple):
@@ -22,9 +22,11 @@ class Curve(NamedTuple):
 
 
 def trial_curves(table: pa.Table, x: str, columns: Sequence[str], *, log_x: bool, log_y: bool) -> dict[int, Curve]:
-    """Returns the curve of each trial that has at least two points which the axes can show.
+    """Returns the curve of each trial, keyed by trial number.
 
-    With `log_y` the first column must be positive. The values are not transformed.
+    Points that the axes cannot show are dropped, and trials with fewer than two remaining points are left out.
+
+    With `log_y`, only points at which the first column is positive are kept. The values are not transformed.
     """
     trials = table.column("trial").to_numpy()
     points = np.array([table.column(name).to_pylist() for name in (x, *columns)], float)

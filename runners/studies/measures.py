@@ -1,7 +1,8 @@
 """The built-in measures of a study.
 
 Each measure is a function decorated with `@_measure(...)`, which names its columns. Measures that compare a trial with
-theory receive a `Played`, because an `Outcome` holds neither the game nor the late mean parameters.
+theory receive a `Played` object, because an `Outcome` holds neither the game nor the mean parameters from the last
+quarter of the run.
 """
 
 import inspect
@@ -47,7 +48,9 @@ PLAYER_NUMBERS: dict[str, Callable[[PlayerOutcome], float | None]] = {
 
 @dataclass(frozen=True, eq=False)
 class Played:
-    """A finished trial with its game. Properties raise `NoClosedFormError` if they do not apply to the models.
+    """A finished trial, together with its experiment and its game.
+
+    A property that does not apply to the trial's models raises `NoClosedFormError`.
 
     Arguments:
         late: the mean parameters of all players at the records of the last quarter, `[K, N, d]`, or None.
@@ -92,12 +95,14 @@ class Played:
 
 @dataclass(frozen=True)
 class TrialMeasure:
-    """A built-in measure.
+    """A built-in measure, which computes one or more columns of a study's table from a finished trial.
 
     Arguments:
-        columns: the columns that it fills, which are therefore known before play.
-        read: returns their values, in order or by name. It takes the measure's options by keyword.
-        needs_game: whether `read` takes a `Played`. Otherwise it takes the `Outcome`, like a metric of the user.
+        columns: the names of the columns that the measure fills. They are known before any trial is played.
+        read: a function that returns the values of these columns, as a sequence or as a mapping by name. It takes the
+            measure's options as keyword arguments.
+        needs_game: whether `read` takes a `Played`. If false, `read` takes the `Outcome`, as a user-defined metric
+            does.
     """
 
     columns: tuple[str, ...]
@@ -148,7 +153,7 @@ def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
 
     Raises:
         UnknownNameError: there is no such measure.
-        StudyError: it does not take such options.
+        StudyError: a measure does not accept the given options.
     """
     for name, entry in user_metrics(measures).items():
         if OBJECT not in (reference := reference_of(name, entry)):
@@ -168,7 +173,10 @@ def require_measures(measures: Mapping[str, Mapping[str, Any]]) -> None:
 
 
 def _measure(*columns: str, needs_game: bool = True) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
-    """Returns a decorator that registers a function as the built-in measure of its name, with these columns."""
+    """Returns a decorator that registers a function as a built-in measure that fills the given columns.
+
+    The name of the measure is the name of the function, without the leading underscore.
+    """
 
     def register(read: Callable[..., Any]) -> Callable[..., Any]:
         TRIAL_MEASURES[read.__name__.removeprefix("_")] = TrialMeasure(columns, read, needs_game)
@@ -181,8 +189,10 @@ def _measure(*columns: str, needs_game: bool = True) -> Callable[[Callable[..., 
 def _graph(played: Played) -> Sequence[Any]:
     """Computes the number of edges and the metrics of the influence matrix.
 
-    `effective_sources` is a mean over players. `influence_top` is the largest mean share b̄_j of one player's data in
-    all models. `influence_concentration` is N Σ_j b̄_j², which is 1 for equal shares and N if one player has all.
+    `effective_sources` is the effective number of data sources of a model, averaged over the players. Let b̄_j be the
+    share of player j's data in a model, averaged over all models. `influence_top` is the largest b̄_j.
+    `influence_concentration` is N Σ_j b̄_j², which is 1 if all shares are equal and N if one player has all the
+    influence.
     """
     graph = played.require_players().graph
     edges = sum(i != j for i, j in graph.edges)
@@ -252,11 +262,11 @@ def _reach(
 ) -> Sequence[Any]:
     """Returns the time and the traffic that the run needed to reach a target error or a target Nash gap.
 
-    The target counts as reached at the first record from which the run stays at or below it for a tenth of the run's
-    length.
+    The target counts as reached at the first record from which the metric stays at or below the target for a tenth of
+    the run's length.
 
-    `moves_to_target` is the `time` of the first such record, `moves_made_to_target` its mean number of moves per
-    player, and `time_to_target` its simulated time. The prediction applies the same rule to the error that theory
+    `moves_to_target` is the `time` of that record, `moves_made_to_target` is its mean number of moves per player, and
+    `time_to_target` is its simulated time. `predicted_time_to_target` applies the same rule to the error that theory
     expects for the moves that were made. There is no prediction if the target is a Nash gap.
     """
     trace, limit, replay = aggregates_of(outcome.trace), _target(outcome, gap, error, floors), outcome.prediction.replay
@@ -283,7 +293,7 @@ def _first_to_stay(values: Sequence[float | None], limit: float | None) -> int |
 
 
 _MOST_ROUNDS = 100_000
-"""The number of rounds after which averaging is considered never to reach its target."""
+"""The number of rounds after which the parameter averaging baseline is considered unable to reach its target."""
 
 
 @_measure("averaging_rounds", "averaging_bytes")
@@ -292,9 +302,9 @@ def _averaging(
 ) -> Sequence[Any]:
     """Computes the rounds and bytes that noiseless parameter averaging would need to reach the target.
 
-    Each player sends its d mean parameters as float64 to each receiver, and updates μ ← D μ̂ + W μ. This is the game
-    with infinitely large messages, or decentralised averaging with private anchors. For the mixing step see Lian et
-    al., *Can decentralized algorithms outperform centralized algorithms?*, 2017.
+    Each player sends its d mean parameters as float64 to each receiver, and updates μ ← D μ̂ + W μ. This update is
+    equivalent to the game with infinitely large messages, and to decentralised averaging that is anchored to private
+    data. For the mixing step see Lian et al., *Can decentralized algorithms outperform centralized algorithms?*, 2017.
     """
     closed_form = played.closed_form
     limit = _target(played.outcome, gap, error, floors)
@@ -313,7 +323,10 @@ def _averaging(
 
 
 def _target(outcome: Outcome, gap: float | None, error: float | None, floors: float | None) -> float | None:
-    """Returns the target that a run is to reach: `floors` times the predicted noise floor, or else `gap` or `error`.
+    """Returns the target value that a run has to reach.
+
+    If `floors` is given, the target is that multiple of the predicted noise floor. Otherwise it is `gap` or `error`,
+    whichever is given.
 
     The result is None if `floors` is given but no noise floor is predicted.
     """
@@ -340,7 +353,8 @@ def _collapse(played: Played) -> Sequence[Any]:
     """Computes the final variance of the models, the noise of their means, and the squared drift of the consensus.
 
     Each value is a mean over the players and over the location statistics. The noise is the mean square of μ − E μ. The
-    drift is that of πᵀμ from its start, and is defined only for games without anchors.
+    drift is the change of the consensus πᵀμ from its initial value. It is defined only for games in which no player
+    trains on real data.
     """
     game, family, end = played.require_players(), played.family, played.end
     anchors, k = _private_means(game), location_statistics(family)
@@ -387,7 +401,8 @@ def _coverage(played: Played) -> Sequence[Any]:
 def _noise(played: Played) -> Sequence[Any]:
     """Computes the final mean square of μ − E μ (the noise in the mean parameters), averaged over players.
 
-    The unit is the variance of the mean of one message of independent rows, whichever sampling is used.
+    The result is given in units of the variance of the mean of one message with independent rows. This unit is the same
+    for every sampling method.
     """
     game = played.require_players()
     predicted = predict_collapse(game, played.plan.play.moves)
@@ -399,9 +414,11 @@ def _noise(played: Played) -> Sequence[Any]:
 
 
 _DRIFTED, _GONE = 0.05, 0.01
-"""The squared error above which a player has drifted, and the variance below which it has collapsed.
+"""The thresholds at which a player counts as drifted or collapsed.
 
-Both are in units of the variance of real rows.
+A player has drifted if its squared error is above `_DRIFTED`. It has collapsed if its variance is below `_GONE`.
+
+Both thresholds are in units of the variance of real rows.
 """
 
 
@@ -410,8 +427,8 @@ def _fates(played: Played) -> Sequence[Any]:
     """Counts the players that drift and that collapse, as predicted by `topology.fates` and as measured.
 
     Messages must be large, so that sampling noise is not mistaken for drift, and the number of moves must be much
-    larger than the message size. There is no prediction for stratified bits and categories, whose probabilities stop at
-    multiples of 1/n instead.
+    larger than the message size. There is no prediction for stratified binary or categorical variables, because their
+    probabilities stop changing at multiples of 1/n instead of collapsing.
     """
     game = played.require_players()
     expected = fates(game.graph, collapse_clock(played.plan))
@@ -440,7 +457,9 @@ def _events(played: Played) -> Sequence[Any]:
 
 @_measure("events_limit_predicted")
 def _survival(played: Played) -> Sequence[Any]:
-    """Predicts the long-run share of the values in the private data that players can still generate (`events_left`).
+    """Predicts the long-run limit of `events_left`.
+
+    That metric is the share of the discrete values in the private data that players can still generate.
 
     The prediction applies to stratified binary and categorical variables in a game without real data.
     """
@@ -484,7 +503,7 @@ def _tasks(played: Played) -> Sequence[Any]:
 def _level(played: Played) -> Sequence[Any]:
     """Computes the mean of the location statistics over all players, both as predicted and as measured.
 
-    The predicted value is that at the equilibrium. The measured value is the mean over the last quarter of the run.
+    The predicted value is the mean at the equilibrium. The measured value is the mean over the last quarter of the run.
     """
     closed_form = played.closed_form
     k = location_statistics(closed_form.family)
@@ -496,7 +515,8 @@ def _level(played: Played) -> Sequence[Any]:
 def _letters(outcome: Outcome) -> Sequence[Any]:
     """Computes the final staleness of the players' messages, and the share of messages that were never delivered.
 
-    Both ages are counted in the receiver's moves: `staleness` since arrival, and `staleness_since_sent` since sending.
+    Staleness is the age of a message, counted in the receiver's moves. `staleness` counts from the arrival of the
+    message, and `staleness_since_sent` counts from when it was sent.
     """
     last = outcome.last
     ages = [view.staleness for view in last.players]
@@ -507,7 +527,9 @@ def _letters(outcome: Outcome) -> Sequence[Any]:
 
 @_measure("cost_predicted", "cost_measured", "cost_nats")
 def _privacy(played: Played) -> Sequence[Any]:
-    """Computes the predicted and measured RMS shift of the equilibrium by privacy noise. It is 0 without budgets.
+    """Computes the predicted and the measured RMS shift of the equilibrium that privacy noise causes.
+
+    Both shifts are 0 if no player has a privacy budget.
 
     `cost_nats` is the mean utility that players lose at the equilibrium, KL(p without privacy ‖ p).
     """
@@ -518,7 +540,7 @@ def _privacy(played: Played) -> Sequence[Any]:
 
 
 KEPT_MESSAGES = 100
-"""The number of each player's newest messages that the measure `membership` attacks."""
+"""The number of newest messages per player on which the measure `membership` runs its inference attack."""
 
 
 @_measure("membership_auc", "membership_auc_first")
@@ -542,7 +564,7 @@ def _membership(played: Played) -> Sequence[Any]:
 
 @_measure("play_seconds", "moves_per_second", needs_game=False)
 def _speed(outcome: Outcome) -> Sequence[Any]:
-    """Returns the wall-clock time of play and the moves per second. Neither is reproducible."""
+    """Returns the wall-clock seconds of play and the number of moves per second. Both vary between identical runs."""
     seconds, moves = outcome.last.seconds, outcome.summary()["moves"]
     return seconds, moves / seconds if seconds > 0 else None
 

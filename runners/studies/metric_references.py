@@ -45,7 +45,7 @@ def metric_entries(given: Any) -> dict[str, Any]:
 
 
 def stored_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the entries with each Python object replaced by a reference that can be stored in a file."""
+    """Returns a study's metric entries with each Python object replaced by a reference that can be stored in a file."""
     return {name: _stored(name, entry) if callable(entry) else entry for name, entry in entries.items()}
 
 
@@ -95,7 +95,10 @@ def _stored(name: str, metric: Any) -> Any:
 
 
 def _reference(metric: Any) -> dict[str, Any]:
-    """Returns the reference by which another process finds a Python object, or else a description of the object."""
+    """Returns a reference by which another process can import a metric object.
+
+    If the object cannot be imported, the result is a description of the object instead.
+    """
     try:
         reference: dict[str, Any] = plain_content(metric)
         json.dumps(reference)

@@ -22,19 +22,20 @@ class StudyMetric(Protocol):
 class StudyMetricError(StudyError):
     """A study metric raised an exception or returned an invalid value.
 
-    Unlike an error in play, which fails one trial, it stops the study.
+    This error stops the whole study. In contrast, an error during play fails only one trial.
     """
 
 
 def load_metric(name: str, entry: Any) -> StudyMetric:
-    """Returns a new instance of the user's metric, so that no trial sees state that another one has left.
+    """Returns a new instance of a user-defined metric, so that no state is shared between trials.
 
     Arguments:
-        name: its key in `StudyFile.measure`.
-        entry: its value there, or the function or object that was given in Python.
+        name: the key of the metric in `StudyFile.measure`.
+        entry: the value under that key, or the function or object that was given in Python.
 
     Raises:
-        ValueError: see `load_plugin`; or the stored entry stands for an object that only Python can supply.
+        ValueError: the metric cannot be loaded (see `load_plugin`), or the stored entry stands for a Python object that
+            cannot be imported.
     """
     if not callable(entry):
         entry = reference_of(name, entry)
@@ -50,8 +51,8 @@ def metric_columns(name: str, entry: Any, outcome: Outcome, taken: Collection[st
     """Evaluates the user's metric, and returns its values by column.
 
     Arguments:
-        name: as in `load_metric`.
-        entry: as in `load_metric`.
+        name: the key of the metric in `StudyFile.measure`.
+        entry: the value under that key, or the function or object that was given in Python.
         outcome: the result of the trial.
         taken: the other columns of the table.
         trial: a description of the trial for the error message.

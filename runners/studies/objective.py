@@ -10,7 +10,7 @@ import numpy as np
 from ..reports.numbers import with_error
 
 _LEVEL = 0.05
-"""The significance level of the two-sided tests. It matches the 95 % intervals of the figures."""
+"""The significance level of the two-sided tests that compare settings. It matches the 95 % intervals in figures."""
 
 _Row: TypeAlias = Mapping[str, Any]
 
@@ -45,7 +45,7 @@ class Objective:
         return bool(point.get(f"{self.column}_count") == point["trials"])
 
     def ranked(self, points: Sequence[_Row]) -> list[_Row]:
-        """Returns rows of `Study.points` from the best to the worst, followed by those that cannot be ranked."""
+        """Sorts rows of `Study.points` from the best to the worst. Rows that cannot be ranked come last."""
         known = sorted(filter(self.is_known, points), key=lambda point: point[self.column], reverse=self.maximise)
         return [*known, *(point for point in points if not self.is_known(point))]
 
@@ -96,7 +96,10 @@ def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row
 
 @dataclass(frozen=True)
 class _Difference:
-    """The absolute difference of two means with its standard error and p-value, which are None for a single seed."""
+    """The absolute difference between two means, with its standard error and its p-value.
+
+    The standard error and the p-value are None if there is only one seed.
+    """
 
     size: float
     error: float | None = None

@@ -33,10 +33,11 @@ def applying_order(study: StudyFile, variants: Mapping[str, Any]) -> list[str]:
 
 
 def overwrite_warnings(study: StudyFile, base: Mapping[str, Any], points: Sequence[Mapping[str, Any]]) -> list[str]:
-    """Returns a warning for each study setting that another one overwrites, and for each varied key without effect.
+    """Returns warnings about study settings that are overwritten by other settings, or that have no effect.
 
-    A varied key is reported if a part of its value is replaced at any point, since the table still shows the value. A
-    key of `set` is reported if nothing of it remains at any point.
+    A varied key is reported if any part of its value is overwritten at any point of the study, because the table would
+    still show the original value. A key of `set` is reported if it is completely overwritten at every point. A varied
+    key is also reported if all of its values give the same trials.
 
     Arguments:
         base: the experiment of the study.
@@ -108,8 +109,8 @@ def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[t
     """Applies assignments in order, and tracks which ones are overwritten.
 
     Returns:
-        The final source and value of each dotted key, and a list of (old source, key, new source) for the values that
-        were overwritten.
+        A pair of a mapping and a list. The mapping gives the final (source, value) of each dotted key. The list has an
+        entry (old source, key, new source) for each value that was overwritten.
     """
     kept, replaced = dict[str, tuple[str, Any]](), list[tuple[str, str, str]]()
     for write in writes:
@@ -127,7 +128,9 @@ def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[t
 
 
 def _expanded(key: str, value: Any, inner: str) -> str | None:
-    """Returns the key to which a shorthand value moves when the nested key `inner` is set, or None if it does not.
+    """Returns the key to which a shorthand value is moved when the nested key `inner` is set.
+
+    The result is None if the value is not moved.
 
     For example, the value of `alpha.rule` moves to `alpha.rule.kind` when an option of the rule is set.
     """
@@ -140,7 +143,7 @@ def _expanded(key: str, value: Any, inner: str) -> str | None:
 
 
 def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str) -> bool:
-    """Returns whether the choices of a variant that the study plays differ in the value that they give to `key`."""
+    """Returns whether `key` gets different values from the choices of a variant that the study plays."""
     names = [str(name) for name in varied] if isinstance(varied, list) else list(choices)
     values = set()
     for name in names:

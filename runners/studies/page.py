@@ -53,7 +53,8 @@ def write_study_report(
     Arguments:
         study: the directory or URL of a study, or a `Study`.
         out: the file to write, by default `report.html` in the directory.
-        axis: the horizontal axis of all curve figures, which overrides their own; see `compare`.
+        axis: the horizontal axis of all curve figures, which overrides the axis that each figure defines; see
+            `compare`.
 
     Returns:
         The path of the report.
@@ -68,7 +69,10 @@ def write_study_report(
 
 
 def _along(study: Study, axis: Axis | None) -> Study:
-    """Returns the study with all its curves drawn along an axis, or raises `StudyError` if they cannot be."""
+    """Returns a copy of the study in which all curve figures use the given horizontal axis.
+
+    It raises `StudyError` if the curves cannot be drawn against this axis.
+    """
     if axis is None:
         return study
     curves = {name: one.model_copy(update={"x": axis}) for name, one in study.figures.items() if one.kind == "curves"}
@@ -205,20 +209,23 @@ _COLUMN, _PAGE = 3.35, 6.9
 """The widths of a one-column and a two-column figure in a paper, in inches."""
 
 _LETTERS = 7.0
-"""The font size of the largest text in a figure, in points."""
+"""The target font size of the largest text in a figure that is exported for a paper, in points."""
 
 _MOST_COLUMNS = 8
 """The maximum number of columns in a LaTeX table."""
 
 _Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]
-"""Figures and tables by name. Each table is a pair of pandas frames: the full one for CSV, an excerpt for LaTeX."""
+"""The material that is exported for a paper: a mapping of figures by name, and a mapping of tables by name.
+
+Each table is a pair of pandas frames: the full table for CSV, and an excerpt for LaTeX.
+"""
 
 
 def save_for_paper(source: RunPath | str | Run, folder: RunPath | str, *, axis: Axis | None = None) -> list[RunPath]:
     """Exports every figure as PDF, SVG and PNG, and every table as CSV and LaTeX.
 
-    Figures are one or two columns of a paper wide. Text is escaped so that it cannot become a spreadsheet formula or a
-    LaTeX command, and a warning is logged if this changes how it reads.
+    Each figure has the width of one or two columns of a paper. Text is escaped so that it cannot become a spreadsheet
+    formula or a LaTeX command. A warning is logged if escaping changes how a text reads.
 
     Arguments:
         source: the directory or URL of a run or a study, or a `Run`.

@@ -33,7 +33,7 @@ FAILED = "failed"
 """The outcome of a trial that raised an exception or whose process died."""
 
 REORDERED = "reordered"
-"""An optional key of a trial's result, which is set if the varied keys were not applied in the order of the file."""
+"""The optional key that marks a trial whose varied keys were applied in another order than the study file lists."""
 
 _WARNINGS = "warnings.json"
 
@@ -58,16 +58,22 @@ MAIN_COLUMNS = (
 """The built-in columns that tables show after the `leading_columns`."""
 
 _DEFAULT_OBJECTIVE = Objective("accuracy_mean", maximise=True)
-"""The objective of a study that names none. Distance to the equilibrium would not do: isolated players minimise it."""
+"""The default objective of a study, which is the highest mean accuracy.
+
+The distance to the equilibrium would be a poor default, because isolated players minimise it.
+"""
 
 _FINAL_VALUES = {"error_rms": "equilibrium_error_rms", "nash_gap": "nash_gap_max"}
-"""Maps a curve to the table column with its final value, where that is not `NAME`, `NAME_mean` or `mean_NAME`."""
+"""Maps the name of a curve to the table column that holds the curve's final value.
+
+Only the curves whose column is not called `NAME`, `NAME_mean` or `mean_NAME` are listed.
+"""
 
 _PLAIN = ("trial", "point", "replicate", "seed")
 """The numeric columns that identify a trial and are not averaged."""
 
 _MOST_SHOWN = 200
-"""The largest number of points that a notebook shows."""
+"""The largest number of settings (rows of `Study.points`) that a notebook displays."""
 
 _MAIN_FIGURES: dict[str, tuple[str, ...]] = {
     "accuracy": ("accuracy_mean",),
@@ -80,7 +86,10 @@ Rows = list[dict[str, Any]]
 """The rows of a table, each with its values by column."""
 
 Result = dict[str, Any]
-"""The stored result of a trial: its `row` of the table, and its `curve` (values over time by column) or None."""
+"""The stored result of a trial, as a dictionary.
+
+The key `row` holds the trial's row of the study's table. The key `curve` holds its values over time by column, or None.
+"""
 
 
 @dataclass(frozen=True, eq=False)
@@ -89,14 +98,15 @@ class Study:
 
     Arguments:
         path: its directory.
-        file: its definition, with the experiment written out.
+        file: the definition of the study, which contains the complete experiment.
         planned: the total number of trials.
         table: a row for each finished trial, with `trial`, `point`, `replicate`, the varied keys, `seed`, `outcome`
             (that of the run, or `failed`), the metrics, the wall-clock `seconds` and `error`.
-        curves: at most 100 records of each trial and all its measurements, or None if no curves were kept. The columns
-            are `trial`, `time` (in the trial's `time_unit`), `simulated_time`, `moves` (per player), `messages`,
-            `bytes`, `nash_gap`, `error_rms`, `amplitude`, `predicted_error_rms` with its limits `predicted_error_low`
-            and `predicted_error_high`, and the means of player metrics such as `accuracy`. Missing values are null.
+        curves: the metrics of each trial over time, or None if no curves were kept. Each trial contributes at most 100
+            records and all of its measurements. The columns are `trial`, `time` (in the trial's `time_unit`),
+            `simulated_time`, `moves` (per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`,
+            `predicted_error_rms` with its limits `predicted_error_low` and `predicted_error_high`, and the means of
+            player metrics such as `accuracy`. Missing values are null.
         notes: warnings about settings without effect, and about trials that cannot be read or trusted.
     """
 
@@ -112,7 +122,7 @@ class Study:
 
     @property
     def varied(self) -> list[str]:
-        """The varied keys."""
+        """The experiment keys that the study varies."""
         return list(self.file.vary)
 
     @property
@@ -126,8 +136,8 @@ class Study:
     def answer(self) -> str | None:
         """A text that names the best setting according to the objective, and states whether its lead is significant.
 
-        Without an objective the settings are ranked by accuracy if that was measured, and otherwise not at all. The
-        value is None if there are fewer than two settings, or if the study only checks a claim.
+        If the study has no objective, the settings are ranked by accuracy. If accuracy was not measured either, they
+        are not ranked. The value is None if there are fewer than two settings, or if the study only checks a claim.
         """
         points, objective = self.points.to_pylist(), objective_of(self)
         if len(points) < 2 or not self.varied:
@@ -162,10 +172,13 @@ class Study:
 
     @cached_property
     def figures(self) -> dict[str, FigureSection]:
-        """The figures of the study file, or by default those of the objective and of the main results.
+        """The definitions of the study's figures, by name.
 
-        A default figure has the first numeric varied key on its x-axis, or else the first varied key, and a colour for
-        each value of a second key. Further varied keys are fixed at their first value.
+        These are the figures of the study file. If the file defines none, default figures show the objective and the
+        main results.
+
+        The x-axis of a default figure is the first numeric varied key, or the first varied key if none is numeric. Each
+        value of a second varied key gets its own colour. Further varied keys are fixed at their first value.
         """
         if self.file.figures or not self.varied or self.failed == len(self.table):
             return dict(self.file.figures)
@@ -201,22 +214,24 @@ class Study:
 
     @cached_property
     def points(self) -> pa.Table:
-        """A row for each point, with the varied keys, the number of successful `trials`, and the mean of each metric.
+        """A table of means over seeds, with one row for each setting (point) of the study.
 
-        The mean is over the trials that have a value. `NAME_count` is their number, and `NAME_error` is the standard
-        error of the mean, which is null for a single trial.
+        A row holds the varied keys, the number of successful `trials`, and the mean of each metric.
+
+        Each mean is taken over the trials that have a value for the metric. `NAME_count` is the number of these trials,
+        and `NAME_error` is the standard error of the mean, which is null for a single trial.
         """
         return _table([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
 
     def differences(self, key: str, value: Any) -> pa.Table:
         """Computes paired differences between the points of a `paired` study and reference points.
 
-        The reference of a point has `key` set to `value`, and agrees with it in all other varied keys. Trials are
-        subtracted seed by seed.
+        The reference of a point is the point at which `key` equals `value` and all other varied keys are the same.
+        Trials are subtracted seed by seed.
 
         Arguments:
             key: a varied key.
-            value: its value at the reference points.
+            value: the value of `key` at the reference points.
 
         Returns:
             A table like `points` with the mean differences, without the reference points. `trials` is the number of
@@ -264,7 +279,7 @@ class Study:
         ]
 
     def summary(self) -> dict[str, Any]:
-        """Returns a summary for JSON, with None for what does not apply."""
+        """Returns a summary of the study as plain values for JSON. An entry that does not apply is None."""
         rows = self.table.to_pylist()
         objective = objective_of(self)
         ranked = [p for p in objective.ranked(self.points.to_pylist()) if objective.is_known(p)] if objective else []
@@ -325,7 +340,10 @@ def rows_by(rows: Rows, *columns: str) -> dict[tuple[Any, ...], Rows]:
 
 
 def objective_of(study: Study) -> Objective | None:
-    """Returns the objective of a study. The default is the highest accuracy, or None if that was not measured."""
+    """Returns the objective by which a study ranks its settings.
+
+    The default is the highest accuracy. The result is None if the study names no objective and measured no accuracy.
+    """
     if study.file.objective is not None:
         return Objective.parse(study.file.objective)
     if _DEFAULT_OBJECTIVE.column not in study.table.column_names:
@@ -371,9 +389,10 @@ def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
     """Formats a value in a row of `Study.points` or `Study.table`. A missing value becomes a dash.
 
     Arguments:
-        row: the point, or the trial.
+        row: a row of `Study.points` or of `Study.table`.
         name: the column. Bytes are shown as megabytes.
-        digits: the significant digits of the standard error. The value gets as many decimal places.
+        digits: the number of significant digits of the standard error. The value is shown with the same number of
+            decimal places as its standard error.
 
     >>> mean_words({"trials": 3, "rate": 0.41, "rate_error": 0.0213, "rate_count": 3}, "rate")
     '0.410 ± 0.021'
@@ -471,8 +490,9 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
 def open_study(path: RunPath | str | None, study: StudyFile) -> Iterator[RunPath]:
     """Opens a new or existing study directory for writing, and locks it against other processes.
 
-    It holds `study.yaml`, `about.json`, `trials/NUMBER.json`, and the Parquet tables `table`, `points` and `curves`. A
-    trial is finished once its file exists. Files are written atomically, so a killed study can always be resumed.
+    The directory holds `study.yaml`, `about.json`, `trials/NUMBER.json`, and the Parquet tables `table`, `points` and
+    `curves`. A trial is finished once its file exists. Files are written atomically, so a killed study can always be
+    resumed.
 
     Arguments:
         path: the directory, or its URL; a new directory `runs/study-NAME-TIME` if None.
@@ -507,7 +527,7 @@ def new_study_folder(name: str) -> Path:
 
 
 def require_place(where: RunPath) -> None:
-    """Raises `StudyError` unless a directory is free or holds a study."""
+    """Raises `StudyError` unless a directory is unused or already holds a study."""
     if not (where / "study.yaml").is_file() and not is_vacant(where):
         raise StudyError(f"{where} exists already and holds no study.yaml; choose another --out, or move it away")
 
@@ -594,11 +614,14 @@ def _json(value: Any) -> bytes:
 # --- tables of Arrow --------------------------------------------------------------------------------------------------
 
 _LAST = ("seconds", "error")
-"""The columns that come after all others."""
+"""The columns that are placed last in the table of a study."""
 
 
 def tabulate(results: Iterable[Result]) -> tuple[pa.Table, pa.Table | None]:
-    """Returns the table of trials in the order of their numbers, and the table of their curves or None."""
+    """Returns two tables: the trials ordered by trial number, and their curves.
+
+    The second table is None if no trial has a curve.
+    """
     trials = sorted(results, key=lambda result: result["row"]["trial"])
     table = _table([trial["row"] for trial in trials])
     curves = [(trial["row"]["trial"], trial["curve"]) for trial in trials if trial["curve"]]

@@ -59,10 +59,16 @@ _SECONDS = 5.0
 """The interval, in seconds, at which the tables are rewritten during play."""
 
 _REVIEW = "review"
-"""An optional key of the result of a trial: the `Review` of settings whose effect is known only after play."""
+"""The optional key of a trial's result that holds a `Review` of its settings.
+
+This review covers the settings whose effect is known only after the trial has been played.
+"""
 
 _STOP = "stop"
-"""The key under which a trial returns the error of a study metric. It is not raised, because Ray would log it."""
+"""The key under which a trial returns the exception of a failed study metric.
+
+The exception is returned instead of raised, because Ray would log a raised exception.
+"""
 
 _Metric: TypeAlias = StudyMetric | Reference
 
@@ -83,7 +89,7 @@ def study(
     """Plays the unfinished trials of a study in parallel, and returns the results.
 
     Failed trials are played again when a study is resumed. A setting that has no effect in any trial, or that another
-    one replaces, gets one `IgnoredSettingWarning`, which is kept in `Study.notes`.
+    setting overwrites, causes one `IgnoredSettingWarning`. The warning is also kept in `Study.notes`.
 
     Arguments:
         source: the name of a built-in study, a YAML file, a mapping with the same keys, or the directory of a study
@@ -91,15 +97,17 @@ def study(
         out: the directory of the study. If it already holds this study, only the unfinished trials are played. The
             default is `source` if that is a directory, and else a new directory in `runs`.
         settings: strings `key=value`; see `load_study`.
-        measure: further study metrics: one, a list, or a dictionary by column name. Each is a function or an object
-            that takes the `Outcome` of a trial, or a name as in a study file. A metric that cannot be imported, such
-            as a lambda or a function of the main script, must be passed again to resume the study.
-        objective: `max:COLUMN` or `min:COLUMN`, which replaces that of the file. Changing it replays no trial.
-        seed: the seed of the study, which replaces that of the file.
+        measure: additional study metrics, given as a single metric, a list, or a dictionary by column name. Each metric
+            is a callable that takes the `Outcome` of a trial, or a name as in a study file. A metric that cannot be
+            imported, such as a lambda or a function of the main script, must be passed again to resume the study.
+        objective: `max:COLUMN` or `min:COLUMN`. It overrides the objective of the study file. Changing the objective
+            does not cause any trial to be played again.
+        seed: the seed of the study. It overrides the seed of the study file.
         jobs: the maximum number of parallel trials. The default is the number of CPUs of the machine or the cluster.
         address: the Ray cluster to play on, as `host:port` or `auto`. The default is the open Ray session or
             `RAY_ADDRESS`, and otherwise this machine.
-        on_start: called with the directory and the numbers of finished and of pending trials.
+        on_start: a callback that receives the directory, the number of finished trials and the number of pending
+            trials.
         on_trial: called with the row of each trial when it ends.
 
     Raises:
@@ -240,7 +248,11 @@ _LATE = 0.75
 """The fraction of a run after which mean parameters are kept for the built-in measures."""
 
 _MOST_LATE, _MOST_NUMBERS = 50, 5_000_000
-"""The limits on the number of late records whose mean parameters are kept, and on their total number of values."""
+"""The limits on the mean parameters that a trial keeps from the last quarter of its run.
+
+`_MOST_LATE` is the maximum number of records. `_MOST_NUMBERS` is the maximum number of values in all of these records
+together.
+"""
 
 
 def play_trial(
@@ -251,14 +263,17 @@ def play_trial(
     curves: bool = True,
     folder: str = ".",
 ) -> Result:
-    """Plays a trial and computes its metrics. An exception in play becomes the `error` of the row.
+    """Plays a trial and computes its metrics.
+
+    An exception during play is not raised, but is recorded in the column `error` of the trial's row.
 
     Arguments:
         base: the experiment of the study.
         trial: the settings and the seed.
         measures: the entries of `StudyFile.measure`, or Python objects in their place.
         curves: whether to return a curve.
-        folder: the base of relative paths, if it exists on this machine. A worker may have started elsewhere.
+        folder: the folder against which relative paths are resolved, if it exists on this machine. It is needed because
+            a worker process may have another working directory.
     """
     begun, row, curve = time.perf_counter(), trial.row(), None
     review: Review = {}

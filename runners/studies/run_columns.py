@@ -7,7 +7,10 @@ from ..evaluation.columns import RUN_COLUMNS
 from ..plain_values import flat
 
 _LEFT_OUT = ("seconds", "gain.error", "gain.worst_player", "gain.rows", "gain.metric", "gain.note")
-"""The metrics of a run that get no column in a study. The column `seconds` is the duration of the whole trial."""
+"""The metrics of a run that get no column in a study's table.
+
+The table does have a column `seconds`, but that column holds the duration of the whole trial.
+"""
 
 SUMMARY_COLUMNS = {c.name: c.name.replace(".", "_") for c in RUN_COLUMNS if c.single and c.name not in _LEFT_OUT}
 """Maps the name of each metric of a run to its column in the table of a study."""

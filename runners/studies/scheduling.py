@@ -36,9 +36,10 @@ class Needs:
     """The cluster resources that a trial needs.
 
     Arguments:
-        cpus: the CPUs of the task that plays it.
-        gpus: the GPUs of that task.
-        actors: the number of its actors with each resource request, or None if it has no actors.
+        cpus: the number of CPUs for the Ray task that plays the trial.
+        gpus: the number of GPUs for that task.
+        actors: maps each resource request to the number of the trial's actors that make this request. It is None if the
+            trial has no actors.
         settings: the overrides `key=value` that make its actors request these resources.
     """
 
@@ -72,10 +73,11 @@ def play_all(
     process dies, and the others continue. With a single job, trials are played in this process instead.
 
     Arguments:
-        base: the experiment of the study, with the places of its input files.
+        base: the experiment of the study, including the folders that are searched for its input files.
         measures: the entries of `StudyFile.measure`, or Python objects in their place.
         with_actors: the experiment of each point whose players run in actors.
-        devices: the devices of the models at each other point. A task requests one GPU if they include `cuda`.
+        devices: the devices of the models at each point that has no actors. The task of a trial requests one GPU if
+            these devices include `cuda`.
         jobs: the maximum number of parallel trials, or None for one per CPU.
         address: the address of a Ray cluster; see `Deployment`.
 
@@ -152,12 +154,13 @@ def _needs_of(
 ) -> tuple[dict[int, Needs], Sequence[Node]]:
     """Computes the cluster resources of the trials whose players run in Ray actors.
 
-    Returns the `Needs` of each such point of the study, and the nodes of the cluster after it has grown to meet these
-    needs.
+    Returns a pair. The first element maps each point of the study that has actors to its `Needs`. The second element
+    lists the nodes of the cluster after it has grown to meet these needs.
 
     A trial gets `play.workers` CPUs if that is set, and otherwise the CPUs are divided equally among the `jobs`. If
     neither is set, a trial gets one CPU for every five players, or more if the cluster would otherwise stay partly
-    idle. All `planned` trials count, so that the last ones of a resumed study get no more than the others did.
+    idle. The division is based on all `planned` trials, so that the last trials of a resumed study get no more CPUs
+    than the earlier trials did.
     """
     games = {point: (deployment_of(plan), list(bare_graph(plan.topology))) for point, plan in with_actors.items()}
     there: Sequence[Node] = ()

@@ -47,15 +47,20 @@ class StudyError(ValueError):
 class FigureSection(Section):
     """A figure of the columns `y` against the column `x`, with a colour for each value of `by`.
 
-    `lines` joins the means over seeds and shows 95 % intervals, which come from within-seed differences if the seeds
-    are paired. `dots` shows trials and their means. `scatter` shows trials and the diagonal `y` = prediction `x`.
-    `curves` shows the column `y` of `curves.parquet` against `x`, by default a clock that all trials share; if `y` also
-    names `predicted_error_rms`, it adds the predicted band. `map` places the settings by `x` and the first of `y`,
-    shades them by the second, and draws the contour on which the third, a prediction, equals `level`.
+    `kind` selects the type of figure. `lines` joins the means over seeds and shows 95 % intervals, which come from
+    within-seed differences if the seeds are paired. `dots` shows the individual trials and their means. `scatter` plots
+    each trial's measured `y` against the prediction `x`, together with the diagonal.
 
-    `where` maps columns to the values that a trial must have to be shown. `best` maps a varied key to a column, and
-    keeps for each setting the value of that key with the largest mean of the column. `labels` maps columns to the
-    texts that replace their default names on axes and in legends.
+    `curves` plots the column `y` of `curves.parquet` against `x`, which by default is a clock that all trials share. If
+    `y` also names `predicted_error_rms`, the predicted band is added.
+
+    `map` needs three columns in `y`. Each setting is a dot whose position is given by `x` and the first column, and
+    whose colour is given by the second column. The third column is a prediction, and a contour line shows where it
+    equals `level`.
+
+    `where` maps columns to the values that a trial must have to be shown. `best` maps a varied key to a column. For
+    each combination of the other varied keys, it keeps only the value of this key that has the largest mean in the
+    column. `labels` maps columns to the texts that replace their default names on axes and in legends.
     """
 
     kind: Literal["lines", "scatter", "dots", "curves", "map"] = "lines"
@@ -88,8 +93,9 @@ class FigureSection(Section):
 class Expectation(Section):
     """One expectation of a claim, which compares the column `of` with a number or with another setting.
 
-    `where` selects the setting by the values of varied keys. `more_than` and `less_than` give the keys in which the
-    other setting differs.
+    `where` selects the setting by the values of its varied keys. `above`, `below` and `near` compare the column with a
+    number. `more_than` and `less_than` compare it with another setting, and give the keys and values in which that
+    setting differs.
     """
 
     of: str
@@ -119,7 +125,7 @@ class Expectation(Section):
 
     @property
     def words(self) -> str:
-        """The expectation as text."""
+        """The expectation in words, such as `above 0.5`."""
         if self.other is not None:
             return f"{'more' if self.rises else 'less'} than with {_setting_text(self.other)}"
         if self.near is not None:
@@ -136,7 +142,7 @@ class ClaimSection(Section):
 
 
 def _stored_measures(value: Any) -> Any:
-    """Converts any accepted form of `measure` into the stored one."""
+    """Converts any accepted form of a study's key `measure` to the form in which it is stored."""
     return value if value is None else stored_entries(metric_entries(value))
 
 
@@ -151,12 +157,13 @@ def _figure_name(name: str) -> str:
 
 
 class StudyFile(Section):
-    """A grid or a sample of settings of one experiment, each played with several seeds.
+    """The definition of a study: a grid or a random sample of experiment settings, each played with several seeds.
 
-    `experiment` is a name, a file or a complete experiment, and `variants` are added to its own. `set` changes keys for
-    all trials. `vary` gives keys lists of values, of which `grid` plays all combinations, or distributions, from which
-    `sample` draws `trials` points. `measure` adds metrics, and `objective` (`max:COLUMN` or `min:COLUMN`) ranks the
-    settings. `claim` is a published result to check.
+    `experiment` is a name, a file or a complete experiment. `variants` are added to the variants of that experiment.
+    `set` changes keys for all trials. `vary` maps each varied key to a list of values or to a distribution. The mode
+    `grid` plays all combinations of the listed values. The mode `sample` draws `trials` settings at random. `measure`
+    adds metrics, and `objective` (`max:COLUMN` or `min:COLUMN`) ranks the settings. `claim` is a published result to
+    check.
     """
 
     name: str = Field("study", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
@@ -189,7 +196,7 @@ class StudyFile(Section):
 
     @property
     def replicates(self) -> int:
-        """The number of trials at each point."""
+        """The number of trials per setting, which is the number of seeds."""
         return self.seeds if isinstance(self.seeds, int) else len(self.seeds)
 
     @property
@@ -227,7 +234,7 @@ class StudyFile(Section):
         return dict(yaml.safe_load(dump_experiment(experiment)))
 
     def whole(self) -> "StudyFile":
-        """Returns the study with its experiment written out, so that it no longer depends on other files."""
+        """Returns a copy of the study that contains its complete experiment, instead of a name or a file path."""
         return self.model_copy(update={"experiment": self.base(), "variants": {}})
 
 
@@ -239,7 +246,10 @@ _OF_EXPERIMENTS = ("name", "description", "mode", "measure", "seed", "variants")
 """The keys that both studies and experiments have. In `--set` they refer to the experiment."""
 
 _MAPPINGS = ("measure", "variants")
-"""The keys that belong to the study in `--set` if a subkey follows, as in `measure.NAME`; see `_OF_EXPERIMENTS`."""
+"""The keys that refer to the study in `--set` only if they are followed by a subkey, as in `measure.NAME`.
+
+Without a subkey they refer to the experiment; see `_OF_EXPERIMENTS`.
+"""
 
 
 def study_names() -> dict[str, str]:
@@ -294,7 +304,8 @@ def load_study(source: str | RunPath, settings: Sequence[str] = ()) -> StudyFile
 def parse_study(content: str | Mapping[str, Any], source: str = "the study", settings: Sequence[str] = ()) -> StudyFile:
     """Parses a study from YAML text or from a mapping.
 
-    `source` names the origin in error messages. The settings and the errors are those of `load_study`.
+    `source` names the origin in error messages. `settings` are applied as in `load_study`. Invalid content raises
+    `StudyError`.
     """
     if isinstance(content, str):
         try:
@@ -319,7 +330,9 @@ def dump_study(study: StudyFile) -> str:
 
 
 def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
-    """Parses the text of a study file into a mapping. An experiment file gives a study of that experiment.
+    """Parses the text of a study file into a mapping.
+
+    If the text is an experiment file, the result is a study of that experiment.
 
     Invalid text is returned unchanged, so that `parse_study` reports the error.
     """
@@ -344,7 +357,10 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
 
 
 def _apply_setting(tree: dict[str, Any], setting: str) -> None:
-    """Applies one `key=value` to a study; a key that only experiments have goes under `set`."""
+    """Applies one setting `key=value` to the mapping of a study, in place.
+
+    A key that belongs to the experiment is stored in the study's section `set`.
+    """
     key, equals, text = setting.partition("=")
     if not equals:
         raise StudyError(f"--set {setting!r} has no '='; expected key=value, such as seeds=5 or alpha.self_weight=0.1")
@@ -413,10 +429,13 @@ def _explain(error: Any) -> str:
 # --- whether a claim holds --------------------------------------------------------------------------------------------
 
 _SURE = 2.0
-"""The number of standard errors by which a mean must differ to count as above or below."""
+"""The number of standard errors by which a mean must differ from a claimed value to count as above or below it."""
 
 _SAME, _CLOSE = 3.0, 0.05
-"""The number of standard errors, and the relative distance, within which a mean agrees with a published number."""
+"""The tolerances within which a mean agrees with a published number.
+
+`_SAME` is a number of standard errors, and `_CLOSE` is a relative difference. Meeting either tolerance is enough.
+"""
 
 _Verdict = Literal["agrees", "does not agree", "undecided", "not measured"]
 

@@ -120,7 +120,7 @@ _PREDICTS = {
     "level_predicted": "level_measured",
     "cost_predicted": "cost_measured",
 }
-"""For each column of predictions, the column of the measured values."""
+"""Maps each column of predicted values to the column of the corresponding measured values."""
 
 
 def reference_of(rows: Iterable[Mapping[str, Any]]) -> str:
@@ -178,7 +178,10 @@ def is_prediction(name: str) -> bool:
 
 
 def _player_label(name: str) -> str | None:
-    """Returns the label of a column that holds a player metric: its mean, or its value for one player or group."""
+    """Returns the axis label of a column that holds a player metric, or None for any other column.
+
+    Such a column holds the mean over players, the value of one player, or the accuracy on one group of test rows.
+    """
     if name.startswith("mean_") and name[5:] in PLAYER_NUMBERS:
         return f"mean {_PLAYER_AXES[name[5:]]}"
     metric, _, number = name.rpartition("_")

@@ -24,7 +24,10 @@ from .results import (
 from .study import StudyError, StudyFile
 
 _SAMPLE, _REPLICATE = 0x5A, 0x5E
-"""The keys of the random streams for sampled points and for the seeds of trials."""
+"""The spawn keys of a study's two random streams.
+
+`_SAMPLE` is for drawing the settings, and `_REPLICATE` is for deriving the seeds of the trials.
+"""
 
 _MOST_TRIALS = 100_000
 
@@ -41,7 +44,7 @@ class Trial:
         number: the index of the trial, from 0.
         point: the index of its setting, from 0.
         replicate: the index of its seed at this point, from 0.
-        seed: the seed of the run, derived from that of the study.
+        seed: the seed of the run, which is derived from the seed of the study.
         values: the value of each varied key.
         settings: the strings `key=value` that are applied to the experiment, including the seed.
     """
@@ -69,10 +72,11 @@ def plan_trials(
     """Returns all trials of a study, ordered by point.
 
     The seed of replicate r at point p is the first word of SeedSequence(study.seed, spawn_key=(…, p, r)). A `paired`
-    study uses (…, r), so all points have the same seeds and can be compared seed by seed. A list of seeds is used
-    unchanged at all points.
+    study uses the spawn key (…, r), so all points have the same seeds and can be compared seed by seed. A list of seeds
+    is used unchanged at all points.
 
-    If a time has a unit at one point, bare numbers are seconds at all points on `virtual`, as in `[0, 10 ms]`.
+    If a time has a unit at any point of the study, times without a unit are read as seconds at all points that use the
+    `virtual` engine. An example is the list of values `[0, 10 ms]`.
 
     Arguments:
         base: the experiment of the study, as `StudyFile.base` returns it.
@@ -171,7 +175,10 @@ def _grid(study: StudyFile) -> list[dict[str, Any]]:
 
 
 def _sample(study: StudyFile) -> list[dict[str, Any]]:
-    """Draws the points in sequence, so that raising `trials` adds points without changing the earlier ones."""
+    """Draws the random settings (points) of a study in the mode `sample`.
+
+    The points are drawn one after another, so that raising `trials` adds points without changing the earlier ones.
+    """
     if study.trials is None:
         raise StudyError("mode is sample, but `trials`, the number of points to draw, is missing")
     if not study.vary:
@@ -183,7 +190,10 @@ def _sample(study: StudyFile) -> list[dict[str, Any]]:
 
 
 def _law(key: str, law: Any) -> Draw:
-    """Returns the sampler for a list of equally likely values, or for a distribution like `{uniform: [0.1, 0.9]}`."""
+    """Returns a function that samples a value of a varied key.
+
+    `law` is a list of equally likely values, or a distribution such as `{uniform: [0.1, 0.9]}`.
+    """
     if isinstance(law, list) and law:
         law = {"choice": law}
     if len(law) != 1 or next(iter(law)) not in _LAWS:

@@ -12,11 +12,16 @@ _UNITS: dict[Dimension, tuple[str, float]] = {
     "size": ("MB", 1e-6),
     "rate": ("1/s", 1.0),
 }
-"""The unit of the axis for each dimension, and the factor from seconds and bytes to that unit."""
+"""For each physical dimension, the unit of the axis and a conversion factor.
+
+The factor converts a value in seconds and bytes to the unit of the axis.
+"""
 
 
 def with_numbers(rows: Rows, column: str) -> tuple[Rows, str]:
-    """Converts a column to numbers if all its values are quantities of one dimension, and some have a unit.
+    """Converts a column of quantities with units, such as `10 ms`, to numbers in a common unit.
+
+    The column is converted only if all of its values are quantities of the same dimension, and at least one has a unit.
 
     A value of None, such as an unlimited bandwidth, stays None.
 

@@ -28,10 +28,10 @@ _PREDICTED: dict[str, Any] = {"linewidth": 0.9, "color": "black", "linestyle": (
 def draw_curves(found: Study, section: FigureSection) -> Picture | None:
     """Draws the mean over seeds of the curve `y` against `x`, with a colour and a marker for each value of `by`.
 
-    Without `x` the axis is one that all trials share; see `shared_axis`. Trials with different record times are
-    interpolated over the range that all of them cover. The intervals are those of `draw_lines`. If `y` also names
-    `predicted_error_rms`, the predicted band is drawn in their place. On a logarithmic axis the logarithms are
-    averaged. The result is None if no curves were kept.
+    If `x` is not given, the horizontal axis is a clock that all trials share; see `shared_axis`. Trials with different
+    record times are interpolated over the range that all of them cover. Confidence intervals are computed as in
+    `draw_lines`. If `y` also names `predicted_error_rms`, the predicted band is drawn instead of the intervals. On a
+    logarithmic axis the logarithms are averaged. The result is None if the study kept no curves.
 
     Raises:
         StudyError: a column does not exist, or the axis does not mean the same in all trials.

@@ -18,7 +18,7 @@ from .layout import add_legend, describe, label_categories, new_panel, offset_of
 from .trials import categories_of, omitted_series, require_numbers, series_of, shown_trials
 
 _CLOSE = 0.05
-"""The relative half-width of the band around the diagonal."""
+"""The relative half-width of the shaded band around the diagonal of a scatter plot."""
 
 _X = " x"
 """The key under which the horizontal position of a trial is added to its row."""
@@ -63,9 +63,10 @@ def draw_scatter(found: Study, section: FigureSection) -> Picture | None:
 def draw_dots(found: Study, section: FigureSection) -> Picture | None:
     """Draws the column `y` of every trial against the column `x`, and the means as larger markers.
 
-    If `x` is a varied key, a mean is taken over the trials of a series that share its value. If `x` is a metric, both
-    coordinates are averaged over the seeds of a setting. On a logarithmic axis the logarithms are averaged. No mean is
-    drawn where a trial lacks a value, because it would be biased. The result is None if no trial has values.
+    If `x` is a varied key, a mean is taken over the trials of a series that have the same value of `x`. If `x` is a
+    metric, both coordinates are averaged over the seeds of a setting. On a logarithmic axis the logarithms are
+    averaged. No mean is drawn where a trial lacks a value, because it would be biased. The result is None if no trial
+    has values.
 
     Raises:
         StudyError: the table has no such column.
@@ -93,12 +94,13 @@ def draw_dots(found: Study, section: FigureSection) -> Picture | None:
 
 
 class _Series(NamedTuple):
-    """The markers of one column for one value of `by`.
+    """One series of a dot or scatter plot: the markers of one `y` column for one value of `by`.
 
     Arguments:
         label: the legend entry, which is empty if the figure has a single series.
         style: the colour and the marker.
-        groups: the positions `[n, 2]` of the trials behind each mean, with NaN for those that cannot be shown.
+        groups: for each mean, the positions `[n, 2]` of the trials that it averages. The position of a trial that
+            cannot be shown is NaN.
     """
 
     label: str
@@ -176,7 +178,7 @@ def _all_negative(rows: Rows, names: list[str]) -> bool:
 
 
 def _negated(title: str, column: str, section: FigureSection) -> str:
-    """Returns the label of an axis that shows a column with its sign reversed."""
+    """Returns the label for an axis on which the negated values of a column are plotted."""
     if column in RATES and column not in section.labels:
         return f"{'predicted ' * title.startswith('predicted ')}convergence rate ({split_unit(title)[1]})"
     return f"−{title}"

@@ -105,7 +105,7 @@ def value_text(value: Any) -> str:
 
 
 def _full_keys(study: Study) -> dict[str, str]:
-    """Maps each varied key of a study, which may be abbreviated, to its full dotted key. Variants are left out."""
+    """Maps each varied key of a study, which may be abbreviated, to its full dotted key. Variants are skipped."""
     experiment, keys = study.file.experiment, {}
     variants = [*study.file.variants, *((experiment.get("variants") or ()) if isinstance(experiment, dict) else ())]
     for key in study.varied:

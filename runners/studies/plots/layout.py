@@ -28,7 +28,7 @@ _PRINTED_LABEL = 34
 
 
 def new_panel(section: FigureSection, size: tuple[float, float] = (6.4, 4.4)) -> tuple[Picture, Axes]:
-    """Returns an empty figure and its only panel, which has the title and the scales of the section."""
+    """Returns an empty figure and its single panel, with the title and the axis scales that `section` defines."""
     figure, (panel,) = new_picture(*size)
     panel.set(xscale=section.x_scale, yscale=section.y_scale)
     panel.set_title(section.title, pad=14, wrap=True)  # leaves room for the power of ten of the y-axis
@@ -55,7 +55,9 @@ def label_categories(panel: Axes, places: Mapping[Any, int]) -> None:
 
 
 def offset_of(number: int, count: int) -> float:
-    """Returns the horizontal offset of series `number` of `count`, which keeps the series in a category apart.
+    """Returns the horizontal offset of one series, so that the series within a category do not overlap.
+
+    `number` is the index of the series, and `count` is the number of series.
 
     >>> [offset_of(number, 2) for number in range(2)], offset_of(0, 1)
     ([-0.075, 0.075], 0.0)

@@ -24,13 +24,14 @@ from .trials import categories_of, describe_means, mean_and_interval, omitted_se
 def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     """Draws the means over seeds of the columns `y` against the column `x`, with 95 % intervals.
 
-    If the settings have the same seeds, each interval is that of the within-seed difference from a circled reference
-    point. Otherwise it is Student's interval of the mean. A note in the figure states which it is. A single seed has no
-    interval, and neither has a prediction that is drawn beside another column.
+    If all settings have the same seeds, each interval is computed from the seed-by-seed differences to a reference
+    point, which is circled. Otherwise each interval is Student's interval of the mean. A note in the figure states
+    which kind of interval is shown. No interval is drawn for a single seed, or for a prediction that is drawn beside
+    another column.
 
-    A setting is left out if one of its trials has no value. On a logarithmic axis the logarithms are averaged. Values
-    of `x` that are not numbers are placed side by side, or become horizontal lines if the others are numbers. The
-    result is None if no trial has values.
+    A setting is left out if one of its trials has no value. On a logarithmic axis the logarithms are averaged.
+    Non-numeric values of `x` are placed side by side as categories. If `x` has both numeric and non-numeric values,
+    each non-numeric value is drawn as a horizontal line. The result is None if no trial has values.
 
     Raises:
         StudyError: the table has no such column.
@@ -103,9 +104,9 @@ def _style(section: FigureSection, series: int, column: int, *, joined: bool) ->
 
 
 def _split_numbers(rows: Rows, x: str) -> tuple[Rows, Rows]:
-    """Splits the rows into those whose `x` can be read as a number, and the others.
+    """Splits the rows of trials into two lists: the rows whose `x` can be read as a number, and all other rows.
 
-    If there are fewer than two different numbers, all rows are returned unchanged as the first part.
+    If `x` has fewer than two different numeric values, the first list holds all rows unchanged and the second is empty.
     """
     numeric, others = Rows(), Rows()
     for row in rows:
@@ -117,13 +118,14 @@ def _split_numbers(rows: Rows, x: str) -> tuple[Rows, Rows]:
 
 
 class _Means(NamedTuple):
-    """The means of one column.
+    """The means of one column of a line plot, with their confidence intervals.
 
     Arguments:
         lines: the points (x, mean, low, high) of each series.
-        samples: the trials behind all points.
+        samples: the trials that are averaged, with one `Sample` for each point.
         note: the description of the intervals, which is empty if there are none.
-        reference: the series, x and mean of the point from which within-seed differences were taken.
+        reference: the series index, the x position and the mean of the reference point for paired differences. It is
+            None if there is no reference point.
     """
 
     lines: list[list[tuple[float, ...]]]
@@ -166,7 +168,8 @@ def _draw_levels(
 ) -> None:
     """Draws a horizontal line at the mean of `y` for each value of `x`, and appends each new line to `levels`.
 
-    A line at the height of an earlier one is not drawn again. The earlier line then stands for both, and becomes grey.
+    If a line would have the same height as an earlier line, it is not drawn. The earlier line is then labelled with
+    both values, and becomes grey.
     """
     for number, ((value,), trials) in enumerate(rows_by(rows, x).items()):
         if (height := mean_or_none(row[y] for row in trials)) is None:

@@ -14,7 +14,7 @@ from .layout import describe
 from .trials import omitted_series, require_numbers, series_of, shown_trials
 
 _GRID = 300
-"""The number of points along each axis at which the prediction is interpolated."""
+"""The number of points along each axis of a map at which the prediction is interpolated for the contour line."""
 
 
 @plain_texts

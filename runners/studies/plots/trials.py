@@ -46,7 +46,10 @@ def require_numbers(table: pa.Table, names: Sequence[str]) -> None:
 
 
 def series_of(rows: Rows, by: str | None) -> list[tuple[str, Rows]]:
-    """Returns the legend entry and the trials of each value of `by`, in the order of first occurrence."""
+    """Groups trials by their value of the column `by`, in the order of first occurrence.
+
+    Returns a pair of a legend entry and a list of trials for each group.
+    """
     if by is None:
         return [("trials", rows)]
     return [(value_text(value), trials) for (value,), trials in rows_by(rows, by).items()][:MOST_SERIES]

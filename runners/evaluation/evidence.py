@@ -201,9 +201,11 @@ def _messages_heard(record: Record) -> Any:
 
 
 def messages_per_move(game: Game) -> csr_array:
-    """Returns the expected number of messages that each player sends to each receiver per move, `[N, N]`.
+    """Returns the expected number of messages that each player receives per move of each player, `[N, N]`.
 
-    Rows are receivers, and columns are senders.
+    Rows are receivers, and columns are the players that move. Pushed messages are counted in the column of their
+    sender. Pulled messages are counted on the diagonal, because the receiver's own move causes them. Message loss is
+    ignored.
     """
     graph, names = game.graph, game.players
     position = {p: k for k, p in enumerate(names)}

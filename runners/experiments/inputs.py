@@ -100,7 +100,7 @@ class Inputs:
     entries: tuple[Input, ...] = field(default=(), compare=False)
 
     def as_written(self, value: Any) -> Any:
-        """Returns a path of the loaded experiment as it was written, and any other value unchanged."""
+        """Converts a resolved input path back to the path that the user wrote. Other values are returned unchanged."""
         moved = [one for one in self.entries if one.path != one.name and isinstance(value, str)]
         names = {str(Path(one.path)): one.name for one in moved} | {one.path: one.name for one in moved}
         return names.get(value, value) if names else value

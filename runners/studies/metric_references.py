@@ -85,7 +85,7 @@ def _entries(given: Any) -> Iterator[tuple[str, Any]]:
 
 
 def _is_named(name: str, entry: Any) -> bool:
-    """Returns whether the key of an entry is a column that the user chose, and not the name of the metric."""
+    """Returns whether the key of an entry in `StudyFile.measure` is a user-chosen column, not a metric's name."""
     return ":" not in name and isinstance(entry, Mapping) and ("kind" in entry or OBJECT in entry)
 
 

@@ -569,7 +569,7 @@ class Run:
 
     @property
     def troubles(self) -> tuple[dict[str, Any], ...]:
-        """The journal events of level `warning` or `error`, such as failures of models or of checkpoints."""
+        """The journal events of level `warning` or `error`, such as lost actors and failures of models."""
         return tuple(event for event in self.events if event.get("level") in ("warning", "error"))
 
     @property

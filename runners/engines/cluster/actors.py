@@ -471,6 +471,7 @@ class FailurePolicy:
         It works like `lost`, but never raises `Rollback`.
         """
         players, policy = self._layout.players_of(error.index), self._deployment.on_failure
+        loss = {"level": "warning", "actor": error.index, "players": [str(player) for player in players]}
         if error.lives and policy != "restart":  # The retry reaches the same process.
             return True
         if getattr(error.error, "actor_init_failed", False):
@@ -480,14 +481,14 @@ class FailurePolicy:
         if policy == "restart" and not error.forever:
             if error.index not in self.away:
                 self.away.add(error.index)
-                self._tell("away", actor=error.index, players=[str(p) for p in players], cause=str(error.error))
+                self._tell("away", **loss, cause=str(error.error))
             return True
         if policy == "skip" and not self._layout.synchronous:
             for player in players:
                 self.aside.setdefault(player, None)
             self._pool.handles.pop(error.index, None)
             self.skipped.add(error.index)
-            self._tell("aside", actor=error.index, players=[str(p) for p in players], cause="its process died")
+            self._tell("aside", **loss, cause="its process died")
             return False
         more = {
             "fail": "",

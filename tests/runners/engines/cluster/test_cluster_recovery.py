@@ -159,6 +159,8 @@ def test_rounds_in_which_actors_are_killed_leave_what_undisturbed_ones_do(
     told = events(tmp_path)
     assert told.count("taken back") >= 2
     assert told.count("away") >= 2
+    losses = [one for one in read_journal(tmp_path / "logs" / "laboratory.jsonl") if one["event"] == "away"]
+    assert {one["level"] for one in losses} == {"warning"}  # A report lists only warnings and errors.
     assert wait_until(lambda: not any(alive(process) for process in killed))
 
 

@@ -9,10 +9,11 @@ from .clock_columns import clocks_of, comparable_column
 from .plots.curves import draw_curves
 from .plots.dots import draw_dots, draw_scatter
 from .plots.labels import Labels
+from .plots.layout import add_note
 from .plots.lines import draw_lines
 from .plots.maps import draw_map
 from .plots.trials import shown_trials
-from .results import Study
+from .results import Study, successful_trials
 from .study import FigureSection, StudyError
 
 _KINDS = {"lines": draw_lines, "scatter": draw_scatter, "dots": draw_dots, "curves": draw_curves, "map": draw_map}
@@ -51,7 +52,10 @@ def draw_figure(found: Study, name: str) -> Picture | None:
         clocks = clocks_of(shown_trials(found, section))
         x, *y = (comparable_column(column, clocks) for column in (section.x, *section.y))
         section = section.model_copy(update={"x": x, "y": y})
-    return _KINDS[section.kind](found, section)
+    figure = _KINDS[section.kind](found, section)
+    if figure is not None and (failed := len(found.table) - len(successful_trials(found))):
+        add_note(figure, f"{failed} of the study's {len(found.table)} trials failed, and no failed trial is shown")
+    return figure
 
 
 def caption_of(section: FigureSection, figure: Picture | None = None, reference: str = "equilibrium") -> str:

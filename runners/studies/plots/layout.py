@@ -79,9 +79,15 @@ def describe(figure: Picture, shows: str, notes: Sequence[str] = ()) -> None:
     The stored texts are the notes and `shows`, which describes what the markers represent.
     """
     figure.shows = shows
-    if notes := [note for note in notes if note]:
-        figure.supxlabel("\n".join(notes), fontsize=8, color="0.35", wrap=True)
-        figure.set_label("; ".join(notes))
+    for note in filter(None, notes):
+        add_note(figure, note)
+
+
+def add_note(figure: Picture, note: str) -> None:
+    """Adds a line to the notes below the axes of a figure, which its caption repeats."""
+    notes = [*figure.get_supxlabel().splitlines(), note]
+    figure.supxlabel("\n".join(notes), fontsize=8, color="0.35", wrap=True)
+    figure.set_label("; ".join(notes))
 
 
 def scale_for_print(figure: Picture, factor: float) -> None:

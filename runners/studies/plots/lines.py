@@ -8,7 +8,6 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
 from ...evaluation.pictures import LINE_STYLES, Picture, plain_texts, series_style
-from ..curves import mean_or_none
 from ..intervals import Sample, intervals_of
 from ..objective import Objective
 from ..results import Rows, Study, objective_of, rows_by
@@ -63,7 +62,7 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
                 panel.scatter(at + shift, height, s=110, facecolor="none", edgecolor="black", linewidth=0.8, zorder=4)
             own = [row for row in baselines if section.by is None or value_text(row[section.by]) == label]
             suffix = [*([label] if section.by else []), *([y_labels[m]] if len(means) > 1 else [])]
-            _draw_levels(panel, own, section.x, y, style["color"], suffix, levels)
+            _draw_levels(panel, own, section, y, style["color"], suffix, levels)
     if not panel.lines:
         return None
     label_categories(panel, places)
@@ -145,10 +144,8 @@ def _means(
     log, samples = section.y_scale == "log", dict[tuple[int, float], Sample]()
     for k, rows in enumerate(series):
         for (x,), trials in rows_by(rows, section.x).items():
-            values = [row[y] for row in trials]
-            if None not in values and (min(values) > 0 or not log):
-                stack = np.log(values) if log else np.array(values, float)
-                samples[k, places.get(x, x)] = Sample([row["seed"] for row in trials], stack)
+            if (sample := _sample(trials, y, log)) is not None:
+                samples[k, places.get(x, x)] = sample
     best = None
     if samples and objective is not None and objective.column == y:
         best = int((np.argmax if objective.maximise else np.argmin)([one.values.mean() for one in samples.values()]))
@@ -163,17 +160,28 @@ def _means(
     return _Means([sorted(line) for line in lines], list(samples.values()), note, reference)
 
 
-def _draw_levels(
-    panel: Axes, rows: Rows, x: str, y: str, colour: str, suffix: Sequence[str], levels: list[Line2D]
-) -> None:
-    """Draws a horizontal line at the mean of `y` for each value of `x`, and appends each new line to `levels`.
+def _sample(trials: Rows, y: str, log: bool) -> Sample | None:
+    """Returns the values of the column `y`, or their logarithms. The result is None if a trial has no such value."""
+    values = [row[y] for row in trials]
+    if None in values or (log and min(values) <= 0):
+        return None
+    return Sample([row["seed"] for row in trials], np.log(values) if log else np.array(values, float))
 
+
+def _draw_levels(
+    panel: Axes, rows: Rows, section: FigureSection, y: str, colour: str, suffix: Sequence[str], levels: list[Line2D]
+) -> None:
+    """Draws a horizontal line at the mean of `y` for each value of the figure's `x`, and appends it to `levels`.
+
+    The means follow the same rule as in `_means`.
     If a line would have the same height as an earlier line, it is not drawn. The earlier line is then labelled with
     both values, and becomes grey.
     """
-    for number, ((value,), trials) in enumerate(rows_by(rows, x).items()):
-        if (height := mean_or_none(row[y] for row in trials)) is None:
+    log = section.y_scale == "log"
+    for number, ((value,), trials) in enumerate(rows_by(rows, section.x).items()):
+        if (sample := _sample(trials, y, log)) is None:
             continue
+        height = mean_and_interval(sample, 0.0, log)[0]
         label = value_text(value) + (f" ({', '.join(suffix)})" if suffix else "")
         if same := [line for line in levels if np.asarray(line.get_ydata())[0] == height]:
             same[0].set(color="0.3", label=f"{same[0].get_label()},\n{label}")

@@ -40,11 +40,13 @@ def draw_map(found: Study, section: FigureSection) -> Picture | None:
     figure, panels = new_picture(3.6, 3.2, len(parts))
     labels, contours, averaged = Labels.of(found, section, rows), False, False
     dots: dict[str, Any] = {"s": 60, "edgecolor": "black", "linewidth": 0.4, "zorder": 3, "clip_on": False}
+    shown: list[Any] = []
     for panel, (label, trials) in zip(panels, parts, strict=True):
         places = rows_by(trials, section.x, height)
         x, y = np.array(list(places), float).T
         means = [np.mean([row[measured] for row in seeds]) for seeds in places.values()]
         shades = panel.scatter(x, y, c=means, cmap="RdYlBu", vmin=0, vmax=2 * section.level, **dots)
+        shown += means
         averaged |= len(trials) > len(places)
         panel.set(xscale=section.x_scale, yscale=section.y_scale)
         for axis, scale in ((panel.xaxis, section.x_scale), (panel.yaxis, section.y_scale)):
@@ -56,12 +58,15 @@ def draw_map(found: Study, section: FigureSection) -> Picture | None:
         panel.margins(0.06)
         panel.set_title(label if section.by else section.title, fontsize=10, pad=8)
         panel.set(xlabel=labels.axis(section.x), ylabel=labels.axis(height))
-    figure.colorbar(shades, ax=panels, label=labels.axis(measured), shrink=0.8)
+    extend = ("neither", "min", "max", "both")[(min(shown) < 0) + 2 * (max(shown) > 2 * section.level)]
+    figure.colorbar(shades, ax=panels, label=labels.axis(measured), shrink=0.8, extend=extend)
     if section.by:
         figure.suptitle(section.title)
     note = f"line: {labels.axis(predicted)} = {section.level:g}" if contours else ""
     shows = "each setting coloured by its mean over seeds" if averaged else "one trial per setting"
-    describe(figure, shows, [note, omitted_series(rows, section.by)])
+    lacking = sum(row[measured] is None for row in rows)
+    without = f"trials without a value, which are left out: {lacking}" if lacking else ""
+    describe(figure, shows, [note, without, omitted_series(rows, section.by)])
     return figure
 
 

@@ -87,7 +87,7 @@ class Terminal:
     def request(self) -> Iterator[None]:
         """Converts errors in the `with` block to a message and an exit status.
 
-        The status is 2 for invalid input, and 1 for system errors.
+        The status is 2 for invalid input or a game that is too large, and 1 for system errors.
         """
         from ..engines.cluster.errors import StartError, TooLargeError
 

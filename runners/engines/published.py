@@ -50,23 +50,24 @@ class PublishedBatches:
         spaces: the variables of each player that sends or receives, in the order of the graph.
         limit: the number of publications kept per sender.
         stride: a publication is kept only if its sequence number is a multiple of `stride`.
+        keep_first: whether each sender's earliest delivered publication is always among the kept ones.
     """
 
-    def __init__(self, spaces: Mapping[Hashable, Space], limit: int, stride: int = 1) -> None:
-        self._spaces, self.limit, self._stride = dict(spaces), limit, stride
+    def __init__(self, spaces: Mapping[Hashable, Space], limit: int, stride: int = 1, keep_first: bool = False) -> None:
+        self._spaces, self.limit, self._stride, self._keep_first = dict(spaces), limit, stride, keep_first
         self._order = {player: k for k, player in enumerate(self._spaces)}
         # sender → (sequence, variables) → rows and receivers. Receivers may get different variables of one batch.
         self._held: dict[Hashable, dict[tuple[int, tuple[str, ...]], tuple[Batch, set[Hashable]]]] = {}
 
     @staticmethod
-    def of(game: Game, limit: int, stride: int = 1) -> "PublishedBatches":
+    def of(game: Game, limit: int, stride: int = 1, *, keep_first: bool = False) -> "PublishedBatches":
         """Returns an empty archive for all players of a game."""
-        return PublishedBatches({player: game.space(player) for player in game.players}, limit, stride)
+        return PublishedBatches({player: game.space(player) for player in game.players}, limit, stride, keep_first)
 
     def among(self, players: Container[Hashable]) -> "Callable[[], PublishedBatches]":
         """Returns a function that creates an empty archive for `players` only, with the same limit and stride."""
         spaces = {player: space for player, space in self._spaces.items() if player in players}
-        return partial(PublishedBatches, spaces, self.limit, self._stride)
+        return partial(PublishedBatches, spaces, self.limit, self._stride, self._keep_first)
 
     def add(self, sender: Hashable, listener: Hashable, message: Message) -> None:
         """Records a delivery. Engines call this method as their `on_delivery` callback."""
@@ -84,7 +85,7 @@ class PublishedBatches:
             listeners.update(kept.listeners)
             numbers = {number for number, _ in held}
             if len(numbers) > self.limit:
-                oldest = min(numbers)
+                oldest = sorted(numbers)[1 if self._keep_first else 0]
                 for key in [key for key in held if key[0] == oldest]:
                     del held[key]
 

@@ -540,7 +540,7 @@ def _privacy(played: Played) -> Sequence[Any]:
 
 
 KEPT_MESSAGES = 100
-"""The number of newest messages per player on which the measure `membership` runs its inference attack."""
+"""The number of messages per player that the measure `membership` attacks: the first one and the newest others."""
 
 
 @_measure("membership_auc", "membership_auc_first")
@@ -549,15 +549,15 @@ def _membership(played: Played) -> Sequence[Any]:
 
     `membership_auc` attacks all kept messages of each player. `membership_auc_first` attacks only its first message.
 
-    The first message comes from a model that was trained on private rows only. Its AUC is None if that message is no
-    longer among the kept ones.
+    The first message usually comes from a model that was trained on private rows only, and can therefore leak most.
     """
     from ..audits.audit import membership_auc  # It is slow to import.
 
     game, plan = played.require_players(), played.plan
     if plan.data.pool or plan.data.distil:
         return None, None
-    first = [one for one in played.published if one.sequence == 0]
+    earliest = {one.sender: one.sequence for one in reversed(played.published)}  # They are sorted by sequence number.
+    first = [one for one in played.published if one.sequence == earliest[one.sender]]
     overall = membership_auc(plan, game, played.published)
     return overall, overall if len(first) == len(played.published) else membership_auc(plan, game, first)
 

@@ -311,7 +311,7 @@ def _play(base: Mapping[str, Any], trial: Trial, *, keep_messages: bool = False)
     plan = experiment_of(dict(base), settings=trial.settings)
     ready, published = prepare(plan), None
     if keep_messages and isinstance(ready.game, Game):
-        published = PublishedBatches.of(ready.game, KEPT_MESSAGES)
+        published = PublishedBatches.of(ready.game, KEPT_MESSAGES, keep_first=True)
         ready = replace(ready, engine=ready.engine.with_outputs(published))
     steps, late = ready.playthrough(), deque[NDArray[np.float64]](maxlen=_MOST_LATE)
     for step in steps:

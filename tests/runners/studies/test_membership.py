@@ -38,6 +38,16 @@ def test_membership_auc_separates_a_model_that_copies_from_one_that_does_not(tmp
     assert abs(blind["membership_auc_first"] - 0.5) < 4 * error
 
 
+@pytest.mark.parametrize("exchange", ["data", "parameters"])
+def test_first_message_is_attacked_however_many_follow(tmp_path, monkeypatch, exchange):
+    monkeypatch.setattr("nashgossip.runners.studies.run.KEPT_MESSAGES", 2)
+    content = {"experiment": "ring", "set": {"topology.arguments.n": 3, "play.exchange": exchange}}
+    content |= {"vary": {"play.moves": [1, 4]}, "seeds": [0], "measure": ["membership"]}
+    short, long = study(content, out=tmp_path, jobs=1).table.to_pylist()
+    assert short["membership_auc_first"] == long["membership_auc_first"] is not None
+    assert long["membership_auc"] != long["membership_auc_first"]
+
+
 def test_mahalanobis_scores_are_finite_with_two_published_rows():
     rows = load_dataset("digits", binarize=0.5).batch.select(slice(300))
     encoder = RowEncoder(rows.space, rows)

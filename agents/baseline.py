@@ -18,7 +18,7 @@ from .scores import model_failures, most_densities, visible_rows, visible_variab
 from .streams import stream
 
 Baseline: TypeAlias = bool | Literal["auto"]
-"""Whether a player's baseline, which is its model trained on the private rows alone, is computed.
+"""Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
 
 With `auto`, the baseline is computed only for models that are cheap to train.
 """
@@ -27,7 +27,7 @@ _REFITTED = (TreeModel, NgramModel)
 """The models that each call of `learn` refits from scratch. They use the previous fit only to impute missing values."""
 
 _REFITS = 10
-"""The number of fits that give the baseline of a tree or n-gram model if the private rows have missing values."""
+"""The number of times that a tree or n-gram baseline is fitted if the private rows have missing values."""
 
 _SETTLED = 1e-13
 """The tolerance at which the baseline of an exponential family counts as converged.
@@ -38,13 +38,12 @@ It applies to the relative change of the mean parameters in one step.
 
 @dataclass(frozen=True, eq=False)
 class BaselineResult:
-    """The comparison of one player with its baseline, which is computed where the player runs.
+    """The comparison of one player with its baseline. The comparison is computed where the player runs.
 
     Arguments:
         gains: the gains over the baseline, on the player's held-out rows and on its test set.
         states: the state of the player's model and the state of the baseline. The driver uses them to compare the two
-            models on further rows. The value is None for models that are expensive to train, and if the driver has no
-            rows.
+            models on further rows. The value is None if the model is expensive to train, or if the driver has no rows.
     """
 
     gains: Gains
@@ -99,8 +98,8 @@ def train_alone(player: Player, *, streamed: bool = True, last_fits: bool = Fals
     Arguments:
         player: the player, which is not changed.
         streamed: whether each move draws new rows, if the player has a stream of rows.
-        last_fits: whether to skip all but the last calls of `learn` for a model that each call refits from scratch. The
-            result is equally good, but ties are broken with different random numbers.
+        last_fits: whether to skip all but the last calls of `learn`. This applies only if each call refits the model
+            from scratch. The result is equally good, but ties are broken with different random numbers.
 
     Raises:
         ModelError: the model failed.

@@ -31,8 +31,9 @@ class Blueprint:
         neighbours: the players from which this player receives messages, in the graph's order. A player with an echo is
             its own neighbour.
         listeners: maps each receiver of the player's messages to the variables that are sent to that receiver.
-        source: a function that loads the specification with its rows in the process where the player is built. The
-            function is sent with the blueprint, so it must be picklable. It is None if `spec` already has the rows.
+        source: a function that loads the specification with its rows. It is called in the process where the player is
+            built. The function is sent with the blueprint, so it must be picklable. It is None if `spec` already has
+            the rows.
         players: the number of players that share the cores of the machine; see `Player.threads`.
     """
 

@@ -10,7 +10,7 @@ are read, or at the end of the block:
         player.learn(1)         # calls its model by `call_model`
         player.publish(1)
 
-Models that support batched calls implement `Batchable`. Other models run one at a time, in the original order.
+To support batched calls, a model implements `Batchable`. Other models run one at a time, in the original order.
 """
 
 import threading
@@ -157,7 +157,7 @@ class DeferredCalls:
     def _take(self) -> "list[list[_Call]]":
         """Empties the queue and returns its calls, grouped by stage.
 
-        Calls that are made while the returned calls run are queued in new stages.
+        If further calls are made while the returned calls are running, the further calls are queued in new stages.
         """
         stages, self._stages, self._next_stage, self._waiting = self._stages, [], {}, 0
         return stages

@@ -20,13 +20,13 @@ CLEAR: Final = 2.0
 """The number of standard errors above which a gain or a loss counts as significant."""
 
 _UNANIMOUS = 6
-"""The minimum number of rows for a significant gain if the gain is identical on every row.
+"""The minimum number of rows at which a gain counts as significant, if the gain is identical on every row.
 
 With this many rows, a two-sided sign test has p < 0.05.
 """
 
 _ROUNDING = 1e-9
-"""The relative difference of two log-densities below which they count as equal."""
+"""The tolerance for log-densities. Two log-densities count as equal if their relative difference is below it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class Gain:
 
 @dataclass(frozen=True, slots=True)
 class Gains:
-    """The gains of one player, which compare its final model with the same model trained on private rows alone.
+    """The gains of one player. Each gain compares the final model with the same model trained on private rows alone.
 
     Arguments:
         measured: a gain for each kind of rows and each metric that applies.
@@ -113,7 +113,7 @@ def compare(
         parts: the rows, with one batch for each pattern of missing variables. They hold only variables of the models.
         rows: the kind of the rows, which is `held_out`, `test` or `pooled`.
         label: the class variable, or None. Rows that lack it are not classified.
-        most: the largest number of rows whose log-density is computed; None for all.
+        most: the maximum number of rows on which the log-density is computed; None for all.
     """
     gains, note = list[Gain](), None
     dense = parts if most is None else thinned(parts, most)
@@ -174,7 +174,7 @@ class _Classified(NamedTuple):
 def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> _Classified | None:
     """Returns the true classes of the labelled rows, and the class probabilities that the model predicts for them.
 
-    Only rows that have the label and at least one other variable are used. The result is None if there are no such
+    A row is used only if it has the label and at least one other variable. The result is None if there are no such
     rows, or if the model cannot predict this label.
     """
     labelled = [part for part in parts if label in part.space.names and len(part.space.names) > 1]

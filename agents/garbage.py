@@ -3,10 +3,10 @@
 import gc
 
 _PLAYERS_PER_STEP = 50
-"""The number of players for which the threshold of a full garbage collection is raised by 1.
+"""The number of players per increment of the threshold for a full garbage collection.
 
-Raising the threshold by 1 delays a full collection by about 7,000 new objects. This many small players consist of
-roughly that number of objects.
+Raising the threshold by 1 delays a full collection by about 7,000 new objects. A group of `_PLAYERS_PER_STEP` small
+players consists of roughly that many objects.
 """
 
 
@@ -16,8 +16,8 @@ def space_out_collections(players: int) -> None:
     After this call, a full collection runs only when the number of new objects reaches about the number of objects in
     all players.
 
-    Each full collection visits every object of every player. By default, full collections are so frequent that they
-    take a quarter of the time of an actor with thousands of players. Short-lived cycles are collected as before, and
+    Each full collection visits every object of every player. By default, full collections are so frequent that an actor
+    with thousands of players spends a quarter of its time on them. Short-lived cycles are collected as before, and
     nothing changes for up to 500 players. The setting is global, so call this only in a process that belongs to
     nashgossip.
     """

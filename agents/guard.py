@@ -27,8 +27,8 @@ class EnergyTest:
     Arguments:
         coefficient: the normalised energy distance `H = (2 E|X−Y| − E|X−X'| − E|Y−Y'|) / (2 E|X−Y|)`. It lies in [0,
             1], and is 0 for equal distributions.
-        p_value: the fraction of permutations of the pooled rows whose energy distance is at least the observed
-            distance. It is None if the permutation test was skipped.
+        p_value: the fraction of permutations that give at least the observed energy distance. Each permutation shuffles
+            the pooled rows. The value is None if the permutation test was skipped.
     """
 
     coefficient: float
@@ -40,8 +40,9 @@ class EnergyTest:
 class Guard:
     """The weighting rule that `games.Defence` configures: it screens messages, adapts trust and clips weights.
 
-    The weight that a neighbour loses goes to the other sources, so that the player's weights still sum to 1. Random
-    numbers depend on the seed, the player and the number of the message, so a message always gets the same test result.
+    If a neighbour loses weight, that weight goes to the other sources, so that the player's weights still sum to 1.
+    Random numbers depend on the seed, the player and the number of the message, so a message always gets the same test
+    result.
 
     Arguments:
         settings: selects which of screening, trust and clipping are applied, and holds their parameters.
@@ -89,7 +90,7 @@ class Guard:
         return own, shares
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. The trust in players that were already neighbours is kept."""
+        """Sets the player's neighbours. If a player was already a neighbour, the trust in that player is kept."""
         self._records = {sender: self._records.get(sender, _Record()) for sender in neighbours}
         self._shares = {sender: self._shares.get(sender, 0.0) for sender in self._records}
 
@@ -176,7 +177,8 @@ def energy_test(
         y: the second sample, `[m, d]`.
         permutations: the number of permutations B. With 0 the test is skipped.
         rng: the random generator for the permutations.
-        above: the test is skipped if the coefficient is at most this value, which saves most of the time.
+        above: the test is skipped if the coefficient is at most this value. Skipping the test saves most of the
+            computation.
 
     Raises:
         ValueError: a sample is empty or has the wrong shape, or permutations are requested without `rng`.

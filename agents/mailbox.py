@@ -77,8 +77,8 @@ class Mailbox:
     Arguments:
         neighbours: the accepted senders.
         memory: what is kept per sender, as a number of messages or a `Memory`.
-        key: the seed of the random keys. It is a tuple of the seed of the run, the position of the player in the
-            graph's order, and the index of the random stream in `PURPOSES`.
+        key: the seed of the random keys. It is a tuple with three elements: the run's seed, the player's position in
+            the graph's order, and the random stream's index in `PURPOSES`.
 
     `put` may be called from a different thread than the other methods.
 
@@ -173,7 +173,9 @@ class Mailbox:
             self._received[sender] = tuple(new if other is old else other for other in held)
 
     def read(self, *, commit: bool = False) -> dict[Hashable, tuple[Received, ...]]:
-        """Returns the stored messages of each sender that has any, newest first and in the order of the neighbours.
+        """Returns the stored messages by sender, newest first.
+
+        The senders are in the order of the neighbours. A sender is omitted if it has no stored messages.
 
         Arguments:
             commit: whether a move trains on the returned messages. If True, the messages are marked as used, so they do
@@ -212,7 +214,7 @@ class Mailbox:
         return sum(ages) / len(ages) if ages else 0.0
 
     def resize(self, neighbours: Iterable[Hashable], former: Collection[Hashable] = ()) -> None:
-        """Sets the accepted senders. Messages from senders that remain are kept.
+        """Sets the accepted senders. If a sender is still accepted, its messages are kept.
 
         Arguments:
             neighbours: senders whose messages are kept according to the memory.

@@ -17,7 +17,7 @@ from ..topology.old_names import forward_moved_names
 _MADE = object()
 
 _PACKED = "<packed>"
-"""The name of the single array of bytes that is sent for a message with a compact encoding."""
+"""The name of the byte array in a message with a compact encoding. Such a message is sent as this single array."""
 
 
 @final
@@ -26,7 +26,7 @@ class Message:
     """Rows that a model has generated, with their sender and a sequence number.
 
     There are two constructors. `Message.of` wraps rows that a player's model has just generated, and only `Speaker`
-    calls it. `Message.received` wraps data from another process, which is not trusted until `Player.receive` has
+    calls it. `Message.received` wraps data from another process. This data is not trusted until `Player.receive` has
     validated it.
 
     If the message has a compact encoding, its rows are packed into bytes only when the message leaves the process or is
@@ -36,7 +36,7 @@ class Message:
         sender: the player that sent it.
         sequence: the sequence number, which increases with each publication of the sender.
         content: the rows, as a validated `Batch`. For a message from another process, it is a mapping from variable
-            names to arrays that have not been validated yet.
+            names to unvalidated arrays.
     """
 
     sender: Hashable
@@ -75,7 +75,7 @@ class Message:
         """Returns the sequence number, the rows and any packed bytes of a message in transit, for a checkpoint.
 
         For a message with a compact encoding, the rows are saved in addition to the bytes. Unpacking the bytes requires
-        the list of variables, which only the receiver knows.
+        the list of variables, and only the receiver knows that list.
         """
         return [self.sequence, self._arrays(), *([] if self._compact is None else self.wire()[2].values())]
 
@@ -127,8 +127,8 @@ class Message:
     def size_is_pending(self) -> bool:
         """Whether reading `nbytes` would force deferred model calls to run.
 
-        This is the case for a compact message with count variables whose rows have not been generated yet, because the
-        packed size depends on the values of the counts.
+        This is the case if a compact message has count variables and its rows have not been generated yet. The packed
+        size then depends on the values of the counts.
         """
         if self._compact is None or not isinstance(rows := self.content, Batch) or rows.promise is None:
             return False

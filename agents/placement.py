@@ -1,4 +1,4 @@
-"""The current and former edges of a player in one graph of a time-varying topology."""
+"""A player's current and former edges, for one graph of a time-varying topology."""
 
 from collections.abc import Callable, Container, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -12,7 +12,7 @@ from .player import FormerNeighbour, Player
 
 @dataclass(frozen=True, eq=False)
 class Placement:
-    """The connections of a player in one graph of a time-varying topology, including edges of earlier graphs.
+    """A player's connections in one graph of a time-varying topology. They include the edges of earlier graphs.
 
     Arguments:
         blueprint: the player's blueprint in this graph.
@@ -51,7 +51,7 @@ class Placement:
 
 @final
 class Placements:
-    """Computes the connections (`Placement`) of a set of players in each graph of a time-varying topology.
+    """Computes several players' connections (`Placement`), for each graph of a time-varying topology.
 
     Only the placements of one graph are kept in memory at a time.
 
@@ -65,7 +65,7 @@ class Placements:
         self._number, self._placements = -1, dict[Hashable, Placement]()
 
     def at(self, number: int) -> Mapping[Hashable, Placement]:
-        """Returns the placement of each player in the graph with the index `number`, by player name.
+        """Returns each player's placement by player name. `number` is the index of the graph.
 
         Requesting an earlier graph than in the previous call is slow. The former edges depend on all preceding graphs,
         so they are then recomputed from the first graph.

@@ -83,7 +83,7 @@ class Player:
         moves: the number of moves made.
         ready: whether the model can generate rows. Until then the player sends no messages.
         rejected: the number of rejected messages by reason.
-        max_rows: the maximum number of rows in a message that is accepted.
+        max_rows: the maximum number of rows that an accepted message may have.
         graph: the index of the current graph, if the graph changes during the run.
         threads: the number of threads for one model operation, unless the model sets its own; None for no limit.
         log: the messages that each move trained on. `views.take_moves` reads and clears it.
@@ -140,8 +140,8 @@ class Player:
     def move(self) -> Move:
         """Trains on the private rows and the stored messages, then generates messages for the receivers.
 
-        Engines call `learn` and `publish` separately, so that all players that move at the same time train before any
-        of them generates.
+        Engines call `learn` and `publish` separately, so that simultaneously moving players all train before any of
+        them generates.
 
         Raises:
             ModelError: the model failed.
@@ -270,7 +270,7 @@ class Player:
         former_neighbours: Mapping[Hashable, FormerNeighbour] | None = None,
         former_listeners: Mapping[Hashable, Space] | None = None,
     ) -> None:
-        """Places the player in a graph. Messages from neighbours that remain are kept.
+        """Places the player in a graph. If a sender is still a neighbour, its messages are kept.
 
         Arguments:
             self_weight: α_ii, the weight of the private rows.
@@ -279,7 +279,7 @@ class Player:
             listeners: maps each receiver of this player's messages to the variables that are sent.
             graph: the index of the graph, if the graph changes during the run.
             former_neighbours: senders of earlier graphs, the most recent first. Each of their messages is used once.
-            former_listeners: receivers of earlier graphs, whose requests are still answered.
+            former_listeners: receivers of earlier graphs. Their requests are still answered.
 
         Raises:
             SpaceError: a listener would be sent a variable that the model lacks, or that may not be published.
@@ -371,7 +371,7 @@ class Player:
         return self._own[1]
 
     def _log_move(self, heard: Mapping[Hashable, Sequence[Received]]) -> None:
-        """Appends a row to the player's log that records which messages the coming move trains on.
+        """Appends a row to the player's log. The row records which messages the coming move trains on.
 
         The row starts with the move number, the graph index and the player's next sequence number. The rest of the row
         depends on whether the mailbox keeps a fixed number of messages per sender (a window).
@@ -409,8 +409,8 @@ class Player:
 
         There is one row per move, and shorter rows are padded with -1.
 
-        An engine that saves a player between two observations must save and restore this log along with the player's
-        state.
+        If an engine saves a player between two observations, the engine must save and restore this log along with the
+        player's state.
         """
         rows = tuple(self.log)
         if len(rows) == 1:
@@ -434,7 +434,7 @@ class Player:
 
 
 def move_together(players: Mapping[Hashable, Player], *, first: bool = False) -> dict[Hashable, Move | ModelError]:
-    """Makes one move for each of several players, which receive no messages in the meantime.
+    """Makes one move for each of several players. The players receive no messages in the meantime.
 
     All players train before any of them generates, so that calls to models of the same kind can be batched. The results
     are the same as those of separate calls to `move`.

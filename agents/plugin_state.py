@@ -19,7 +19,7 @@ _BIT_GENERATORS = ("PCG64", "PCG64DXSM", "MT19937", "Philox", "SFC64")
 
 
 def encode(value: Any) -> Any:
-    """Converts a plug-in's state into a tree of plain values and arrays that a checkpoint can store.
+    """Converts a plug-in's state into a tree of plain values and arrays, so that a checkpoint can store it.
 
     The result shares no mutable object with `value`.
 

@@ -22,7 +22,7 @@ from .scores import model_failures
 
 @dataclass(frozen=True, slots=True)
 class RegretEstimate:
-    """An estimate of a player's regret, which is how much a clone of its model gains from further training.
+    """An estimate of a player's regret. The estimate is how much a clone of the model gains from further training.
 
     The gain is in nats, and its expectation is a lower bound on the regret.
 
@@ -32,8 +32,8 @@ class RegretEstimate:
 
     Arguments:
         gain: Σ_k α_k (mean log-density under the clone − mean log-density under the player's model). Each mean is over
-            rows of source k on which the clone was not trained further. The gain is negative if further training made
-            the model worse.
+            rows of source k. The further training of the clone did not use these rows. The gain is negative if further
+            training made the model worse.
         error: the standard error of `gain` over the rows.
     """
 
@@ -78,11 +78,11 @@ def gain_of_clone(
     """Trains a clone of the model further, and compares the two on rows that this training did not use.
 
     Each source is split into a training half and an evaluation half. If there is a holdout, all private rows are used
-    for training and the holdout for evaluation. A private source that lacks variables is evaluated on the variables
+    for training and the holdout for evaluation. If a private source lacks variables, it is evaluated on the variables
     that it has. If the held-out rows have missing values, every private source is evaluated on all held-out rows.
 
-    The clone of a player with a privacy budget trains without privacy, so its gain includes the cost of privacy. The
-    player's own budget is not spent, and the clone sends nothing.
+    If the player has a privacy budget, the clone trains without privacy, so the clone's gain includes the cost of
+    privacy. The player's own budget is not spent, and the clone sends nothing.
 
     Arguments:
         model: the player's model, which is not changed.
@@ -150,14 +150,14 @@ def _held_out_for(source: Source, parts: list[Batch]) -> list[Batch]:
 
 
 _FEWEST = 4
-"""The minimum number of rows in a source that can be split into two halves."""
+"""The minimum number of rows that a source needs in order to be split into two halves."""
 
 
 def _joined(sources: Sequence[Source]) -> Sequence[Source]:
     """Merges sources if a source of received rows is too small to be split into a training and an evaluation half.
 
-    Such small sources occur if the mailbox has a row budget. Only sources with the same variables and the same weight
-    per row are merged.
+    Such small sources occur if the mailbox has a row budget. Sources are merged only if they have the same variables
+    and the same weight per row.
     """
     if all(source.own or len(source.batch) >= _FEWEST for source in sources):
         return sources

@@ -28,8 +28,8 @@ class Scores:
 
     Arguments:
         accuracy: the classification accuracy.
-        auc: the area under the ROC curve of p(c = 1), which is the probability that a row of class 1 ranks above one of
-            class 0. It is None unless there are two classes and both occur in the rows.
+        auc: the area under the ROC curve of p(c = 1). This area is the probability that a row of class 1 ranks above
+            one of class 0. It is None unless there are two classes and both occur in the rows.
         log_class: the mean log-probability of the true class, in nats per row. It is −∞ if any probability is 0.
         log_density: the mean log-density of the test rows, in nats per row. It covers the variables that the model may
             see, and the class if the model has a class variable. It is computed on at most 1,000 evenly spaced rows, or
@@ -85,8 +85,8 @@ def score_model(
 
     Arguments:
         model: the player's model.
-        test: the test rows, with one batch for each pattern of missing variables. The model classifies each row from
-            the variables that both the row and the model have, except the label.
+        test: the test rows, with one batch for each pattern of missing variables. To classify a row, the model uses the
+            variables that it shares with the row, except the label.
         label: the name of the class variable; empty for unlabelled texts.
         held: the names of the variables that the model may see, which are usually the variables of the player's private
             rows. If None, the model may see all of its variables.
@@ -173,7 +173,7 @@ def thinned(parts: Sequence[Batch], most: int) -> list[Batch]:
 
 
 def bits_per_byte(logs: NDArray[Any]) -> float:
-    """Returns −log₂ p of all texts divided by their number of bytes, which is comparable across tokenizers.
+    """Returns −log₂ p of all texts divided by their number of bytes. The result is comparable across tokenizers.
 
     Arguments:
         logs: the result of `byte_log_density`, `[n, length + 1]`.
@@ -185,7 +185,7 @@ def bits_per_byte(logs: NDArray[Any]) -> float:
 
 
 def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
-    """Returns the bits per byte of an ensemble, whose p(next | context) is the mean over its models.
+    """Returns the bits per byte of an ensemble. The ensemble's p(next | context) is the mean over its models.
 
     Models with different tokenizers are averaged over the segments between their common token boundaries.
 
@@ -233,7 +233,7 @@ def model_failures(player: Player, method: str) -> Iterator[None]:
 
 
 def _inputs(model: GenerativeModel, part: Batch, label: str, held: Collection[str] | None) -> tuple[Variable, ...]:
-    """Returns the variables of test rows that a model may see, without the label."""
+    """Returns the test variables that a model may see, without the label."""
     visible = model.space.names if held is None else held
     return tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in visible)
 

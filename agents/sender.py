@@ -46,13 +46,13 @@ class Speaker:
         spec: the player's specification, which provides the gossip policy, the message size and the attack.
         mailbox: the received messages, which an attack may use. If the player trains on its own messages (an echo),
             these messages are stored there too.
-        streams: the player's random streams by purpose, of which `gossip`, `conduct` and `rounding` are used.
+        streams: the player's random streams by purpose. This class uses the streams `gossip`, `conduct` and `rounding`.
 
     Attributes:
         sequence: the sequence number of the next publication. A number may be skipped if the model fails to generate.
         rounding: a function that rounds rows to the floating-point precision of the message encoding, or None if the
-            encoding is lossless. For an honest player, the `generate` function that the player passes in applies this
-            rounding. This class therefore does not have to read lazily generated rows.
+            encoding is lossless. For an honest player, this rounding is applied by the `generate` function that the
+            player supplies. This class therefore does not have to read lazily generated rows.
     """
 
     def __init__(
@@ -85,7 +85,7 @@ class Speaker:
     def connect(self, listeners: Mapping[Hashable, Space], former: Mapping[Hashable, Space] | None = None) -> None:
         """Sets the players that receive this player's messages; see `Player.connect`.
 
-        `former` has the receivers of earlier graphs, whose pull requests are still answered.
+        `former` has the receivers of earlier graphs. Their pull requests are still answered.
         """
         published = self._space.publishable()
         for listener, asked in listeners.items():
@@ -102,8 +102,8 @@ class Speaker:
 
         Arguments:
             number: the number of moves that the player has made.
-            neighbours: the players from which this player receives messages, in order. A player that trains on its own
-                messages (an echo) is its own neighbour.
+            neighbours: the players from which this player receives messages, in order. If a player trains on its own
+                messages (an echo), it is its own neighbour.
             generate: a function that generates n rows from the model, or None while the model is not ready.
         """
         gossip, self._move = self._gossip, number
@@ -199,7 +199,10 @@ class Speaker:
         return speech
 
     def _address(self, batch: Batch, listeners: Sequence[Hashable], sequence: int) -> dict[Hashable, Message]:
-        """Returns a message for each receiver. Receivers that are sent the same variables share one message object."""
+        """Returns a message for each receiver.
+
+        Receivers share one message object if they are sent the same variables.
+        """
         by_space: dict[int, Message] = {}
         messages, encoding = {}, self._gossip.encoding
         for listener in listeners:

@@ -1,4 +1,4 @@
-"""Independent random streams for each player and purpose, which are derived from the seed of the run."""
+"""Independent random streams for each player and purpose. The streams are derived from the seed of the run."""
 
 from collections.abc import Sequence
 from typing import final

@@ -1,4 +1,4 @@
-"""The counters and mean parameters of a player, which are read at every observation."""
+"""The counters and mean parameters of a player. These values are read at every observation."""
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass

@@ -26,7 +26,8 @@ class WeightContext:
         player: the name of the player.
         move: the number of the coming move, from 1.
         own: the self-weight α_ii in the graph.
-        alpha: the weight α_ij in the graph of each neighbour j from which the player holds a message.
+        alpha: the weight α_ij that the graph gives to each neighbour j. A neighbour is included only if the player
+            holds a message from it.
         messages: the stored messages of each neighbour in `alpha`, newest first. Each message has the attributes
             `batch`, which holds its rows, and `sequence`, which is its sequence number.
     """
@@ -54,7 +55,8 @@ class WeightContext:
         """The private training rows, with one batch for each pattern of missing variables.
 
         Raises:
-            PermissionError: the player has a privacy budget, which would not cover weights that depend on its rows.
+            PermissionError: the player has a privacy budget. The budget would not cover weights that depend on its
+                rows.
         """
         if self._model is not None and accountant_of(self._model) is not None:
             raise PermissionError("the player has a privacy budget, so its weights must not depend on its private rows")
@@ -97,8 +99,8 @@ class WeightingRule(Protocol):
     def __call__(self, context: WeightContext, /) -> tuple[float, Mapping[Hashable, float]]:
         """Returns the weight of the private rows, and the weight of each neighbour by name.
 
-        The weights must be finite and not negative, and are rescaled to sum to 1. A neighbour that is left out gets
-        the weight 0. If all weights are 0, the model is not trained in this move.
+        The weights must be finite and not negative, and are rescaled to sum to 1. An omitted neighbour gets the weight
+        0. If all weights are 0, the model is not trained in this move.
         """
         ...
 
@@ -136,7 +138,7 @@ class Weighting(Protocol):
         ...
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. The state about players that were already neighbours is kept."""
+        """Sets the player's neighbours. If a player was already a neighbour, the state about that player is kept."""
         ...
 
     def state(self) -> Mapping[str, Any]:

@@ -36,9 +36,9 @@ class PlayerActor:
     process, and a newer message replaces a queued message on the same edge.
 
     An actor that finds a checkpoint in its store resumes from that checkpoint. In asynchronous play, the resumed actor
-    numbers its messages above all sequence numbers that it used before (a new incarnation). An actor that was restarted
-    after a crash plays immediately, because `start` will not be called again. Any other actor waits for `start`, so
-    that it does not play while the other actors are being built.
+    starts a new incarnation: its sequence numbers are higher than all the numbers that it used before. If an actor was
+    restarted after a crash, it plays immediately, because `start` will not be called again. Any other actor waits for
+    `start`, so that it does not play while the other actors are being built.
 
     Arguments:
         plan: the settings of the actor, or a function that fetches them. A function is needed for large plans, because
@@ -288,8 +288,8 @@ class PlayerActor:
     async def measure(self, ask: Callable[..., T], *arguments: Any) -> dict[Hashable, T]:
         """Calls `ask(player, *arguments)` for each player, and returns the results by player name.
 
-        The calls are made between two moves. Players that were set aside after a failure are omitted. With the failure
-        policy `skip`, a player whose model fails during this call is omitted too.
+        The calls are made between two moves. A player is omitted if it was set aside after a failure. With the failure
+        policy `skip`, a player is also omitted if its model fails during this call.
         """
 
         def ask_all() -> dict[Hashable, T]:
@@ -323,7 +323,7 @@ class PlayerActor:
 
 
 def find_actor(namespace: str, run: str, index: int) -> Any:
-    """Returns the handle of the actor with the given index in a run.
+    """Returns the handle of one of a run's actors, given the actor's index.
 
     Raises:
         LookupError: the actor does not exist now, or is dead and will not be restarted.
@@ -335,7 +335,7 @@ def find_actor(namespace: str, run: str, index: int) -> Any:
 
 
 def fetch_plan(plan: Any) -> HostPlan:
-    """Returns the plan of the calling actor, fetching it from Ray's object store if it is a reference.
+    """Returns the plan of the calling actor, fetching the plan from Ray's object store if given a reference.
 
     If the actor requested no GPU, this function also hides all GPUs from the actor. Otherwise every actor would use the
     first GPU.

@@ -83,8 +83,8 @@ class AsynchronousPlay:
     def _moves(self, seconds: float) -> list[Envelope]:
         """Moves the players that are due, for about `seconds`. Returns their envelopes for other processes.
 
-        This method normally runs in the worker thread, so that the event loop is not blocked while models train. Moves
-        that are faster than the hand-over to the thread run in the event loop.
+        This method normally runs in the worker thread, so that the event loop is not blocked while models train. If a
+        move is faster than the hand-over to the thread, it runs in the event loop.
         """
         envelopes: list[Envelope] = []
         began, turns = time.monotonic(), 0
@@ -106,8 +106,8 @@ class AsynchronousPlay:
     def _next(self, now: float) -> list[Hashable]:
         """Returns the names of the players that move next, or an empty list if no player is due to move.
 
-        Players that are due and whose models can be trained in one batch are returned together. Any other player is
-        returned alone.
+        Several players are returned together if they are due and their models can be trained in one batch. Any other
+        player is returned alone.
         """
         if not self._turns:
             turns: dict[Hashable, list[Hashable]] = {}
@@ -141,7 +141,7 @@ class AsynchronousPlay:
             self._playing.result()
 
     def connected(self, joined: Iterable[Hashable], left: Iterable[Hashable]) -> None:
-        """Updates the clocks after a change of graph in which the given players joined and left."""
+        """Updates the clocks after the graph has changed, given the players that joined and the players that left."""
         self._turns.clear()
         self._clocks.stop(*left)
         if self._playing is not None:
@@ -215,7 +215,7 @@ class WallClocks:
         return [player for _, player in ticked]
 
     def wait(self, now: float) -> float | None:
-        """Returns the seconds until the next tick, which are at least 0, or None if no clock is running."""
+        """Returns the time until the next tick in seconds (at least 0), or None if no clock is running."""
         return max(0.0, self._queue[0][0] - self._time(now)) if self._queue else None
 
     def _time(self, now: float) -> float:

@@ -17,10 +17,10 @@ from .plan import Failure, HostPlan
 from .synchronous import SynchronousPlay
 
 _LEAST_SPACING = 20.0
-"""The minimum interval between checkpoints, as a multiple of the time that saving the last checkpoint took."""
+"""The minimum interval between checkpoints, as a multiple of the time spent on saving the last checkpoint."""
 
 _ATTEMPTS = 5
-"""The number of consecutive failed checkpoints that ends the run."""
+"""The limit on consecutive failed checkpoints. The run ends when this limit is reached."""
 
 _NUMBERS = 1 << 32
 """The number of sequence numbers that are reserved for each restart (incarnation) of an actor.
@@ -70,7 +70,7 @@ class Checkpointer:
     def reset_timer(self) -> None:
         """Restarts the timer for the next periodic checkpoint.
 
-        Actors that start to play at the same time therefore also save their checkpoints at the same time.
+        If actors start to play at the same time, they therefore also save their checkpoints at the same time.
         """
         self._tried = time.monotonic()
 

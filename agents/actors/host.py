@@ -28,7 +28,8 @@ class Host:
     Arguments:
         blueprints_by_graph: the blueprints of the players, for each graph of the run.
         absent: the absent players, for each graph.
-        positions: the position of each player in the graph's order, which is used in checkpoints and to order replies.
+        positions: the position of each player in the graph's order. The positions are used in checkpoints and to order
+            replies.
         graph_index: the index of the current graph.
         silent: the players that no longer send messages or replies. The host consults this container each time before a
             player would send.
@@ -103,7 +104,7 @@ class Host:
         return others
 
     def answers(self, requests: Iterable[tuple[Hashable, Hashable]]) -> list[Envelope]:
-        """Returns the replies to pull requests, each of which is given as a pair (requester, neighbour).
+        """Returns the replies to pull requests. Each request is given as a pair (requester, neighbour).
 
         The requests are answered in the order in which the requesters appear in the graph.
         """
@@ -128,7 +129,7 @@ class Host:
         """Delivers the messages in a packet from another process, and returns the packet's pull requests.
 
         The packet was created by `pack`, and the returned requests can be passed to `answers`. Each receiver validates
-        its messages. Messages for a receiver that is not present are dropped.
+        its messages. A message is dropped if its receiver is not present.
         """
         messages, requests = packet
         for sender, sequence, listeners, content in messages:
@@ -156,10 +157,10 @@ class Host:
     def connect(self, graph_index: int) -> list[Envelope]:
         """Switches to another graph, in which players may join, leave or have different neighbours.
 
-        A player that returns continues from the state in which it left.
+        If a player rejoins, it continues from the state in which it left.
 
         Returns:
-            The first messages of the players that join, which are not yet delivered.
+            The first messages of the joining players. These messages are not yet delivered.
         """
         self.graph_index = graph_index
         here: dict[Hashable, Player] = {}
@@ -257,7 +258,7 @@ def envelopes_of(sender: Hashable, move: Move) -> Iterator[Envelope]:
 
 
 def take_back(player: Player, state: State) -> None:
-    """Rolls a player back to an earlier state. The privacy budget that it has spent since then stays spent."""
+    """Rolls a player back to an earlier state. The rollback does not refund any spent privacy budget."""
     spent = spending(player)
     player.load(state)
     if spent and (accountant := accountant_of(player.model)) is not None:

@@ -80,11 +80,12 @@ class HostPlan:
 
     Arguments:
         index: the index of the actor in its run.
-        blueprints_by_graph: the blueprints of the actor's players for each graph of the run, including absent players.
+        blueprints_by_graph: the blueprints of the actor's players, for each graph of the run. Absent players are
+            included.
         absent: the absent players, for each graph.
-        homes: maps every player that exchanges messages with this actor's players to the index of the actor that hosts
-            it.
-        positions: the position in the graph's order of every player in `homes` and in the blueprints.
+        homes: maps a player to the index of the actor that hosts it. A player is included if it exchanges messages with
+            this actor's players.
+        positions: each player's position in the graph's order. It covers every player in `homes` and in the blueprints.
         find: a function that returns the handle of the actor with a given index. It is called in a thread.
         put: a function that stores a large payload once for all its receivers, and returns a reference to the payload.
         restarted: a function that returns whether this process replaces a process that died. A replacement starts to
@@ -133,13 +134,13 @@ class HostPlan:
     def tell(self, event: str, player: Hashable = None, *, level: str = "info", **fields: Any) -> None:
         """Logs an event of the actor or of one of its players.
 
-        A full disk does not end the run: an event that cannot be written goes to Python's `logging`.
+        A full disk does not end the run: if an event cannot be written, it goes to Python's `logging`.
 
         Every entry has the fields `time`, `level`, `event`, `player`, and `actor`, which is the number of the actor.
         The field `player` is null if the event concerns the whole actor.
 
-        An actor logs `begun` when it starts without a checkpoint, with the number of its `players` and its `process`
-        ID. It logs `restored` when it starts from a checkpoint, with the fields `checkpoint`, `incarnation` and
+        When an actor starts without a checkpoint, it logs `begun` with the number of its `players` and its `process`
+        ID. When it starts from a checkpoint, it logs `restored` with the fields `checkpoint`, `incarnation` and
         `process`. It logs `stopped` when play stops, and the field `saved` is whether it then saved a checkpoint.
 
         The events `joined` and `left` report that a player joined or left the graph. The event `failed` reports the
@@ -147,7 +148,7 @@ class HostPlan:
         one player was rolled back, with the fields `checkpoint` and `incarnation`.
 
         The event `checkpoint failed` has the field `cause`. For a periodic checkpoint it also has `attempt`, the number
-        of consecutive failures, and `of`, the number of consecutive failures that ends the run.
+        of consecutive failures, and `of`, the limit at which these failures end the run.
         """
         name = None if player is None else str(player)
         tell(self.log, f"actor {self.index}", event, level=level, player=name, actor=self.index, **fields)

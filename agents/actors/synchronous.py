@@ -17,7 +17,7 @@ It is a pair of a `Packet` and a list of large payloads, or of references to the
 
 
 class OutOfStepError(Exception):
-    """Raised if an actor that was restarted from a checkpoint is asked to play a round other than its current round.
+    """Raised if an actor is asked to play a round other than its current round after a restart from a checkpoint.
 
     Unlike `ModelError`, this error does not mean that a model failed.
     """
@@ -56,10 +56,10 @@ class SynchronousPlay:
             self.number, self._answers = number, None
 
     def connected(self, joining: Iterable[Envelope]) -> None:
-        """Updates the messages that wait for the next round after the graph has changed.
+        """After a change of graph, updates the messages that wait for the next round.
 
-        Messages from or to players that have left are dropped. The envelopes in `joining`, which are the first messages
-        of the players that join, are added.
+        A message is dropped if its sender or its receiver has left. The envelopes in `joining` are added. They hold the
+        first messages of the joining players.
         """
         absent = self._plan.absent[self._host.graph_index]
         self.held = [*(one for one in self.held if absent.isdisjoint((one.sender, one.listener))), *joining]

@@ -35,7 +35,7 @@ class Envelope:
 
 
 LARGE = 100 * 1024
-"""The minimum size in bytes of a payload that is sent separately from its packet.
+"""The size in bytes from which a payload is sent separately from its packet.
 
 One copy of such a payload serves all receivers.
 
@@ -46,8 +46,8 @@ Ray itself keeps arguments of this size in its object store.
 def pack(envelopes: Iterable[Envelope], put: Callable[[Any], Any]) -> tuple[Packet, list[Any]]:
     """Packs the envelopes that are addressed to one other process.
 
-    Returns the packet, and a list of references to the large payloads, which are sent separately. A message with
-    several receivers is included only once.
+    Returns the packet, and a list of references to the large payloads. These payloads are sent separately. A message
+    with several receivers is included only once.
 
     Arguments:
         envelopes: the messages and requests to send.
@@ -87,8 +87,8 @@ class Outbox:
     """Sends envelopes to other processes without blocking the caller.
 
     At most one batch is in flight to each process. Envelopes that are posted in the meantime are queued, and a newer
-    message replaces an older message from the same sender to the same receiver. The queue therefore never has more
-    messages than there are edges. A batch holds at most 32 MB, or a single message.
+    message replaces an older message if both have the same sender and the same receiver. The queue therefore never has
+    more messages than there are edges. A batch holds at most 32 MB, or a single message.
 
     Arguments:
         send: a function that sends a batch to the process with the given index and waits for its arrival. The function

@@ -117,8 +117,8 @@ def _squares(values: Callable[[Batch], Array], rows: Batch) -> Array:
 def _contrast(name: str, own: Array) -> Callable[[Batch], Array]:
     """Returns a function that encodes a discrete variable as a number in [−2, 2].
 
-    The number is twice an indicator of the category that is most frequent in the private rows. The indicator is centred
-    by subtracting its mean over these rows.
+    The number is twice a centred indicator. The indicator marks the category that is most frequent in the private rows,
+    and is centred by subtracting its mean over these rows.
     """
     modes = np.array([np.bincount(column).argmax() for column in own.T.astype(np.int64)])
     shares = (own == modes).mean(axis=0)
@@ -129,8 +129,8 @@ def _standardised(name: str, own: Array) -> Callable[[Batch], Array]:
     """Returns a function that standardises a variable with the mean and the variance of the private rows.
 
     Outside the range of the private values, the result grows only like a square root. Otherwise the rare large values
-    of a skewed column, which a small sample often lacks, would dominate every comparison. If the variable is constant
-    in the private rows, the function returns the sign of the difference from that constant.
+    of a skewed column would dominate every comparison. A small sample often lacks such values. If the variable is
+    constant in the private rows, the function returns the sign of the difference from that constant.
     """
     mean, variances = own.mean(axis=0), own.var(axis=0)
     if not np.ptp(own, axis=0).any():

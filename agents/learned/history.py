@@ -13,7 +13,7 @@ from .objective import Objective
 from .statistics import Statistics
 
 _RECENCY = 2
-"""The constant r in the step size r / (t + r − 1) of the t-th update of a running average.
+"""The constant r in the step size of a running average. The t-th update has the step size r / (t + r − 1).
 
 With this step size the average converges, but gives little weight to its earliest values.
 """
@@ -36,21 +36,21 @@ _CHANCE = 4.0
 
 With d statistics, the penalty is the fraction `_CHANCE` / d of that error.
 
-The penalty prevents the weights from relying on errors of two senders that cancel by chance.
+The penalty prevents the weights from relying on a chance cancellation between two senders' errors.
 """
 
 _SURPRISE = 10.0
 """The threshold above which a message is penalised as an outlier.
 
-It applies to the squared distance of the message from its sender's running average, in units of the sender's variance.
-The penalty is the amount by which the distance exceeds the threshold.
+It applies to the squared distance between the message and its sender's running average. This distance is measured in
+units of the sender's variance. The penalty is the amount by which the distance exceeds the threshold.
 """
 
 _ALARM = 5.0
 """The threshold above which the weights are refitted immediately.
 
-It applies to the squared distance between the weighted sum of the current messages and the weighted sum of their
-running averages, in units of the variance.
+The weighted sum of the current messages is compared with the weighted sum of their running averages. The threshold
+applies to the squared distance between these two sums, in units of the variance.
 """
 
 _OVERLAP = 2 / 3
@@ -62,13 +62,14 @@ If the overlap is smaller, as for a message with other classes, the benefit of t
 _FAR = 1e4
 """The threshold above which a message is ignored.
 
-It applies to the squared distance of the message from the private rows, in units of the sampling variance.
+It applies to the squared distance between the message and the private rows. This distance is measured in units of the
+sampling variance.
 """
 
 
 @final
 class History:
-    """Tracks the running mean and the running variance of the statistics of each neighbour's messages.
+    """Tracks the message statistics of each neighbour, as a running mean and a running variance.
 
     Arguments:
         statistics: defines the statistics that are tracked, and holds their mean over the private rows.
@@ -92,7 +93,8 @@ class History:
 
         Returns:
             A pair. The first element lists the senders whose messages are close enough to the private rows to be
-            useful. The second element is the objective for the weights of the private rows and of these senders.
+            useful. The second element is the objective. Its arguments are the weights of the private rows and of these
+            senders.
         """
         statistics, table, count = self.statistics, self._table, len(messages)
         own, target = statistics.own, statistics.target
@@ -149,7 +151,7 @@ class History:
         return bool(distance <= _ALARM * shares**2 @ self._table["variance"][places])
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. The running statistics of players that were already neighbours are kept."""
+        """Sets the player's neighbours. If a player was already a neighbour, its running statistics are kept."""
         before, old = self._place, self._table
         self._place = {sender: k for k, sender in enumerate(neighbours)}
         self._table, self._latest = self._new_table(len(self._place)), {}

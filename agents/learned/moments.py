@@ -33,8 +33,8 @@ _RARE = 1e-3
 class Moments:
     """The statistics by which a player with a black-box model compares messages with its private rows.
 
-    The statistics are the means of `Features`, and the means of the products of these features with the class
-    indicators. Each statistic is scaled by its standard deviation. The resulting distance is a maximum mean discrepancy
+    The statistics are the mean of each feature (see `Features`), and the mean of each product of a feature and a class
+    indicator. Each statistic is scaled by its standard deviation. The resulting distance is a maximum mean discrepancy
     (MMD), which needs no density and so suits any model. This class implements `Statistics`.
 
     Arguments:
@@ -73,8 +73,8 @@ class Moments:
     def calibrate(self, model: GenerativeModel, rng: np.random.Generator) -> None:
         """Excludes the second-order features (squares and products) that the model fails to reproduce.
 
-        The model must have been trained on the private rows alone. Without this step, a player whose model cannot fit
-        some features, such as correlations, would find all messages from similar models useless.
+        The model must have been trained on the private rows alone. Without this step, a player would find all messages
+        from similar models useless if its model cannot fit some features, such as correlations.
         """
         self.fitted = self._features.orders < 2
         if not self.fitted.all():
@@ -84,7 +84,8 @@ class Moments:
     def mean(self, batch: Batch) -> Array:
         """Returns the mean statistics of a batch, `[d]`.
 
-        The statistics of variables that the batch lacks are filled in with the per-class means of the private rows.
+        If the batch lacks a variable, the statistics of that variable are filled in with the per-class means of the
+        private rows.
         """
         covered, means = self._covered(batch.space) > 0, self._sums(batch, 1) / len(batch)
         shares = np.where(covered[:, :1], means[:, :1], self.target.reshape(means.shape)[:, :1])

@@ -14,13 +14,14 @@ class Objective:
 
     The objective is the error with which the mixture predicts the statistics of a left-out private row. Let w be the
     weights, with the weight of the private rows first. Up to a constant, the error is
-    `wᵀ G w − 2 cᵀ w + (cᵀ w)² / (n max c)`. The first term is the distance of the mixture from the private rows. The
-    second term subtracts the sampling variance of the private rows that the mixture avoids by relying on messages.
+    `wᵀ G w − 2 cᵀ w + (cᵀ w)² / (n max c)`. The first term is the distance of the mixture from the private rows. By
+    relying on messages, the mixture avoids some of the private rows' sampling variance. The second term subtracts this
+    avoided variance.
 
     Arguments:
         gram: G, the inner products of the differences between each source and the private rows, `[k + 1, k + 1]`.
-        variances: c, `[k + 1]`. Each entry is the sampling variance of the private rows that is avoided by using that
-            source instead. The entry of the private rows is 0.
+        variances: c, `[k + 1]`. Using a source in place of the private rows avoids some of their sampling variance.
+            Each entry is the variance that one source avoids. The entry of the private rows is 0.
         rows: n, the number of private rows.
     """
 
@@ -31,7 +32,7 @@ class Objective:
     def restrict(self, sources: NDArray[np.int64]) -> "Objective":
         """Returns the objective for a subset of the sources, given by their indices.
 
-        The first index must be 0, which stands for the private rows.
+        The first index must be 0, the index of the private rows.
         """
         return Objective(self.gram[np.ix_(sources, sources)], self.variances[sources], self.rows)
 

@@ -88,7 +88,7 @@ class CrossValidation:
         return chosen
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. Players that were already neighbours keep their weights and statistics."""
+        """Sets the player's neighbours. If a player was already a neighbour, it keeps its weight and statistics."""
         self._asked = {sender: self._asked.get(sender, -1) for sender in neighbours}
         self._weights = {sender: self._weights[sender] for sender in self._asked if sender in self._weights}
         self._due = 0
@@ -140,8 +140,8 @@ class CrossValidation:
     def _graph_weights(self, context: WeightContext) -> tuple[float, Mapping[Hashable, float]]:
         """Returns the self-weight and the neighbours' weights from the graph, for a player that cannot learn weights.
 
-        If the number of neighbours is limited to k, the k senders with the newest messages share the weight 1 − α_ii
-        equally.
+        If the number of neighbours is limited to k, the weight 1 − α_ii is divided equally among the k senders with the
+        newest messages.
         """
         if self._settings.neighbours is None:
             return context.own, context.alpha

@@ -26,7 +26,7 @@ class Statistics(Protocol):
     def mean(self, batch: Batch) -> Array:
         """Returns the mean statistics of the rows of a message, `[d]`.
 
-        The statistics of variables that the message lacks are filled in so that they do not differ from those of the
+        If the message lacks a variable, the statistics of that variable are filled in to match the statistics of the
         private rows.
         """
         ...
@@ -96,7 +96,7 @@ class SufficientStatistics:
         self._fold_weights = np.array([len(fold) for fold in folds]) / ((count - 1) * (n + smoothing))
 
     def mean(self, batch: Batch) -> Array:
-        """Returns the mean sufficient statistics of a batch, which are cached and shared with other receivers."""
+        """Returns the mean sufficient statistics of a batch. The result is cached and shared with other receivers."""
         return batch.known(self._family, self._family.mean_statistics)
 
     def centre(self, mixture: Array, pooled: Array) -> Array:
@@ -114,8 +114,9 @@ class SufficientStatistics:
     def variances(self, spaces: Sequence[Space], centre: Array) -> tuple[Array, Array]:
         """Returns the sampling variance of `own`, repeated for each space, and the gradient of that variance.
 
-        Both are estimated from folds of the private rows. The gradient with respect to `centre` is a weighted sum of
-        the second derivatives of the natural parameters θ in the direction of each fold's mean.
+        Both are estimated from folds of the private rows. The gradient with respect to `centre` is a weighted sum with
+        one term per fold. Each term is the second derivative of the natural parameters θ, taken in the direction of
+        that fold's mean.
         """
         steps, count = _FOLD_STEP * self._folds, len(self._folds)
         natural = self._family.natural(np.vstack([centre + steps, centre - steps, centre]))

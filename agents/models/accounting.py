@@ -37,8 +37,8 @@ class PrivacyPlan:
         rows: n, the number of private rows, which is public.
         calls: a tuple of pairs (weight, count). Each pair stands for `count` calls of `learn` in which the private rows
             have the total weight `weight`.
-        public_gaps: whether the number of missing values of each private variable is public. Only then may a loss be
-            divided by the number of rows in which its variable is observed.
+        public_gaps: whether the number of missing values of each private variable is public. Only then may the loss of
+            a variable be divided by the number of rows in which that variable is observed.
     """
 
     rows: int
@@ -53,7 +53,7 @@ class PrivacyPlan:
             )
 
     def schedule(self, batch: int, steps: int) -> list[tuple[float, int]]:
-        """Returns the plan as a list of DP-SGD phases, each of which is a pair (sampling rate, number of steps).
+        """Returns the plan as a list of DP-SGD phases. Each phase is a pair (sampling rate, number of steps).
 
         `batch` is the batch size, and `steps` is the number of gradient steps in one call of `learn`.
         """
@@ -117,10 +117,10 @@ class ReleaseAccountant:
 class GradientAccountant:
     """The privacy accountant for DP-SGD, which charges gradient steps to a budget (ε, δ) with Rényi DP.
 
-    A step that samples each private row with probability q and has the noise multiplier σ costs ρ_α(q, σ) at each order
-    α. Costs are additive, and ε = ρ_α + log(1 − 1/α) − log(δα) / (α − 1). The budget is enforced at a single order,
-    which is chosen so that the planned steps use the smallest fraction of the budget. Because the order is fixed, the
-    guarantee also holds if q is chosen adaptively.
+    A step samples each private row with probability q, and has the noise multiplier σ. Its cost at each order α is
+    ρ_α(q, σ). Costs are additive, and ε = ρ_α + log(1 − 1/α) − log(δα) / (α − 1). The budget is enforced at a single
+    order, which is chosen so that the planned steps use the smallest fraction of the budget. Because the order is
+    fixed, the guarantee also holds if q is chosen adaptively.
 
     Arguments:
         budget: ε, δ and optionally the noise multiplier σ.
@@ -261,7 +261,10 @@ def _least_noise(epsilon: float, delta: float, schedule: tuple[tuple[float, int]
 
 
 def _caps(epsilon: float, delta: float) -> NDArray[np.float64]:
-    """Returns the largest Rényi cost at each order that gives (ε, δ)-DP. Orders with a negative value are unusable."""
+    """Returns, for each order, the largest Rényi cost that gives (ε, δ)-DP.
+
+    Orders with a negative value are unusable.
+    """
     orders = np.array(ORDERS)
     return np.asarray(epsilon - np.log1p(-1 / orders) + np.log(delta * orders) / (orders - 1))
 

@@ -60,7 +60,7 @@ _REMEDIES = {
 
 
 def check_model(factory: Callable[[], Any], *, rows: int = 400, learn_calls: int = 1, seed: int = 0) -> list[str]:
-    """Checks that the models that `factory` creates implement the `GenerativeModel` protocol correctly.
+    """Checks that `factory` creates models that implement the `GenerativeModel` protocol correctly.
 
     The model is trained on two synthetic batches that differ in every variable, so no data is needed. The model is
     trained eight times in total, and once more if it can impute missing variables. If the model has
@@ -69,12 +69,13 @@ def check_model(factory: Callable[[], Any], *, rows: int = 400, learn_calls: int
     Arguments:
         factory: a function that creates a new, untrained model. The function is called several times.
         rows: the number of rows in each training batch, and in each sample that is generated for comparison.
-        learn_calls: the number of calls of `learn` on the same sources before their effect is evaluated. Increase it
-            for models that take small steps.
+        learn_calls: how many times `learn` is called on the same sources before the effect of training is evaluated.
+            Increase it for models that take small steps.
         seed: the seed of all random numbers.
 
     Returns:
-        The names of the checks, which have all passed. `stratifies` is included only for a model with that attribute.
+        The names of the checks. All of these checks have passed. `stratifies` is included only for a model with that
+        attribute.
 
     Raises:
         ConformanceError: at least one check failed. The message lists each failed check with a remedy.

@@ -92,14 +92,15 @@ class EstimatorModel(_Refitted):
     Arguments:
         estimator: an unfitted estimator with `fit(X)`, `sample(n)` and, for `log_density`, `score_samples(X)`, such as
             `sklearn.mixture.GaussianMixture` or `sklearn.neighbors.KernelDensity`. The given estimator is not changed.
-        space: the variables, which must be real. Their values are flattened and concatenated into one vector per row.
+        space: the variables, which must be real-valued. Their values are flattened and concatenated into one vector per
+            row.
         rows: the number of rows that are resampled for each fit. More rows reduce the noise that refitting adds.
 
     Raises:
-        SpaceError: a variable is not real, or has bounds.
+        SpaceError: a variable is not real-valued, or has bounds.
 
-    `state()` holds the rows and the seed of the last fit. `load` refits the model with these rows and this seed, which
-    is exact and needs no pickle.
+    `state()` holds the rows and the seed of the last fit. `load` refits the model with these rows and this seed.
+    Refitting is exact and needs no pickle.
     """
 
     def __init__(self, estimator: Any, space: Space, *, rows: int = 1000) -> None:
@@ -149,16 +150,16 @@ class SynthesizerModel(_Refitted):
         space: scalar variables, which are the columns of the table.
         make: a factory that is called with the training rows as a pandas frame, in which categories are integers. The
             factory returns an object with `fit(frame)` and `sample(n)`. The method `sample` must return a frame with
-            the same columns, or an array with the same number of columns. A class whose constructor needs no rows, such
-            as `Bumps(width=0.3)`, is accepted too.
-        rows: the largest number of rows in a fit. With m private rows of weight α a fit has at most m / α rows.
+            the same columns, or an array with the same number of columns. A class is also accepted if its constructor
+            needs no rows, as in `Bumps(width=0.3)`.
+        rows: the largest number of rows in a fit. If m private rows have the weight α, a fit has at most m / α rows.
 
     Raises:
         SpaceError: a variable is not scalar.
 
     Synthesizer libraries use the global random generators of Python, NumPy and torch. These generators are seeded from
     the player's own stream during each call, and restored afterwards. `state()` holds the rows and the seed of the last
-    fit. `load` refits the model with these rows and this seed, which is exact on a CPU and needs no pickle.
+    fit. `load` refits the model with these rows and this seed. Refitting is exact on a CPU and needs no pickle.
 
     SDV 2 takes and returns dictionaries of tables, so it needs an adapter. Pass this class as `make`::
 
@@ -274,7 +275,7 @@ class EmpiricalModel:
     for the quality of synthetic data, and not for private data.
 
     Arguments:
-        space: the variables of the rows, which may be of any kind.
+        space: the variables of the rows. Each variable may be of any kind.
         rows: the number of rows to store. A single source with at most this many rows is stored unchanged.
 
     Raises:
@@ -325,7 +326,7 @@ class Commons:
     A player with `PlayerSpec.commons` uses this pool in place of a model. That player's own rows are public.
 
     Arguments:
-        space: the variables of the rows, which may be of any kind.
+        space: the variables of the rows. Each variable may be of any kind.
         family: the exponential family of the players, or None. If a family is given, the pool reports the mean of that
             family's sufficient statistics over its rows.
     """

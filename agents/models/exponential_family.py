@@ -1,4 +1,7 @@
-"""Exponential family models, which compute the exact best response to sources that may have missing variables."""
+"""Exponential family models, which compute the exact best response to their sources.
+
+The sources may have missing variables.
+"""
 
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Mapping, Sequence
@@ -127,8 +130,8 @@ class ExponentialFamilyModel:
     def stratifies(self) -> bool:
         """Whether `generate` accepts stratified random numbers, which depends on the family.
 
-        A subclass that overrides `generate` must set this attribute itself. Stratification requires that the first axis
-        of each random draw indexes the rows, and the subclass may not meet this requirement.
+        A subclass that overrides `generate` must set this attribute itself. Stratification requires every array of
+        random numbers to have the rows along its first axis, and the subclass may not meet this requirement.
         """
         return self._inherits_generate and bool(getattr(self.family, "stratifies", False))
 
@@ -138,12 +141,12 @@ class ExponentialFamilyModel:
 
     @property
     def kind(self) -> Hashable:
-        """The key by which model calls are batched, which is the model's family.
+        """The key by which model calls are batched. This key is the model's family.
 
         Models of the same family generate their rows in one batch, but they train separately.
 
-        The key is None, which disables batching, if samples might violate the bounds of a variable, if the family
-        cannot sample for several players at once, or if a subclass overrides `generate` but not `at_once`.
+        A key of None disables batching. The key is None if samples might violate the bounds of a variable, if the
+        family cannot sample for several players at once, or if a subclass overrides `generate` but not `at_once`.
         """
         return self.family if self._batchable else None
 
@@ -249,7 +252,7 @@ class PartialFamily(ABC):
     stratifies: bool = False
     """Whether `sample` accepts stratified random numbers.
 
-    This requires that the first axis of each array of random numbers that `sample` draws indexes the rows.
+    This requires that `sample` draws every array of random numbers with the rows along the first axis.
     """
 
     @abstractmethod

@@ -21,7 +21,7 @@ class NgramModel:
 
     A row is a word, which is stored as its letters and padded with the end symbol (the last category). If the space has
     several variables, they are spellings of the same word in different scripts, aligned letter by letter. A symbol x_t
-    is then the tuple of the letters of all spellings at position t (a joint-sequence model). The model imputes the
+    is then a tuple that holds each spelling's letter at position t (a joint-sequence model). The model imputes the
     spellings that a row lacks.
 
     `learn` computes the best response by recounting the weighted sources, as `Contexts` describes. Without smoothing,
@@ -74,7 +74,7 @@ class NgramModel:
         """Recounts the n-grams of the sources. Missing spellings are imputed by the previous model.
 
         Raises:
-            ValueError: a source has only empty words, which happens if its language is not written in that script.
+            ValueError: a source has only empty words. This happens if its language is not written in that script.
         """
         used = [source for source in sources if source.weight > 0 and len(source.batch)]
         if not used:
@@ -102,9 +102,9 @@ class NgramModel:
     def log_density(self, batch: Batch) -> Array:
         """Returns the log-probability of the given spellings of each row, in nats, `[n]`.
 
-        The result is exact for rows that have all spellings. It is also exact if each given letter occurred in training
-        with only one letter of the missing spellings. Otherwise the result is estimated from one imputation. An empty
-        word has the log-probability −∞ if no training word was empty.
+        The result is exact for rows that have all spellings. It is also exact if, in the training words, each given
+        letter was paired with only one letter of the missing spellings. Otherwise the result is estimated from one
+        imputation. An empty word has the log-probability −∞ if no training word was empty.
         """
         self._learned()
         return self._filled(batch, np.random.default_rng(0))[1]
@@ -129,8 +129,8 @@ class NgramModel:
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
         """Imputes the missing spellings of each row, and keeps the given ones.
 
-        Symbols are sampled from left to right from p(· | previous symbols). Only symbols that agree with the given
-        letters at that position can be sampled. These candidates are limited to symbols that occurred in training,
+        Symbols are sampled from left to right from p(· | previous symbols). A symbol can be sampled only if it agrees
+        with the given letters at that position. These candidates are limited to symbols that occurred in training,
         unless no such symbol agrees. Given letters at later positions are ignored. The result is exact if the letters
         of the scripts correspond one to one.
         """
@@ -286,8 +286,8 @@ class Contexts:
     *An empirical study of smoothing techniques for language modeling*, 1999 (its interpolated form, with s = 1).
 
     The counts are stored in sorted arrays, one for each context length (depth). A context of d symbols is identified by
-    a pair: the index of its first d − 1 symbols, and its last symbol. The index of the context is the position of this
-    pair in the array of the previous depth.
+    a pair: the index of its first d − 1 symbols, and its last symbol. This pair is stored in the array of the previous
+    depth. Its position there is the index of the context.
     """
 
     def __init__(self, rows: Ids, weights: Array, base: Array, order: int, smoothing: float) -> None:

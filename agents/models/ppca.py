@@ -1,4 +1,4 @@
-"""Probabilistic PCA, a generative model of images and other long vectors that needs few training rows."""
+"""Probabilistic PCA, a generative model of images and other long vectors. The model needs few training rows."""
 
 import copy
 from collections.abc import Sequence
@@ -26,8 +26,8 @@ class PPCAModel:
     those rows.
 
     Arguments:
-        space: binary variables and unbounded real variables, which should have a similar scale. The space may also have
-            one scalar categorical variable, which is the class.
+        space: binary variables and unbounded real-valued variables. All of them should have a similar scale. The space
+            may also have one scalar categorical variable, which is the class.
         components: the number of principal components of each class.
 
     Raises:

@@ -41,8 +41,8 @@ class GenerativeModel(Protocol):
     """A black-box model that trains on weighted batches and generates batches. Any object with these methods works.
 
     `check_model` tests an implementation. A model may set the attribute `stratifies = True` to declare that it supports
-    stratified sampling (`gossip.sampling: stratified`). This requires that the first axis of each array of random
-    numbers in `generate` indexes the rows.
+    stratified sampling (`gossip.sampling: stratified`). In that case, `generate` must draw every array of random
+    numbers with the rows along the first axis.
     """
 
     @property
@@ -89,10 +89,9 @@ class HasByteDensity(Protocol):
     def byte_log_density(self, batch: Batch) -> Array:
         """Returns the log-probability of each token given the preceding text, in nats, `[n, length + 1]`.
 
-        There is one column for each byte, and a last column for the end of the text. The log-probability of a token of
-        several bytes is stored at the token's last byte, and the entries of its other bytes are 0. Positions after the
-        end of a text, and positions that were not evaluated, are NaN. The last column is NaN for a text that fills its
-        row.
+        There is one column for each byte, and a last column for the end of the text. If a token has several bytes, its
+        log-probability is stored at its last byte, and the entries of its other bytes are 0. Positions after the end of
+        a text, and positions that were not evaluated, are NaN. The last column is NaN for a text that fills its row.
         """
         ...
 
@@ -119,7 +118,7 @@ class HasClasses(Protocol):
 class HasParameters(Protocol):
     """The optional protocol of models whose parameters can be averaged with those of models of the same shape.
 
-    The game never reads parameters. Only the baselines that exchange parameters (`play.exchange`) use them.
+    The game never reads parameters. Parameters are used only by the baselines that exchange them (`play.exchange`).
     """
 
     def get_parameters(self) -> Mapping[str, NDArray[Any]]:
@@ -133,7 +132,7 @@ class HasParameters(Protocol):
 
 @runtime_checkable
 class HasMeanParameters(Protocol):
-    """The optional protocol of models that expose mean parameters for evaluation. These are never sent in messages."""
+    """The optional protocol of models that expose mean parameters for evaluation. Messages never carry them."""
 
     @property
     def mean_parameters(self) -> Array:
@@ -171,12 +170,12 @@ def kind_of(model: Any) -> Hashable:
 class Accountant(Protocol):
     """Tracks how much of its differential privacy budget a model has spent.
 
-    A model that trains on the sources marked `own` with differential privacy has an accountant as its attribute
-    `accountant`. If the attribute is missing or None, the model has no budget. Once the budget is spent, `learn` has no
-    effect.
+    If a model uses differential privacy when it trains on the sources marked `own`, it has an accountant as its
+    attribute `accountant`. If the attribute is missing or None, the model has no budget. Once the budget is spent,
+    `learn` has no effect.
 
-    The model's own `state()` must also include the spent budget. Regret estimation trains clones of the model, which
-    send nothing, and sets their `accountant` to None. Such a clone must then train without a budget.
+    The model's own `state()` must also include the spent budget. Regret estimation trains clones of the model, and sets
+    their `accountant` to None. The clones send nothing. Such a clone must then train without a budget.
     """
 
     budget: Privacy
@@ -414,7 +413,7 @@ def require_choice(name: str, value: str, choices: tuple[str, ...]) -> None:
 def require_whole(space: Space, held: Container[str]) -> None:
     """Raises a `SpaceError` if a variable of `space` is missing from the names in `held`.
 
-    Models that cannot impute missing variables use it to check their training rows.
+    If a model cannot impute missing variables, it uses this function to check its training rows.
     """
     missing = [name for name in space.names if name not in held]
     if missing:

@@ -42,7 +42,7 @@ def allocate(weights: Sequence[float], n: int, rng: np.random.Generator) -> NDAr
 def minibatches(
     sources: Sequence[Source], size: int, steps: int, rng: np.random.Generator
 ) -> Iterator[list[NDArray[np.int64]]]:
-    """Yields the indices of the rows that each of `steps` minibatches takes from each source.
+    """Yields `steps` minibatches. Each minibatch holds the indices of the rows that it takes from each source.
 
     A minibatch of n rows takes n·α_k rows from source k in expectation (see `allocate`). Each source is traversed in a
     random order and reshuffled after each epoch, so no row is used twice before all have been used once.
@@ -81,7 +81,7 @@ def _permutations(rows: int, needed: int, rng: np.random.Generator) -> NDArray[n
 
 @final
 class PrivateMinibatches:
-    """Poisson-sampled minibatches for DP-SGD, which include each private row independently with a known probability.
+    """Poisson-sampled minibatches for DP-SGD. Each private row is included independently with a known probability.
 
     The batch size and the sampling rate depend only on public values, namely the weights and the numbers of rows.
 

@@ -19,7 +19,7 @@ The false alarm rate of one comparison is 2 in 10⁹.
 """
 
 _MOST_VALUES = 32
-"""The maximum number of entries of an array-valued variable whose distributions are compared individually.
+"""The maximum number of entries that are compared individually, by their distributions, in an array-valued variable.
 
 The comparison of sums covers all entries.
 """
@@ -27,7 +27,7 @@ The comparison of sums covers all entries.
 _NO_AXIS = 64
 """An axis index that is larger than any array has.
 
-A generator that stratifies along this axis therefore yields independent numbers.
+If a generator stratifies along this axis, it therefore yields independent numbers.
 """
 
 
@@ -85,8 +85,9 @@ def _statistics(messages: Sequence[Batch]) -> dict[str, Array]:
 def _differing_shares(values: Array) -> Array | None:
     """Tests whether two samples of a statistic, `[2, messages, rows]`, have different distributions.
 
-    It compares the fractions of the two samples that lie in the lowest quarter, the highest quarter and the middle half
-    of all values. It returns the first pair of fractions that differ significantly, or None if no pair does.
+    It considers three ranges: the lowest quarter, the highest quarter and the middle half of all values. For each
+    range, it compares the fraction of each sample that lies in the range. It returns the first pair of fractions that
+    differ significantly, or None if no pair does.
     """
     low, high = np.quantile(values, [0.25, 0.75])
     for inside in (values <= low, values >= high, (values > low) & (values < high)):

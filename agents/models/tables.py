@@ -21,7 +21,7 @@ from .protocol import Array, require_choice
 
 @final
 class JointTable(ExponentialFamilyModel):
-    """A full joint probability table p(x) over discrete variables, which is trained by EM on incomplete rows.
+    """A full joint probability table p(x) over discrete variables. The table is trained by EM on incomplete rows.
 
     `learn` computes p ← (1 − η_t) p + η_t Σ_k w_k q_k(x_S) p(x_rest | x_S), where q_k is the empirical distribution of
     source k over its observed variables S. Missing values are not sampled. Instead, each possible completion of a row
@@ -147,7 +147,10 @@ class TableFamily(PartialFamily):
         return self.cells.rows(np.minimum(drawn, np.flatnonzero(mu)[-1]))
 
     def log_density(self, batch: Batch, mu: Array) -> Array:
-        """Returns the log-probability of the observed values of each row, `[n]`, which is −∞ for empty cells."""
+        """Returns the log-probability of each row's observed values, `[n]`.
+
+        The result is −∞ for cells with probability 0.
+        """
         index, codes = self.part(batch)
         mass = np.bincount(index, weights=mu)
         with np.errstate(divide="ignore"):
@@ -171,7 +174,7 @@ class TableFamily(PartialFamily):
 
 @final
 class NaiveBayesModel(ExponentialFamilyModel):
-    """A naive Bayes model, p(c) Π_v p(x_v | c), over categorical, binary, count and real columns.
+    """A naive Bayes model, p(c) Π_v p(x_v | c), over categorical, binary, count and real-valued columns.
 
     It handles tables with missing values. If no value is missing, it equals the exponential family
     `class-conditional-product`, whose equilibrium is known.
@@ -313,12 +316,12 @@ def _require_known(space: Space, batch: Batch) -> None:
 _HALF_LOG_TAU = 0.5 * np.log(2 * np.pi)
 
 _SINGULAR = 1e-12
-"""The smallest eigenvalue of a correlation matrix for which conditionals can be computed in float64."""
+"""The lower limit on a correlation matrix's eigenvalues. Below it, conditionals cannot be computed in float64."""
 
 
 @final
 class ConditionalGaussianModel(ExponentialFamilyModel):
-    """A class-conditional Gaussian model p(c) p(x | c), where the vector x holds all real values of a row.
+    """A class-conditional Gaussian model p(c) p(x | c), where the vector x holds a row's real-valued variables.
 
     Given the class c, x is Gaussian with the mean m_c and either a shared covariance Σ or a per-class covariance Σ_c.
     The prior shrinks the parameters towards equally likely classes and a standard normal x, so the values should be
@@ -326,8 +329,8 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
     If no row is labelled, all classes remain identical, because nothing breaks their symmetry.
 
     Arguments:
-        space: unbounded real variables of any shape, and optionally one scalar categorical variable, which is the
-            class.
+        space: unbounded real-valued variables of any shape, and optionally one scalar categorical variable, which is
+            the class.
         covariance: `shared` for one covariance matrix for all classes, or `per-class` for a separate matrix for each
             class.
         components: the number of principal components of each covariance matrix, or None for full matrices. All other
@@ -340,8 +343,8 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
         SpaceError: the space has variables of other kinds.
         ValueError: `covariance` is unknown, `smoothing` is negative, or `components` is not below the number of values.
 
-    Without smoothing, `learn` raises `BoundaryError` if a class never occurs or a covariance is singular. All methods
-    that take rows raise `SpaceError` if the rows have a variable that the model lacks.
+    Without smoothing, `learn` raises `BoundaryError` if a class never occurs or a covariance is singular. If the given
+    rows have a variable that the model lacks, every method raises `SpaceError`.
 
     Source: Tipping & Bishop, *Probabilistic Principal Component Analysis*, 1999, for `components`.
 
@@ -379,7 +382,7 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
         return self.family.rows(*self.parameters.draw(*self.family.values(batch), rng))
 
     def class_probabilities(self, batch: Batch) -> Array:
-        """Returns the exact p(c | observed real values) for each row, `[n, classes]`.
+        """Returns the exact p(c | observed real-valued variables) for each row, `[n, classes]`.
 
         Raises:
             SpaceError: the model has no class.
@@ -517,10 +520,10 @@ class ConditionalGaussian(PartialFamily):
         return np.asarray(logsumexp(joint, axis=1) if labels is None else joint[np.arange(len(x)), labels])
 
     def values(self, batch: Batch) -> tuple[Array, NDArray[np.int64], NDArray[np.int32] | None]:
-        """Extracts the observed real values and the class labels from a batch.
+        """Extracts the observed real-valued variables and the class labels from a batch.
 
-        Returns the observed values, `[n, k]`, their positions in the vector of all real values, `[k]`, and the class of
-        each row, `[n]`. The classes are None if the batch has no class variable.
+        Returns the observed values, `[n, k]`, their positions in the vector of all real-valued variables, `[k]`, and
+        the class of each row, `[n]`. The classes are None if the batch has no class variable.
         """
         _require_known(self.space, batch)
         held = [v.name for v in self._blocks if v.name in batch.space]
@@ -554,7 +557,8 @@ class ClassGaussians:
     def log_joint(self, x: Array, seen: NDArray[np.int64]) -> Array:
         """Returns the joint log-density log p(c) + log N(x; m_c, Σ_c) for each row and each class c, `[n, C]`.
 
-        `x` has the observed values, `[n, |seen|]`, and `seen` has their positions in the vector of all real values.
+        `x` has the observed values, `[n, |seen|]`, and `seen` has their positions in the vector of all real-valued
+        variables.
         """
         logs = np.empty((len(x), len(self.shares)))
         for c, share in enumerate(self.shares):
@@ -584,9 +588,9 @@ class ClassGaussians:
     def draw(
         self, x: Array, seen: NDArray[np.int64], labels: NDArray[np.int32] | None, rng: np.random.Generator
     ) -> tuple[NDArray[np.int64], Array]:
-        """Samples the missing classes and the missing real values of rows, given their observed values.
+        """Samples the missing classes and the missing real-valued variables of rows, given their observed values.
 
-        Returns the class of each row, `[n]`, and the completed real values, `[n, d]`.
+        Returns the class of each row, `[n]`, and the completed real-valued variables, `[n, d]`.
         """
         n, (classes, dimension) = len(x), self.means.shape
         chosen: NDArray[np.int64]

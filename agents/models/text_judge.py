@@ -21,7 +21,7 @@ _TEXT, _ORDER = "text", 5
 """The variable name and the n-gram order of the character models of a `TextJudge`."""
 
 _FEWEST = 0.2
-"""The minimum fraction of texts that must be in distribution for class proportions to be reported."""
+"""The minimum fraction of in-distribution texts. Below this fraction, no class proportions are reported."""
 
 _MISTAKEN = 0.05
 """The fraction of real texts that the out-of-distribution threshold is chosen to reject."""
@@ -121,7 +121,9 @@ class TextJudge:
         return np.asarray(np.bincount(predicted, minlength=self._classes) / len(predicted))
 
     def share_errors(self, shares: Array, count: int) -> Array:
-        """Returns the standard error of each class proportion in `shares`, which were measured on `count` texts.
+        """Returns the standard error of each class proportion in `shares`.
+
+        The proportions were measured on `count` texts.
 
         The errors include both the sampling noise and the misclassification of texts.
         """
@@ -173,7 +175,7 @@ def distinct_ngrams(texts: Sequence[str], n: int = 2) -> float:
 
 
 def self_similarity(texts: Sequence[str]) -> float:
-    """Returns the mean pairwise cosine similarity of the word tf-idf vectors of the first 500 texts.
+    """Returns the mean pairwise cosine similarity of the first 500 texts, each represented by its word tf-idf vector.
 
     The value is 1 if all texts are alike, and 0 if no two texts share a word.
 
@@ -192,10 +194,13 @@ def self_similarity(texts: Sequence[str]) -> float:
 # --- languages of words -----------------------------------------------------------------------------------------------
 
 _RESPELLED = 5000
-"""The maximum number of a language's words that are transliterated into a script in which it is not written."""
+"""The maximum number of words per language that are transliterated into a script that the language does not use."""
 
 _STEPS, _CLOSE = 5000, 1e-10
-"""The maximum number of EM steps, and the change of the proportions below which EM stops."""
+"""The maximum number of EM steps, and the tolerance.
+
+EM stops when the proportions change by less than the tolerance.
+"""
 
 
 class IdentifierError(ValueError):
@@ -231,16 +236,16 @@ class LanguageIdentifier:
     The identifier has a character model p_l (`NgramModel`) of real words for each language l and script. The
     proportions among the words w_1 … w_n are
 
-        ŝ = argmax Σ_i log Σ_l s_l p_l(w_i)  over s ≥ 0, Σ_l s_l = 1,
+        ŝ = argmax Σ_i log Σ_l s_l p_l(w_i)  over s ≥ 0, Σ_l s_l = 1.
 
-    which is computed by expectation maximisation. Words that occur in several languages (`de` is Dutch, French, Spanish
-    and Portuguese) are apportioned according to the other words. Assigning each word to its most likely language would
-    be biased.
+    This maximum is found by expectation maximisation. Words that occur in several languages (`de` is Dutch, French,
+    Spanish and Portuguese) are apportioned according to the other words. Assigning each word to its most likely
+    language would be biased.
 
-    A player that models two scripts may generate words of a language in a script in which that language is not written.
-    To recognise such words, the identifier transliterates the language's real words into that script. The
-    transliteration model is trained on all words that have both spellings. If no word has both spellings, the
-    proportion of the language in that script is 0.
+    If a player models two scripts, it may generate a language's words in a script that the language does not use. To
+    recognise such words, the identifier transliterates the language's real words into that script. The transliteration
+    model is trained on all words that have both spellings. If no word has both spellings, the proportion of the
+    language in that script is 0.
 
     Create it with `LanguageIdentifier.train`. `runners.Examiner` uses it to classify words.
 
@@ -297,7 +302,7 @@ class LanguageIdentifier:
 
     @property
     def carrier(self) -> str | None:
-        """The name of the one variable from which the class is predicted, which is always None here.
+        """The name of the one variable from which the class is predicted. This name is always None here.
 
         No single variable is needed, because the language can be identified from a word in any script.
         """

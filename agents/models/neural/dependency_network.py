@@ -37,7 +37,7 @@ from .tensors import (
 from .training import SourceRows, TorchModel, require_label
 
 Seen: TypeAlias = Mapping[str, Tensor]
-"""The mask of the input variables that are visible to a network, as a boolean `[n]` for each variable name."""
+"""A mask that marks which input variables a network can see. It has a boolean `[n]` for each variable name."""
 
 _COLOURS = (1, 3, 4)
 """The channel counts by which the channel axis of an image is recognised."""
@@ -53,8 +53,8 @@ class DependencyNetwork(TorchModel["Gibbs"]):
 
     An imputed value serves as a target only for a latent variable, and only if another missing variable was sampled
     after that latent variable. The reason is that a network learns nothing from its own unchanged samples. A model with
-    latent variables also generates rows, which train only the networks of the latent variables. Symmetric equilibrium
-    learning trains its encoder in the same way.
+    latent variables also generates rows. These rows train only the networks of the latent variables. Symmetric
+    equilibrium learning trains its encoder in the same way.
 
     Before the Gibbs sweeps, an initial pass samples the missing variables in the order of `space`: first classes and
     vectors, then latent variables, then images. The initial pass uses the same networks as the sweeps. To make this
@@ -65,9 +65,10 @@ class DependencyNetwork(TorchModel["Gibbs"]):
     distribution. The Gibbs sampler defines what the model generates.
 
     Arguments:
-        variables: categorical, binary and unbounded real variables. Binary and real variables with two or three
-            dimensions are images, shaped (rows, columns), (channels, rows, columns) or (rows, columns, channels) with
-            1, 3 or 4 channels. Real values should have roughly unit scale, and pixels should be in [0, 1].
+        variables: categorical, binary and unbounded real-valued variables. Binary and real-valued variables with two or
+            three dimensions are images, shaped (rows, columns), (channels, rows, columns) or (rows, columns, channels)
+            with 1, 3 or 4 channels. Real-valued variables should have roughly unit scale, and pixels should be in
+            [0, 1].
         latents: the number of bits of each latent variable, by name. No data source observes these variables.
         label: the scalar categorical variable that `class_probabilities` predicts; None for the first such variable.
         architecture: the factory that creates the networks.
@@ -76,8 +77,8 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         sweeps: the number of Gibbs sweeps over the missing variables, after the initial pass.
         class_sweeps: the number of sweeps over which `class_probabilities` averages.
         hide: the fraction of training rows in which a random subset of the inputs is masked.
-        pixel_noise: whether the real images that `generate` and `complete` return include pixel noise. If False, these
-            methods return the decoder's means. Images that are imputed for training always include pixel noise.
+        pixel_noise: whether `generate` and `complete` add pixel noise to the real-valued images that they return. If
+            False, these methods return the decoder's means. During training, imputed images always include pixel noise.
         training: the training options of `TorchModel`.
 
     Raises:
@@ -147,7 +148,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         held = [self._observed if part.private and self._secret_gaps else part.rows for part in minibatch]
 
         def counted(name: str) -> float:
-            """Returns the number of training rows of a network, by which its loss is divided.
+            """Returns the number of training rows of a network. The network's loss is divided by this number.
 
             The number does not depend on which values are missing in the private rows. Otherwise one private row could
             rescale the gradients of all other rows.
@@ -313,8 +314,8 @@ class Gibbs(nn.Module):
         """Imputes missing variables by an initial pass and `sweeps` Gibbs sweeps, `chunk` rows at a time.
 
         Arguments:
-            noise: whether the last sample of a real image includes pixel noise. Earlier samples always include the
-                noise.
+            noise: whether the last sample of a real-valued image includes pixel noise. Earlier samples always include
+                the noise.
             label: the name of the class variable. If `stream` is stratified, the random numbers are stratified within
                 each class.
         """
@@ -350,7 +351,7 @@ class Gibbs(nn.Module):
         return total / total.sum(1, keepdim=True)
 
     def taught(self, given: Collection[str]) -> list[str]:
-        """Returns the names of the variables that are valid training targets in rows where `given` was observed.
+        """Returns the names of the valid target variables for training on rows in which `given` was observed.
 
         The other variables of these rows are imputed. Every observed variable is a valid target. A latent variable is
         also a valid target if another missing variable was sampled after it. A network would learn nothing from a value
@@ -360,7 +361,7 @@ class Gibbs(nn.Module):
         return [name for name in self.names if name in given or (name in self._latents and name != missing[-1])]
 
     def lesson(self, name: str, rows: Rows, hide: float, stream: torch.Generator) -> Rows:
-        """Builds the training inputs of the network for variable `name` from rows that have been imputed.
+        """Converts imputed rows into training inputs for the network that predicts the variable `name`.
 
         The result has the values of all variables, the mask of the visible inputs, and the noise that the loss needs.
 
@@ -462,7 +463,7 @@ class Conditional(Protocol):
     def draw(self, rows: Rows, seen: Seen, stream: torch.Generator, *, noise: bool = True) -> Tensor:
         """Samples one value of the target variable for each row, `[n, *shape]`.
 
-        If `noise` is False, the pixels of a real image are set to their means instead of being sampled.
+        If `noise` is False, the pixels of a real-valued image are set to their means instead of being sampled.
         """
         ...
 
@@ -478,7 +479,7 @@ class FastConditionals(ConditionalArchitecture):
     Arguments:
         width: the number of channels of the first convolution.
         hidden: the number of units of a hidden layer.
-        code: the size of the VAE's latent code h for a real image.
+        code: the size of the VAE's latent code h for a real-valued image.
         bits_code: the size of h for a binary image.
         prior: whether h has a learned prior given the other variables, in place of a standard normal prior.
     """
@@ -497,9 +498,9 @@ class FastConditionals(ConditionalArchitecture):
 class PaperConditionals(ConditionalArchitecture):
     """The network sizes of experiment C in Schlesinger & Flach (2025), as far as that paper states them.
 
-    A real image has a 256-dimensional latent code h, and a binary image has Bernoulli pixels without h. The paper does
-    not specify its layers. This class therefore uses the layers of `FastConditionals`, but makes them wider and adds
-    one layer per level.
+    A real-valued image has a 256-dimensional latent code h, and a binary image has Bernoulli pixels without h. The
+    paper does not specify its layers. This class therefore uses the layers of `FastConditionals`, but makes them wider
+    and adds one layer per level.
 
     The arguments are the same as those of `FastConditionals`.
 
@@ -550,7 +551,7 @@ class FlatConditional(nn.Module):
     def logits(self, rows: Rows, seen: Seen) -> Tensor:
         """Returns the parameters of the target variable's distribution for each row, `[n, numbers]`.
 
-        They are logits for a discrete variable, and means and log standard deviations for a real variable.
+        They are logits for a discrete variable, and means and log standard deviations for a real-valued variable.
         """
         output: Tensor = self.body(*self.inputs(rows, seen))
         return output
@@ -577,8 +578,8 @@ class FlatConditional(nn.Module):
     def _split(self, output: Tensor) -> tuple[Tensor, Tensor | None]:
         """Splits the network's output into the parameters of the target variable's distribution.
 
-        For a real variable it returns the means and the log standard deviations. For a binary variable it returns the
-        logits and None.
+        For a real-valued variable it returns the means and the log standard deviations. For a binary variable it
+        returns the logits and None.
         """
         if self._target.kind == "binary":
             return output, None
@@ -643,8 +644,8 @@ class ImageConditional(nn.Module):
 class Inputs(nn.Module):
     """Encodes variables as network inputs. It has no parameters.
 
-    Categories are one-hot encoded, bits become ±1, images are rescaled from [0, 1] to [−1, 1], and real vectors are
-    unchanged. A masked variable is all zeros, and an additional flag marks it as masked. If there are no input
+    Categories are one-hot encoded, bits become ±1, images are rescaled from [0, 1] to [−1, 1], and real-valued vectors
+    are unchanged. A masked variable is all zeros, and an additional flag marks it as masked. If there are no input
     variables, the input vector is a constant 1.
     """
 

@@ -26,20 +26,21 @@ _SMALL: Mapping[str, Any] = {
 """The settings of the default U-Net, which has half a million parameters and suits small images."""
 
 _MEMORY = 0.05
-"""The weight of a minibatch in the moving average of class frequencies, which spans about 20 minibatches."""
+"""The weight of a minibatch in the moving average of class frequencies. The average spans about 20 minibatches."""
 
 
 @final
 class DiffusionModel(TorchModel["_Denoiser"]):
-    """A denoising diffusion model p(c) p(x | c) of images, which is optionally conditioned on a class.
+    """A denoising diffusion model p(c) p(x | c) of images. Conditioning on a class is optional.
 
-    p(c) is the class frequency in the minibatches, which are sampled from the sources in proportion to their weights.
+    p(c) is the class frequency in the minibatches. The minibatches are sampled from the sources in proportion to their
+    weights.
 
     Arguments:
-        space: one binary or real image, `(rows, columns)` or `(colours, rows, columns)`, and optionally a class.
-        model: the network to start from. It may be a folder written by `save_pretrained` of a `UNet2DModel` or a
-            pipeline, or a name on the Hugging Face Hub. It may also be a mapping of settings for a new `UNet2DModel`,
-            which override the settings of a small default network.
+        space: one binary or real-valued image, `(rows, columns)` or `(colours, rows, columns)`, and optionally a class.
+        model: the network to start from. It may be a name on the Hugging Face Hub, or a folder to which
+            `save_pretrained` wrote a `UNet2DModel` or a pipeline. It may also be a mapping of settings for a new
+            `UNet2DModel`. These settings override the settings of a small default network.
         scheduler: the name of a diffusers scheduler, or its settings with the name as `_class_name`. None uses the
             pipeline's scheduler, or otherwise `DDIMScheduler`.
         inference_steps: the number of denoising steps per generated image.

@@ -1,4 +1,4 @@
-"""A normalising flow over real variables, which has an exact log-density and is trained by gradient steps."""
+"""A normalising flow over real-valued variables. The flow has an exact log-density and is trained by gradient steps."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, final
@@ -28,7 +28,8 @@ class FlowModel(TorchModel["_ScaledFlow"]):
     maximum of Σ_k α_k E log p.
 
     Arguments:
-        space: unbounded real variables. Their values are flattened and concatenated into one vector per row, `[d]`.
+        space: unbounded real-valued variables. Their values are flattened and concatenated into one vector per row,
+            `[d]`.
         transforms: the number of coupling layers. Each layer transforms half of the values given the other half. One
             layer is enough for d = 1.
         hidden: the widths of the hidden layers in each coupling layer's network.
@@ -40,7 +41,7 @@ class FlowModel(TorchModel["_ScaledFlow"]):
         training: the training options of `TorchModel`. The defaults are 100 steps with a batch size of 128.
 
     Raises:
-        SpaceError: a variable is not real, or has bounds.
+        SpaceError: a variable is not real-valued, or has bounds.
         PrivacyError: a privacy budget is given without `scaling`; see also `TorchModel`.
         ValueError: an option is out of range.
 

@@ -46,7 +46,7 @@ from .training import SourceRows, TorchModel, require_label
 Shape: TypeAlias = tuple[int, ...]
 
 LogFactor: TypeAlias = Callable[[], Tensor]
-"""A function that returns the logarithm of one factor of a density, `[n]`.
+"""A function that returns the logarithm, `[n]`, of one factor in a density.
 
 The value is wrapped in a function so that it is computed only for the few callers that need it.
 """
@@ -57,8 +57,8 @@ _CHUNK = 2000
 _ADAPTIVE_SCALE = 30.0
 """The factor by which the parameters of an adaptive class prior are multiplied to give its logits.
 
-Adam moves a parameter by about the learning rate per step, whatever its gradient. Without the factor, a class that
-never occurs keeps much of its probability for thousands of steps.
+Adam moves a parameter by about the learning rate per step, whatever its gradient. Without the factor, an unseen class
+keeps much of its probability for thousands of steps.
 """
 
 
@@ -72,24 +72,25 @@ class HVAE(TorchModel["Hierarchy"]):
 
     Each step samples a minibatch from the sources in proportion to their weights. The encoder imputes the missing
     variables, and the decoder takes a gradient step on the completed rows. The encoder takes a gradient step on rows
-    that the decoder generates. It is also trained on minibatch rows that contain its targets, which are the labels of
-    real rows, and the labels and latent variables of received rows. The classifier q(c | x) is trained on as many
-    generated rows as there are private rows in the minibatch. The encoder is never trained on values that it has
-    sampled itself.
+    that the decoder generates. It is also trained on minibatch rows that contain its targets. These targets are the
+    labels of private rows, and the labels and latent variables of received rows. The classifier q(c | x) is trained on
+    as many generated rows as there are private rows in the minibatch. The encoder is never trained on values that it
+    has sampled itself.
 
     Arguments:
-        image: the variable x, `(rows, columns)`. It is binary with Bernoulli pixels, or real and unbounded with
+        image: the variable x, `(rows, columns)`. It is binary with Bernoulli pixels, or real-valued and unbounded with
             Gaussian pixels that share one learned σ.
         latents: the number of bits of each latent variable by name, ordered z_0, z_1, … from the top to the image.
         label: the scalar categorical class variable c; None for a model without classes.
         class_prior: p(c), which is `uniform`, `learned`, or `adaptive` (learned with 30 times the learning rate). Use
             `adaptive` if players lack classes (label skew). With `uniform` or `learned`, a player also generates rows
-            of classes that it has never seen. Messages that contain only the class affect only p(c).
+            of classes that it has never seen. If a message contains only the class, it affects only p(c).
         architecture: the factory that creates the networks.
         publish_latents: whether latent variables may be sent to players that have the same latent variables.
         learns: `all`, or `classifier` to train only q(c | x), as a baseline.
         corruption: the noise that is added to private rows each time they are used. For a binary image, it is the
-            probability of flipping a pixel. For a real image, it is the standard deviation of the noise on each pixel.
+            probability of flipping a pixel. For a real-valued image, it is the standard deviation of the noise on each
+            pixel.
         importance: the number of importance samples of the latent variables in `log_density`.
         sweeps: the number of Metropolis–Hastings proposals when imputing missing variables; see `complete`.
         training: the training options of `TorchModel`, with a default `chunk` of 125. With a privacy budget, private
@@ -390,8 +391,8 @@ class Hierarchy(nn.Module):
     def _complete(self, rows: Rows, stream: TorchStream) -> tuple[Rows, list[LogFactor]]:
         """Imputes the missing variables in a single pass.
 
-        Returns the completed rows, and a list of functions. Each function computes the logarithm of one factor of the
-        proposal density, from which the missing values were sampled.
+        Returns the completed rows, and a list of functions. The missing values were sampled from a proposal density.
+        Each function computes the logarithm of one factor of that density.
         """
         if self._image not in rows:
             return self._fill_down(rows, length(rows), stream)
@@ -410,8 +411,8 @@ class Hierarchy(nn.Module):
     def _fill_down(self, rows: Rows, n: int, stream: TorchStream) -> tuple[Rows, list[LogFactor]]:
         """Samples the image and the other missing variables with the decoder, from the top of the hierarchy down.
 
-        Returns the completed rows, and a list of functions. Each function computes the logarithm of one factor of the
-        proposal density, from which the missing values were sampled.
+        Returns the completed rows, and a list of functions. The missing values were sampled from a proposal density.
+        Each function computes the logarithm of one factor of that density.
         """
         whole, factors = dict(rows), list[LogFactor]()
         if self.classes and self._label not in whole:
@@ -472,7 +473,7 @@ class Hierarchy(nn.Module):
     def _decode(self, name: str, rows: Rows) -> Tensor:
         """Returns the decoder's output for the variable `name`, given the variables above it, `[n, *shape]`.
 
-        The output is logits for a binary variable, and pixel means for a real image.
+        The output is logits for a binary variable, and pixel means for a real-valued image.
         """
         network = self.pixels if name == self._image else self.down[name]
         output: Tensor = network(self._vector(rows, self._above[name]))
@@ -549,10 +550,10 @@ class Fast(Architecture):
     On a CPU a dense layer over a 28×28 image costs far less than the paper's stack of convolutions, and learns in fewer
     steps.
 
-    The prior of the top latent variable is learned, which makes the proportions of the generated classes converge
-    quickly. The prior is fitted to the encoder's codes, so each class is generated as often as it occurs. With a
-    uniform prior, a class could change its proportion only if its region of the code space grew or shrank. That happens
-    only through the encoder's errors at the border of the region.
+    The prior of the top latent variable is learned, so that the proportions of the generated classes converge quickly.
+    The prior is fitted to the encoder's codes, so each class is generated as often as it occurs. With a uniform prior,
+    a class could change its proportion only if its region of the code space grew or shrank. That happens only through
+    the encoder's errors at the border of the region.
 
     Arguments:
         width: the width of the hidden layers.

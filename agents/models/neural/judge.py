@@ -25,7 +25,7 @@ _SMALLEST = 6
 """The minimum height and width of an image."""
 
 _CHUNK = 1000
-"""The number of images per forward pass, which is small enough for the activations to stay in the cache."""
+"""The number of images per forward pass. This number is small enough for the activations to stay in the cache."""
 
 _VERSION = 1
 """The version number in the cache key of evaluation classifiers.
@@ -71,7 +71,7 @@ class Judge:
         """Trains a classifier on 90 % of the images, with Adam and a learning rate that decays linearly to 0.
 
         Arguments:
-            images: real or binary images, `[n, rows, columns]`, of at least 6 × 6 pixels.
+            images: real-valued or binary images, `[n, rows, columns]`, of at least 6 × 6 pixels.
             labels: the class of each image, `[n]`, from 0 to classes − 1.
             classes: the number of classes.
             seed: the seed of the initial weights, the held-out split and the order of the rows.
@@ -147,7 +147,7 @@ class Judge:
         return np.asarray(np.bincount(predicted, minlength=self._network.classes) / max(len(predicted), 1))
 
     def features(self, images: ArrayLike) -> NDArray[np.float32]:
-        """Returns the activations of the last hidden layer, by which images are compared, `[n, 64]`."""
+        """Returns the activations of the last hidden layer, `[n, 64]`. Images are compared by these activations."""
         return self._chunked(images, self._network.features)
 
     def state(self) -> State:
@@ -253,7 +253,7 @@ class TwoSample:
     Arguments:
         accuracy: the classification accuracy on the test rows, which is about ½ for samples from the same distribution.
         p_value: the probability of at least this many correct predictions if both samples have the same distribution.
-        n: the number of test rows, half of which are real.
+        n: the number of test rows. Half of these rows are real, and half are generated.
     """
 
     accuracy: float
@@ -273,7 +273,8 @@ def frechet_distance(real_features: ArrayLike, generated_features: ArrayLike) ->
         generated_features: the features of generated rows, `[n', d]`.
 
     Raises:
-        ValueError: a sample has the wrong shape, or fewer than d + 1 rows, which makes its covariance singular.
+        ValueError: a sample has the wrong shape, or fewer than d + 1 rows. With so few rows, its covariance is
+            singular.
 
     Source: Heusel, Ramsauer, Unterthiner, Nessler & Hochreiter, *GANs Trained by a Two Time-Scale Update Rule Converge
     to a Local Nash Equilibrium*, 2017, which uses the features of an Inception network.

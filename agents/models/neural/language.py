@@ -30,10 +30,10 @@ from .training import SourceRows, TorchModel, refuse_privacy
 _EXTRA = "language-models"
 
 _IGNORED = -100
-"""The token id of padding after the end of a text, which torch's cross-entropy ignores."""
+"""The token id that pads a text after its end. Torch's cross-entropy ignores this id."""
 
 _ALIKE = 8
-"""The number of texts of similar length in one forward pass during training."""
+"""The number of texts per forward pass during training. The texts of one pass have similar lengths."""
 
 _MOST_LOGITS = 2**24
 """The maximum number of logits per forward pass when texts are scored on a CPU."""
@@ -52,12 +52,12 @@ class LanguageModel(TorchModel[nn.Module]):
     Arguments:
         space: one text variable (`games.data.texts.text_variable`).
         model: a folder written by `save_pretrained`, a name on the Hugging Face Hub, or a mapping with `model_type` and
-            the settings of a new model, whose weights are initialised from `seed`.
+            the settings of a new model. The weights of a new model are initialised from `seed`.
         tokenizer: a folder, or a name on the Hugging Face Hub. If None, the model's own tokenizer is used. A new model
             has no tokenizer of its own, and then uses bytes as tokens.
         lora: the rank of LoRA adapters that are trained instead of the weights, or the arguments of `peft.LoraConfig`;
             None to train all weights.
-        cut: whether private texts that exceed the model's context are truncated instead of rejected. Received texts are
+        cut: whether to truncate, instead of reject, private texts that exceed the model's context. Received texts are
             always truncated to fit.
         temperature: the sampling temperature. Values below 1 favour likely tokens.
         top_p: the probability mass of nucleus sampling. Both `top_p` and `temperature` change what other players learn
@@ -273,7 +273,7 @@ class LanguageModel(TorchModel[nn.Module]):
     def _require_room(self, batches: Sequence[Batch]) -> None:
         """Raises `MemoryLimitError` if training on these texts would not fit into memory.
 
-        The memory that is needed depends on the number of tokens in the longest text.
+        The required memory depends on the number of tokens in the longest text.
         """
         remedy = "reduce the model's option chunk (below 8 for training), or the length of texts (data.options.length)"
         require_room(self._memory(batches), sum(p.numel() for p in self.network.parameters()), remedy, self)
@@ -320,7 +320,7 @@ class _Tokens(Protocol):
         """Encodes texts, given as rows of bytes `[n, length]`, into token ids, including the end token."""
 
     def ends(self, rows: NDArray[Any]) -> list[list[int]]:
-        """Returns for each text a list with the position of the last byte of each of its tokens.
+        """Returns one list per text, which holds the position of each token's last byte.
 
         The position of the end token is `length`, which is the number of bytes in a row.
         """
@@ -330,7 +330,7 @@ class _Tokens(Protocol):
 
 
 class _Bytes:
-    """A byte-level tokenizer in which 0 is the start and end token. A text that fills its row has no end token."""
+    """A byte-level tokenizer in which 0 is the start and end token. If a text fills its row, it has no end token."""
 
     start = end = 0
     size = 256

@@ -34,7 +34,7 @@ _LOGITS_LEARNING, _LOGITS_DRAWING = 3, 5
 """The numbers of logit-sized tensors that exist at once during a backward pass and during sampling."""
 
 _LIVE: "WeakKeyDictionary[Any, MemoryEstimate]" = WeakKeyDictionary()
-"""The memory estimates of the models of this process that have started training."""
+"""The memory estimates of this process's models. A model is included once it has started training."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class MemoryEstimate:
 
     Arguments:
         kept: the memory that is always in use, for the weights, the gradients and Adam's moments.
-        step: the memory for temporary copies of the weights and of Adam's moments during a move.
+        step: the memory for the temporary copies that a move makes of the weights and of Adam's moments.
         activations: the activations and logits of one backward pass.
         generation: the key-value cache and the logits during generation.
     """
@@ -141,7 +141,7 @@ def _others(model: object | None) -> list[MemoryEstimate]:
 def _saved_bytes(forward: Callable[[int], Tensor], texts: int) -> tuple[int, torch.Size]:
     """Runs a forward pass on `texts` texts, and measures the memory that it keeps for the backward pass.
 
-    Returns the number of bytes kept, which includes the weights, and the shape of the logits.
+    Returns the number of bytes kept, and the shape of the logits. The number of bytes includes the weights.
     """
     saved: dict[int, Tensor] = {}
 

@@ -27,7 +27,7 @@ def loading(what: str, name: Any, extra: str) -> Iterator[None]:
     Arguments:
         what: the kind of object that is loaded, such as `model` or `tokenizer`.
         name: the folder, the name on the Hub, or the settings of a new object.
-        extra: the extra of this package that installs the library.
+        extra: the name of the nashgossip extra that installs the library.
 
     Raises:
         PretrainedError: the library is missing, or raised an exception.
@@ -71,7 +71,7 @@ def without_progress() -> Iterator[None]:
 
 
 _MEAN, _DEVIATION = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
-"""The channel means and standard deviations of ImageNet, with which images are normalised for pretrained networks."""
+"""The channel means and standard deviations of ImageNet. They normalise images for pretrained networks."""
 
 
 @final

@@ -264,7 +264,7 @@ class PrivateSteps:
 
     Arguments:
         module: the network.
-        parts: maps the name of each part to the prefixes of its parameter names. Parameters that are in no part are
+        parts: maps the name of each part to the prefixes of its parameter names. If a parameter is in no part, it is
             never trained on private rows.
         accountant: the privacy accountant. The `clip` of its budget is C, which defaults to 1.
 
@@ -327,7 +327,7 @@ class PrivateSteps:
             stream: the random generator of the noise.
 
         Yields:
-            The losses without private rows, which the caller backpropagates as usual.
+            The losses without private rows. The caller backpropagates these losses as usual.
 
         Raises:
             PrivacyError: two losses are for the same part of the network.
@@ -377,8 +377,8 @@ class PrivateSteps:
     def _row_gradients(self, losses: RowLosses, weight: float) -> Iterator[list[Tensor]]:
         """Yields the per-sample gradients of a loss, for one chunk of rows at a time.
 
-        Each result is a list with one tensor `[n, *shape]` for each parameter in the part of the network that the loss
-        trains.
+        The loss trains one part of the network. Each result is a list with one tensor `[n, *shape]` for each parameter
+        of that part.
         """
         parameters = {name: p.detach() for name, p in self._parts[losses.part or ""].items()}
 

@@ -19,11 +19,11 @@ from ....games.stratified import Stratified
 # --- rows -------------------------------------------------------------------------------------------------------------
 
 Rows: TypeAlias = dict[str, Tensor]
-"""Tensors by variable name, whose first axis indexes the rows. Categories are int64, and other values float32."""
+"""Tensors by variable name, with the rows along the first axis. Categories are int64, and other values float32."""
 
 
 def is_image(variable: Variable) -> bool:
-    """Returns whether a variable is an image, which means binary or real with two or three dimensions."""
+    """Returns whether a variable is an image, which means binary or real-valued with two or three dimensions."""
     return variable.kind in ("binary", "real") and len(variable.shape) in (2, 3)
 
 

@@ -1,4 +1,4 @@
-"""The base class of PyTorch models, which trains and samples them individually or in stacks."""
+"""The base class of PyTorch models. This class trains and samples the models individually or in stacks."""
 
 import copy
 import logging
@@ -67,8 +67,8 @@ class SourceRows:
     Arguments:
         source: the source of the rows.
         rows: the rows as tensors, which may be empty.
-        count: the number of rows, by which a loss is divided to give a mean. For rows that are trained on with DP-SGD,
-            it is the expected number of rows, because the number that was actually sampled must stay secret.
+        count: the number of rows. A loss is divided by this number to give a mean. If the rows are used with DP-SGD, it
+            is the expected number of rows, because the actual number must stay secret.
         private: whether the model may train on the rows only with DP-SGD.
     """
 
@@ -80,7 +80,9 @@ class SourceRows:
 
 @compatible
 class TorchModel(ABC, Generic[Net]):
-    """The base class of generative models with a PyTorch network, which are trained by Adam, optionally with DP-SGD.
+    """The base class of generative models with a PyTorch network.
+
+    The network is trained by Adam, optionally with DP-SGD.
 
     A subclass provides the network, its losses on a minibatch (`losses`), and sampling (`draw` or `generate`). One call
     of `learn` takes `steps` Adam steps, each on a minibatch that is sampled from the sources in proportion to their
@@ -103,15 +105,15 @@ class TorchModel(ABC, Generic[Net]):
             no effect without `warmup` and `decay`.
         anew: whether each call of `learn` retrains from the initial weights, like the first call. It cannot be combined
             with a privacy budget.
-        epochs: the number of epochs over the rows of the sources in each call of `learn`. If given, it replaces `steps`
-            and `warmup`. This option cannot be combined with a privacy budget.
+        epochs: the number of epochs per call of `learn`. An epoch is one pass over the rows of the sources. If given,
+            it replaces `steps` and `warmup`. This option cannot be combined with a privacy budget.
         chunk: the number of rows per forward pass. The gradients of a minibatch are accumulated over such chunks, so
             that on a CPU the activations stay in the cache.
         seed: the seed of the initial weights.
         device: `auto`, `cpu`, `cuda`, …. `auto` selects a CUDA device if there is one.
         threads: the number of threads per CPU operation.
-        privacy: the differential privacy budget of the private rows, which are then used only through `PrivateSteps`;
-            None for no privacy.
+        privacy: the differential privacy budget of the private rows; None for no privacy. With a budget, the private
+            rows are used only through `PrivateSteps`.
         plan: the planned training, from which the noise is calibrated; None if `privacy` specifies the noise.
 
     Attributes:
@@ -143,7 +145,7 @@ class TorchModel(ABC, Generic[Net]):
     stratifies: bool = False
     """Whether `generate` supports stratified sampling.
 
-    Set it to True if the first axis of every array of random numbers that the model draws indexes the rows.
+    Set it to True if the model draws every array of random numbers with the rows along the first axis.
     """
 
     def __init__(
@@ -202,12 +204,12 @@ class TorchModel(ABC, Generic[Net]):
 
     @abstractmethod
     def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
-        """Yields the losses of a minibatch, whose sum a gradient step minimises.
+        """Yields the losses of a minibatch. A gradient step minimises the sum of these losses.
 
         Arguments:
             minibatch: the rows of each source.
-            stream: the random stream, for `tensors.uniform` and `tensors.normal`. A model that passes it directly to
-                torch also works, but cannot be stacked with other models for batched training.
+            stream: the random stream, for `tensors.uniform` and `tensors.normal`. A model may also pass the stream
+                directly to torch, but then cannot be stacked with other models for batched training.
         """
 
     def draw(self, n: int, stream: TorchStream) -> Rows:
@@ -215,7 +217,7 @@ class TorchModel(ABC, Generic[Net]):
 
         A model that implements this method can be stacked with other models of its kind, so that they all run as one
         batched network. `losses` and `draw` are then called on a single model object with the weights of all these
-        models, so the two methods must have no side effects. A model that overrides `generate` is not stacked.
+        models, so the two methods must have no side effects. If a model overrides `generate`, it is not stacked.
         """
         raise NotImplementedError(f"{type(self).__name__} needs a method `draw` or `generate`")
 
@@ -342,9 +344,9 @@ class TorchModel(ABC, Generic[Net]):
         Keys are equal if the models have the same settings and the same network shape, and will take the same number of
         steps in their next call of `learn`.
 
-        The key is None, which disables stacking, if the model has a privacy budget, uses `epochs` or lacks `draw`. It
-        is also None if the model has attributes that cannot be compared, or if stacking has failed before for its
-        class.
+        A key of None disables stacking. The key is None if the model has a privacy budget, uses `epochs` or lacks
+        `draw`. It is also None if the model has attributes that cannot be compared, or if stacking has failed before
+        for its class.
         """
         mine = type(self)
         stackable = mine.draw is not TorchModel.draw and mine.generate is TorchModel.generate and mine not in _ALONE

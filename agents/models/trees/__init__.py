@@ -1,1 +1,1 @@
-"""The default model for tables, which draws each column from a decision tree on the columns drawn before it."""
+"""The default model for tables. It draws each column from a decision tree, conditional on the earlier columns."""

@@ -28,7 +28,7 @@ The number of bins is this factor times the square root of the number of rows, b
 """
 
 _NOVEL = 2.0
-"""The pseudo-count of rows that log-densities reserve for values that the model would never generate."""
+"""The pseudo-count, in rows, for values that the model would never generate. It is used in log-densities."""
 
 _NEGLIGIBLE = 1e-12
 """A tiny probability that is given to values that the model would never generate.
@@ -84,7 +84,7 @@ class Link:
 
 
 class Drawn(NamedTuple):
-    """The result of `Chain.draw`, which is rows whose unknown cells were sampled, with their importance weights.
+    """The result of `Chain.draw`: rows whose unknown cells were sampled, and the importance weights of these rows.
 
     Arguments:
         cells: the complete rows.
@@ -100,7 +100,7 @@ class Drawn(NamedTuple):
 @final
 @dataclass(frozen=True, eq=False)
 class Chain:
-    """A fitted model of a table, which is a product of one conditional distribution for each column.
+    """A fitted model of a table. The model is a product of conditional distributions, one for each column.
 
     Arguments:
         codings: the coding of each column.
@@ -169,8 +169,8 @@ class Chain:
             given: the rows, in which the cells to sample are marked `UNKNOWN`.
             rng: the random generator. A stratified generator stratifies the codes within each leaf, and the numeric
                 values within each bin.
-            density: whether to compute the weights as smoothed densities. The mean weight over repeated draws of a row
-                then estimates the density of that row's given cells.
+            density: whether to compute the weights as smoothed densities. If a row is drawn repeatedly, its mean weight
+                then estimates the density of its given cells.
         """
         values, states = given.values.copy(order="F"), given.states.copy(order="F")
         n, fixed = len(values), given.states != UNKNOWN

@@ -68,7 +68,9 @@ class Coding:
 
     @cached_property
     def groups(self) -> Array:
-        """The sets of codes for which the model tests whether they ever occur together with codes of another column.
+        """Sets of this column's codes.
+
+        The model tests whether each set ever occurs together with codes of another column.
 
         The sets are given as indicators, `[sets, codes]`. A set is a single code, or a union of codes such as all
         non-zero values.
@@ -125,11 +127,12 @@ def fit_codings(
         cells, weights: the training rows, and the weight of each row.
         rules: the rules that hold in these rows. The bins are chosen so that each dependency can be expressed in codes.
         bins: the number of bins of an ordinary numeric column.
-        real: the number of private rows, which come before the received rows. None means that all rows are private.
+        real: the number of private rows. The private rows come before the received rows. None means that all rows are
+            private.
 
     Returns:
-        A pair of the coding of each column, and a copy of the training rows in which isolated outliers that occur only
-        once are clipped.
+        A pair. The first element holds the coding of each column. The second element is a copy of the training rows. In
+        this copy, an isolated outlier is clipped if it occurs only once.
     """
     values, present = cells.values.copy(order="F"), cells.states == PRESENT
     sentinels, amounts = [np.zeros(0)] * len(fields), present.copy()

@@ -8,7 +8,7 @@ from ..protocol import Array
 from .chain import Chain, Drawn
 
 _ATTEMPTS = 50
-"""The maximum number of times that a row that violates a rule is resampled before it is repaired."""
+"""The maximum number of times that a row is resampled if it violates a rule. After that, the row is repaired."""
 
 _CHUNK_CELLS = 400_000
 """The number of cells that are drawn at once."""

@@ -23,7 +23,7 @@ A column is treated in this way if at most this fraction of its distinct values 
 _MOST_CODES, _MOST_KNOTS = 1000, 128
 
 _FEWEST_REAL = 10
-"""The minimum number of private values that is needed to classify a column without regard to received rows.
+"""The minimum number of private values for classifying a column by these values alone, without the received rows.
 
 The classification decides whether the column takes its values from a fixed list.
 """
@@ -35,16 +35,19 @@ The gap between the value and its nearest neighbour must exceed this multiple of
 """
 
 _HOLE = 0.25
-"""The minimum width of a gap in the data from which no values are sampled, as a fraction of the column's range."""
+"""The threshold for a wide gap between data values, as a fraction of the column's range.
+
+No values are sampled from a gap that is wider than the threshold.
+"""
 
 
 def isolate(x: Array) -> tuple[Array, Array]:
     """Finds the extreme values that lie far from all others.
 
     Returns:
-        A pair of arrays. The first array is `x`, with each isolated value that occurs only once replaced by the nearest
-        ordinary value. The second array holds the isolated values that occur repeatedly, such as −999 or 9999-12-31.
-        These values are called sentinels, and are not treated as quantities.
+        A pair of arrays. The first array is `x` with one change: if an isolated value occurs only once, it is replaced
+        by the nearest ordinary value. The second array holds the isolated values that occur repeatedly, such as −999 or
+        9999-12-31. These values are called sentinels, and are not treated as quantities.
     """
     values, counts = np.unique(x, return_counts=True)
     if len(values) < 8:
@@ -77,7 +80,7 @@ def _stands_out(values: Array, counts: NDArray[Any]) -> NDArray[np.bool_]:
 
 
 def inner_range(x: Array, *, stepped: bool) -> tuple[float, float]:
-    """Returns a lower and an upper bound for a column that avoid storing its single most extreme values.
+    """Returns a lower and an upper bound for a column. The bounds avoid storing the single most extreme values.
 
     The lower bound is the mean of the two smallest values, and the upper bound is the mean of the two largest values.
     """
@@ -89,7 +92,7 @@ def inner_range(x: Array, *, stepped: bool) -> tuple[float, float]:
 @final
 @dataclass(frozen=True, eq=False)
 class Marginal:
-    """The marginal distribution of a numeric column, which is piecewise uniform.
+    """The piecewise uniform marginal distribution of a numeric column.
 
     Its range is divided into segments, and the distribution is uniform within each segment. A segment may consist of a
     single value.
@@ -123,8 +126,8 @@ class Marginal:
     ) -> "Marginal":
         """Estimates the distribution of weighted values.
 
-        Frequent values keep their own probability. The other values are smoothed by interpolating between quantiles. A
-        column that takes its values from a fixed list is not smoothed. In such a column, a value that occurs once is
+        Frequent values keep their own probability. The other values are smoothed by interpolating between quantiles. If
+        a column takes its values from a fixed list, it is not smoothed. In such a column, a value that occurs once is
         replaced by the nearest repeated value.
 
         Arguments:
@@ -133,9 +136,9 @@ class Marginal:
             bins: the number of bins of about equal probability. A very frequent value gets a bin of its own.
             cuts: values at which a bin must begin. Nothing is interpolated across them.
             exact: whether every distinct value keeps its own probability and gets its own bin.
-            real: the number of private values, which come before the received values. None means that all values are
-                private. Rounded values repeat by chance among many received rows. Such repetitions alone therefore do
-                not make a value count as frequent, or the column count as a fixed list.
+            real: the number of private values. The private values come before the received values. None means that all
+                values are private. Rounded values repeat by chance among many received rows. Such repetitions alone
+                therefore do not make a value count as frequent, or the column count as a fixed list.
         """
         values, inverse, counts = np.unique(x, return_inverse=True, return_counts=True)
         mass = np.bincount(inverse, weights) / weights.sum()
@@ -237,8 +240,8 @@ def _after(x: Array, *, stepped: bool) -> Array:
 def _quantile_knots(values: Array, mass: Array, counts: NDArray[Any], *, stepped: bool) -> tuple[Array, Array]:
     """Approximates the cumulative distribution of sorted, weighted values by a piecewise linear function.
 
-    Returns the knots of this function, which increase and lie between the values, and the probability mass below each
-    knot.
+    Returns the knots of this function, and the probability mass below each knot. The knots increase and lie between the
+    values.
     """
     below = np.cumsum(mass)
     pieces = int(np.clip(counts.sum() // 5, 1, _MOST_KNOTS))

@@ -24,18 +24,19 @@ already smoothed it. Smoothing it as much again would weaken the dependence betw
 
 @final
 class TreeModel:
-    """A model of tables that draws each column from a decision tree on the columns drawn before it.
+    """A model of tables. It draws each column from a decision tree, conditional on the columns drawn before.
 
-    It supports categorical, binary, count and real columns, weighted rows, and missing values. Generated numbers stay
-    within the range of the training rows, and frequent values are reproduced exactly. Rules that hold in the training
-    rows also hold in the generated rows. The label is drawn last, from a logistic regression. Trees are pruned by
-    likelihood, so the model grows with the number of rows. Each call of `learn` refits it from scratch.
+    It supports categorical, binary, count and real-valued columns, weighted rows, and missing values. Generated numbers
+    stay within the range of the training rows, and frequent values are reproduced exactly. If a rule holds in the
+    training rows, it also holds in the generated rows. The label is drawn last, from a logistic regression. Trees are
+    pruned by likelihood, so the model grows with the number of rows. Each call of `learn` refits it from scratch.
     docs/table-model.md describes the method and its limits.
 
     Arguments:
-        space: the variables. Load a table with `model_gaps=True` so that its missing values and decimals are modelled
-            too.
-        label: the name of the class variable, which must be scalar and categorical, or None if there is no class.
+        space: the variables. To model the missing values and decimals of a table too, pass `model_gaps=True` when you
+            load the table.
+        label: the name of the class variable, or None if there is no class. The variable must be scalar and
+            categorical.
         leaf: the minimum size of a leaf of a tree, as an equivalent number of private rows. Larger values reveal less
             about single rows.
         privacy: a differential privacy budget. The private rows are then read once, through noisy marginals.
@@ -117,12 +118,12 @@ class TreeModel:
         """Draws n rows that agree with a condition, which is one row over some of the variables.
 
         Raises:
-            ValueError: rows that satisfy the condition never occurred in training, or are too rare to sample.
+            ValueError: no training row satisfied the condition, or such rows are too rare to sample.
         """
         return self._batch(inference.sample_given(self._fitted, self._grid.cells([condition]), n, rng))
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
-        """Returns complete rows. The variables that the batch lacks are drawn given those that it has."""
+        """Returns complete rows. Missing variables are drawn conditional on the variables that the batch has."""
         whole = self._grid.batch(inference.complete(self._fitted, self._grid.cells([batch]), rng))
         return self.space.batch({**whole.arrays, **batch.arrays})
 

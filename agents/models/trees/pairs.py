@@ -13,7 +13,7 @@ from ..protocol import Array
 from .coding import Codes, Coding
 
 _TOLERATED = 0.03
-"""The threshold for excluding a combination of codes of two columns, although it occurs in received rows.
+"""The threshold for excluding a combination of two columns' codes, although the combination occurs in received rows.
 
 The combination may occur at most this fraction as often as it would if the two columns were independent.
 """
@@ -86,7 +86,7 @@ def analyse_pairs(
 
 
 def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
-    """Returns a mask of the combinations of codes that columns i and j may have in the same row.
+    """Returns a mask that marks which combinations of codes columns i and j may have in the same row.
 
     A combination is excluded if no private row has it, and Fisher's exact test finds its absence significant.
     """
@@ -107,9 +107,9 @@ def _possible(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
 
 
 def _function(data: Coded, i: int, j: int, table: Array) -> NDArray[np.bool_]:
-    """Returns the mask of allowed combinations of codes for a rule that column i determines column j.
+    """Returns a mask of the allowed code combinations, given the rule that column i determines column j.
 
-    Each code of column i is allowed only with the code of column j with which it occurs most often.
+    Each code of column i is allowed with only one code of column j, namely the code that accompanies it most often.
 
     Missing values are allowed in any combination.
     """

@@ -1,8 +1,8 @@
 """Differential privacy for tables: noisy marginals of the private rows, and rows drawn from these marginals.
 
 The private rows are read once, in three steps that each use the Gaussian mechanism. The first step computes a histogram
-of each column. The second step scores the dependence of each pair of columns. The third step computes a contingency
-table for each edge of the maximum spanning tree of these scores. Everything else is post-processing.
+of each column. The second step scores the dependence of each pair of columns. The third step finds the maximum spanning
+tree of these scores, and computes a contingency table for each edge. Everything else is post-processing.
 
 Sources: McKenna, Miklau & Sheldon, *Winning the NIST contest*, 2021, for the spanning tree; Zhang et al., *PrivSyn*,
 2021, for noisy scores of pairs.
@@ -27,7 +27,7 @@ Gaussian mechanisms compose exactly by adding their values of 1/σ².
 """
 
 _NEAR = 20
-"""The maximum distance between the positions of two columns whose dependence is scored.
+"""The maximum distance between two columns, in positions, at which their dependence is still scored.
 
 The limit exists because each additional score increases the noise on all scores. Pairs that include the label are
 always scored.
@@ -119,7 +119,7 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
 
 
 def _noise_stream(cells: Cells, budget: Privacy) -> np.random.Generator:
-    """Returns the random generator for the privacy noise, which is seeded from the private rows and the budget.
+    """Returns the random generator for the privacy noise. The generator is seeded from the private rows and the budget.
 
     Different releases must have different noise, because equal noise would cancel if they were subtracted.
     """
@@ -130,7 +130,7 @@ def _noise_stream(cells: Cells, budget: Privacy) -> np.random.Generator:
 
 
 def _public_bins(field: Field, most: int) -> Array:
-    """Returns the bin edges of a column, which depend only on its public declaration and not on the private rows.
+    """Returns the bin edges of a column. The edges depend only on its public declaration, not on the private rows.
 
     In a column with discrete steps, the lower bound, the upper bound and 0 each get a bin of their own.
     """

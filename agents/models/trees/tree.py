@@ -21,14 +21,14 @@ The most frequent categories are kept, and all other categories are merged into 
 _MOST_LEAVES = 400
 
 _SPLIT_COST, _FREEDOM = 3.0, 0.75
-"""The penalties that the gain in log-likelihood of a split must exceed.
+"""The penalties for a split. A split's gain in log-likelihood must exceed them.
 
 `_SPLIT_COST` is a constant that corrects for choosing the best of many splits. `_FREEDOM` is the penalty per degree of
 freedom.
 """
 
 _SHRINKAGE = 2.0
-"""The factor by which the shrinkage of a node's histogram towards its parent's histogram is increased.
+"""The factor that strengthens the shrinkage of each node's histogram towards its parent's histogram.
 
 Choosing the best split exaggerates the differences between a node and its parent.
 """

@@ -78,11 +78,11 @@ class Poisoner:
     """A data-poisoning attack. The player trains normally, but sends altered rows.
 
     Arguments:
-        how: the way in which rows are altered. `shift` adds `by` to real values and counts, within their bounds.
+        how: the way in which rows are altered. `shift` adds `by` to continuous values and counts, within their bounds.
             `shift` also overwrites a fraction `min(|by|, 1)` of the binary and categorical values. These values become
             1 or the first category if `by` is positive, and 0 or the last category if `by` is negative. `flip` changes
-            each label c, a scalar categorical variable with k categories, to (c + by) mod k. `collapse` sends copies of
-            one generated row, which is drawn anew for each message.
+            each label c, a scalar categorical variable with k categories, to (c + by) mod k. `collapse` generates one
+            new row for each message, and sends copies of that row.
         by: the size of the shift, or the integer offset of the flip.
     """
 
@@ -127,8 +127,8 @@ class FreeRider:
 
     Arguments:
         how: with `constant`, the player repeats its first batch with new sequence numbers. With `copy`, the player
-            forwards the newest batch of a neighbour that is chosen at random for each message, and sends nothing until
-            it has received a batch.
+            chooses a random neighbour for each message, and forwards that neighbour's newest batch. The player sends
+            nothing until it has received a batch.
     """
 
     how: str = "constant"
@@ -294,8 +294,8 @@ class Defence:
         screen: the settings of the two-sample test that rejects messages.
         trust: the settings of the trust scores that adapt the weights of neighbours.
         clip: the largest weight of any one neighbour in the training mixture, in (0, 1]; see `clipped`.
-        rows: the maximum number of private rows, and of received rows, that are used to compare a message with the
-            private data.
+        rows: the size limit for comparing a message with the private data. A comparison uses at most this many private
+            rows and this many received rows.
     """
 
     screen: Screen | None = None
@@ -371,8 +371,8 @@ class Verifier:
     Arguments:
         score: the quality score for rows.
         keep: the share of the rows that is kept, in (0, 1]. The default is one half, unless `least` is given.
-        least: the minimum score of a row that is kept. If this threshold is set, all rows of a message may be
-            discarded.
+        least: the minimum score that a row needs in order to be kept. If this threshold is set, all rows of a message
+            may be discarded.
 
     Raises:
         ValueError: `keep` is out of range, or both `keep` and `least` are given.
@@ -396,7 +396,7 @@ class Verifier:
     def compares(self) -> bool:
         """Whether the score function uses real rows.
 
-        A score that only uses the receiver's trained model does not count.
+        A score does not count if it uses only the receiver's trained model.
 
         A custom score is assumed to use real rows, unless its attribute `compares` is False.
         """
@@ -422,10 +422,10 @@ class Verifier:
 
 @dataclass(frozen=True)
 class Near:
-    """A score that prefers rows near a point, which represents a prior belief about the data.
+    """A score that prefers rows near a point. The point represents a prior belief about the data.
 
-    The score is −‖x − point‖², where x contains all values of the row that are not categorical. If `variable` is given,
-    x contains only the values of that variable.
+    The score is −‖x − point‖², where x contains all of the row's non-categorical values. If `variable` is given, x
+    contains only the values of that variable.
 
     Arguments:
         point: the preferred value of every coordinate.
@@ -480,8 +480,8 @@ class ByJudge:
     For rows without a label, the score is the largest class probability.
 
     Arguments:
-        judge: a classifier with the method `probabilities`, such as `agents.models.neural.Judge`. It was trained on
-            real rows, so it has information that no player has.
+        judge: a classifier with the method `probabilities`, such as `agents.models.neural.Judge`. The classifier was
+            trained on real rows, so it has information that no player has.
         variable: the input variable of the classifier.
         label: the name of the class variable, if messages have one.
     """

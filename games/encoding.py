@@ -24,7 +24,7 @@ from .space import Batch, BatchError, Space, Variable
 Encoding: TypeAlias = Literal["plain", "compact", "compact-32", "compact-16"]
 """The encoding of a message.
 
-A message is sent either as the arrays of its batch, or packed with real values of 64, 32 or 16 bits.
+A message is sent either as the arrays of its batch, or packed with floats of 64, 32 or 16 bits.
 """
 
 _REAL_BYTES = {"plain": 8, "compact": 8, "compact-32": 4, "compact-16": 2}
@@ -50,9 +50,9 @@ def message_bytes(space: Space, rows: int, encoding: Encoding, *, largest_count:
         space: the variables that are sent.
         rows: the number of rows.
         encoding: the message encoding; see `Gossip.encoding`.
-        largest_count: the largest value of the count variables, which determines the integer type in which they are
-            sent. The default gives one byte per count, so the result is a lower bound for larger counts. Without counts
-            the result is always exact.
+        largest_count: the largest value of the count variables. This value determines the integer type in which counts
+            are sent. The default gives one byte per count, so the result is a lower bound for larger counts. Without
+            counts the result is always exact.
 
     >>> digits = Space((Variable("label", "categorical", categories=10), Variable("x", "binary", (8, 8))))
     >>> message_bytes(digits, 50, "plain"), message_bytes(digits, 50, "compact")
@@ -77,7 +77,7 @@ def pack_rows(batch: Batch, encoding: Encoding) -> NDArray[np.uint8]:
     """Packs rows into a read-only array of bytes.
 
     Raises:
-        ValueError: the encoding cannot represent a real value, because the rows were not rounded.
+        ValueError: the encoding cannot represent a continuous value, because the rows were not rounded.
 
     >>> space = Space((Variable("x", "binary", (3,)), Variable("n", "count")))
     >>> batch = space.batch({"x": [[1, 0, 1], [0, 0, 1]], "n": [7, 300]})
@@ -150,7 +150,7 @@ def unpack_rows(payload: object, space: Space, max_rows: int) -> Batch:
 def _size(space: Space, rows: int, real: int, counts: Mapping[str, int]) -> int:
     """Returns the size of a packed message in bytes.
 
-    `real` is the number of bytes per real value, and `counts` gives the number of bytes per value of each count
+    `real` is the number of bytes per continuous value, and `counts` gives the number of bytes per value of each count
     variable.
     """
     bits = sum(8 * v.size * _value_bytes(v, real, counts) if v.kind != "binary" else v.size for v in space)

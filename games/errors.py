@@ -1,4 +1,4 @@
-"""The error for parts of a game that do not fit together."""
+"""The error that is raised if the parts of a game do not fit together."""
 
 
 class GameError(ValueError):

@@ -1,8 +1,8 @@
 """Weights of messages that arrive along an edge that has since been removed from the graph.
 
 Such a message is used once, in the receiver's next move, with the last weight that its edge had. The players follow
-this rule, and so does the replay of a run. In synchronous rounds on graphs that share no edge, the rule gives the
-update μ(t + 1) = D(t) μ̂ + W(t) μ(t), where t is the time at which the messages were sent.
+this rule, and so does the replay of a run. If play is in synchronous rounds and the graphs share no edge, the rule
+gives the update μ(t + 1) = D(t) μ̂ + W(t) μ(t), where t is the time at which the messages were sent.
 """
 
 from collections.abc import Container, Hashable, Mapping
@@ -53,8 +53,8 @@ def weights_with_former(own: Any, former_own: Any, received: Any) -> tuple[Any, 
 
     Arguments:
         own: α_ii in the current graph.
-        former_own: the smallest α_ii in the graphs of the former edges that are used.
-        received: the sum of α over the old and new edges whose messages are used, above 0.
+        former_own: the smallest α_ii among the earlier graphs whose edges are used.
+        received: the sum of α over the old and new edges whose messages are used. The sum must be above 0.
 
     >>> [float(value) for value in weights_with_former(0.3, 0.3, 1.4)]
     [0.3, 0.5]

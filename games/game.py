@@ -78,9 +78,9 @@ class Game:
 
     @cached_property
     def _edge_spaces(self) -> dict[tuple[Hashable, Hashable], Space]:
-        """A cache of the variables that are sent along each edge that `game_on` has checked.
+        """A cache that maps each edge that `game_on` has checked to the variables that the edge carries.
 
-        All games that `game_on` derives from this game share the cache.
+        The cache is shared with all games that `game_on` derives from this game.
         """
         return {}
 
@@ -135,8 +135,8 @@ class Game:
         """Returns the variables that are sent along an edge, S = V_receiver ∩ published V_sender.
 
         The receiver samples its remaining variables from its own conditional, x_rest ~ p_i(· | x_S), and trains on the
-        completed row. If it cannot complete rows, S must contain all of its variables. A variable that the sender keeps
-        private (`publish=False`) is never in S, even if the receiver has one of the same name.
+        completed row. If it cannot complete rows, S must contain all of its variables. If the sender keeps a variable
+        private (`publish=False`), that variable is never in S, even if the receiver has one of the same name.
 
         Raises:
             GameError: the two players share no variable, or the receiver would lack some variables and its model has no
@@ -278,10 +278,10 @@ class Game:
 
 
 def game_on(game: Game, graph: "nx.DiGraph[Any]") -> Game:
-    """Returns a game with the same players on another graph, which `topology.validate` must have accepted.
+    """Returns a game with the same players on another graph. `topology.validate` must have accepted that graph.
 
-    The result equals `Game(graph, game.specs)`, but only the checks that depend on the graph are repeated. An edge that
-    occurs in several graphs is checked only once.
+    The result equals `Game(graph, game.specs)`, but a check is repeated only if it depends on the graph. An edge is
+    checked only once, even if it occurs in several graphs.
     """
     if graph.nodes.keys() != game.specs.keys():
         return Game(graph, game.specs, anchored=game.anchored)  # This raises an error that names the players.
@@ -305,7 +305,7 @@ def game_on(game: Game, graph: "nx.DiGraph[Any]") -> Game:
 def weights_change(game: Game) -> bool:
     """Returns whether any player's weights can change during a run.
 
-    A defence that only clips weights does not count.
+    A defence does not count if it only clips weights.
     """
     weightings = (spec.weighting for spec in game.specs.values())
     return any(one is not None and (not isinstance(one, Defence) or one.compares) for one in weightings)
@@ -325,7 +325,7 @@ def lacks_fixed_equilibrium(game: Game) -> bool:
 
 
 def sampling_warning(game: Game) -> str | None:
-    """Returns a warning about players whose gossip policy asks for stratified rows that their model cannot generate.
+    """Returns a warning about players that are set to send stratified rows although their model cannot generate any.
 
     Returns None if there is no such player.
     """
@@ -357,7 +357,7 @@ def gossip_degrees(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -
 
 
 def privacy_caveats(game: Game) -> tuple[str, ...]:
-    """Returns sentences that state what the ε of the players does not cover, each with its remedy.
+    """Returns sentences that state what the players' ε does not cover. Each sentence includes a remedy.
 
     The sentences come from `Privacy.exclusions`, which an experiment fills in. If a budget lists no exclusions, the
     caveats are derived from the columns of the player's table. The result is empty if there are no caveats.
@@ -375,7 +375,7 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
 
 
 def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
-    """Raises `PrivacyError` for settings that would violate a privacy budget, before any statistic is released."""
+    """Before any statistic is released, raises `PrivacyError` for settings that would violate a privacy budget."""
     seeds: dict[int, Hashable] = {}
     for player, spec in specs.items():
         privacy = spec.private
@@ -463,11 +463,11 @@ def _in_words(variable: Variable) -> str:
 
 
 ROWS_OF = "rows_of"
-"""The key of the node attribute that holds a player's name in the source table, if its name in the graph differs."""
+"""If a player's name in the source table differs from its name in the graph, this node attribute holds the former."""
 
 
 def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
-    """Returns a player's title in reports, which is its name in the graph followed by its name in the source table.
+    """Returns a player's title in reports. The title is its name in the graph, then its name in the source table.
 
     >>> import networkx as nx
     >>> graph = nx.DiGraph()
@@ -481,7 +481,10 @@ def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
 
 
 def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
-    """Returns a dictionary from each player's name to its title in reports, which is empty if there is no graph."""
+    """Returns a dictionary from each player's name to its title in reports.
+
+    The dictionary is empty if there is no graph.
+    """
     return {} if graph is None else {str(player): title_of(graph, player) for player in graph}
 
 
@@ -491,7 +494,7 @@ def titles_of(graph: "nx.DiGraph[Any] | None") -> dict[str, str]:
 def heard_by(graph: "nx.DiGraph[Any]", player: Hashable, gossip: Gossip) -> tuple[float, dict[Hashable, float]]:
     """Returns the weight of a player's private rows, and the weight of each player that it receives from.
 
-    A player that trains on its own last message (see `Gossip.echo`) is listed among its own senders.
+    If a player trains on its own last message (see `Gossip.echo`), it is listed among its own senders.
 
     >>> import networkx as nx
     >>> from nashgossip.topology import attach_alpha
@@ -570,10 +573,10 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
 
 
 def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Array | None:
-    """Returns the covariance between players of the noise from sampling new private rows at each move, `[N, N]`.
+    """Returns the covariance between the players' sampling noise, `[N, N]`.
 
-    The noise is the sampling error in the mean statistics of these rows. Its covariance is averaged over the
-    statistics. The result is None if no player has a stream of rows.
+    Sampling new private rows at each move adds noise. This noise is the sampling error in the mean statistics of these
+    rows. Its covariance is averaged over the statistics. The result is None if no player has a stream of rows.
     """
     streams = [game.specs[player].stream for player in game.players]
     if not any(streams):

@@ -71,16 +71,16 @@ class Gossip:
         fresh: whether a separate batch is generated for each receiver, instead of one batch for all.
         memory: what is kept from each neighbour: `replace` (only the newest message), `accumulate` (everything), a
             number of messages, or a `Memory`. None means `replace`, or `accumulate` for a commons.
-        echo: the weight of the player's own last message in its training mixture, as for a model that is trained on its
-            own output. The remaining weight is divided according to α.
+        echo: the weight that the player's own last message has in its training mixture, as for a model that is trained
+            on its own output. The remaining weight is divided according to α.
         weights: `alpha` to weight the sources by α, or `rows` to give all rows equal weight, including the private
             ones. With `rows`, α only selects the senders.
         sampling: `independent` rows, or `stratified` ones (Latin hypercube sampling). Each stratified row has the
             model's distribution too, but the message as a whole represents the model far more accurately. A model
             without the attribute `stratifies` generates independent rows, and a warning is issued.
         encoding: `plain` sends the arrays of a batch. `compact` loses nothing: it packs bits, and sends categories and
-            counts in the smallest integer type. `compact-32` and `compact-16` also round real values stochastically to
-            32 or 16 bits, which adds noise but keeps their means unbiased.
+            counts in the smallest integer type. `compact-32` and `compact-16` also round continuous values
+            stochastically to 32 or 16 bits. The rounding adds noise but keeps the means unbiased.
 
     Raises:
         ValueError: a number is below 1, the echo is outside [0, 1], or the style, the weights, the sampling or the

@@ -15,16 +15,17 @@ NOT_PRIVATE = (
 class LearnedWeights:
     """A weighting rule by which a player chooses its row of α by cross-validation on its training rows.
 
-    The player chooses the mixture of its own rows and the received messages that best predicts a left-out private row.
-    The graph only determines the candidate neighbours. A player with fewer than two rows keeps the weights of the
-    graph.
+    The player mixes its own rows with the received messages, and chooses the mixture that best predicts a left-out
+    private row. The graph only determines the candidate neighbours. A player with fewer than two rows keeps the weights
+    of the graph.
 
     Arguments:
         neighbours: the largest number of incoming edges, or None to use all candidates. With a limit, the player pulls
             messages and tries all candidates in turn. In each move, the limit applies both to the number of messages
             that the player requests and to the number of neighbours that it trains on.
-        min_self_weight: the lower bound on α_ii, in (0, 1]. Messages partly repeat the receiver's own data, which
-            cross-validation cannot detect. Without a bound, similar players would train on synthetic rows alone.
+        min_self_weight: the lower bound on α_ii, in (0, 1]. Messages partly repeat the receiver's own data, and
+            cross-validation cannot detect this repetition. Without a bound, similar players would train on synthetic
+            rows alone.
 
     Raises:
         ValueError: a value is outside its range.

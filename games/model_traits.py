@@ -1,4 +1,4 @@
-"""The properties of a black-box model that a game needs to know before it is played."""
+"""The properties of a black-box model. A game needs to know them before it is played."""
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -15,7 +15,7 @@ from .space import Space
 from .step_size import StepSize
 
 BUILDING_ON_CPU = ContextVar("building_on_cpu", default=False)
-"""Whether models are currently built on the CPU, for use by the driver, which may lack the players' device."""
+"""Whether models are currently built on the CPU, for use by the driver. The driver may lack the players' device."""
 
 
 @contextmanager
@@ -63,7 +63,7 @@ class Tabulated(Protocol):
 
 @dataclass(frozen=True, eq=False)
 class ModelTraits:
-    """The properties of a black-box model that are needed to validate and analyse a game.
+    """The properties of a black-box model. They are needed to validate and analyse a game.
 
     Arguments:
         name: the name of the model's class.
@@ -102,10 +102,10 @@ class ModelFactory:
     """Creates a player's black-box models, and caches their traits.
 
     Arguments:
-        make: a function without arguments that creates a model.
+        make: a function that takes no arguments and creates a model.
         traits: the traits of the models. With None they are read from a new model, which is slow for large models.
-        declared: a pair of the name of the model class and the value of its attribute `stratifies`. It is needed only
-            if `make` is not the class itself.
+        declared: a pair that holds the model class's name and the value of its attribute `stratifies`. The pair is
+            needed only if `make` is not the class itself.
         device: the option `device` of the models, if it is known without building one.
     """
 

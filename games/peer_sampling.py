@@ -20,8 +20,8 @@ class PeerContext:
         move: the number of moves that the player has made; 0 for its first message.
         action: `send` if the peers will get a message (push), or `ask` if they will be asked for one (pull).
         peers: the names of the candidates, in the order of the graph. There is at least one.
-        count: the largest number of peers that may be chosen, which is the fan-out if there is one.
-        turn: a position in `peers` that advances by `count` after each choice, for round-robin schemes.
+        count: the largest number of peers that may be chosen. If there is a fan-out, this number equals the fan-out.
+        turn: a position in `peers`, for round-robin schemes. The position advances by `count` after each choice.
         rng: the player's random generator for this purpose. Its state is checkpointed.
     """
 
@@ -36,7 +36,7 @@ class PeerContext:
 
     @cached_property
     def ages(self) -> dict[Hashable, float]:
-        """The age of each peer's newest message, which is the number of moves this player has made since its arrival.
+        """The age of each peer's newest message, counted in this player's moves since the message arrived.
 
         The age is infinite if the player holds no message from that peer.
         """
@@ -104,7 +104,7 @@ def is_built_in(order: Any) -> bool:
 
 @final
 class ByPosition:
-    """Adapts a peer sampler with the old signature `(n, count, turn, rng)`, which returns the indices of peers."""
+    """Adapts a peer sampler that has the old signature `(n, count, turn, rng)` and returns the indices of peers."""
 
     def __init__(self, order: Callable[[int, int, int, np.random.Generator], Sequence[int]]) -> None:
         self.__wrapped__ = order

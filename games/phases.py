@@ -36,10 +36,10 @@ class Change:
         rule: the rule by which α was renormalised; None if the graph sequence has no such rule.
         spectral_radius: the spectral radius ρ(W) of the weight matrix of the present players.
         noise_floor_rms: the predicted noise floor of the present players; None if it is unknown.
-        shift: the largest change in the equilibrium of any player that stays, measured as a root mean square over the
-            statistics. It is None if the equilibrium has no closed form.
+        shift: the largest equilibrium shift among the players that stay. The shift is measured as a root mean square
+            over the statistics. It is None if the equilibrium has no closed form.
         shifted: the player whose equilibrium changes the most.
-        error_rms: the root mean square error of the present players in the last quarter of the new phase; None if it is
+        error_rms: the present players' root mean square error during the last quarter of the new phase; None if it is
             unknown.
     """
 
@@ -61,8 +61,8 @@ class Change:
         `joined`, `left`, `players` and `rule` describe the change. The keys `spectral_radius`, `noise_floor_rms` and
         `error_rms` describe the phase that the change starts. Each of these keys holds the field with the same name.
 
-        The key `shift` holds a dictionary, in which `max` is the largest shift of the equilibrium of a player that
-        stays, and `player` is the name of that player.
+        The key `shift` holds a dictionary, in which `max` is the largest equilibrium shift among the players that stay,
+        and `player` names the player with that shift.
         """
         return {
             "time": self.time,
@@ -191,7 +191,7 @@ class Phases:
     def _shift(self, number: int) -> tuple[float | None, Hashable | None]:
         """Returns the largest distance by which a player's equilibrium moves at the start of a phase, and that player.
 
-        Only players that are present both before and after the change are considered.
+        A player is considered only if it is present both before and after the change.
         """
         here, before = self.present[number], self.present[number - 1]
         new, old, stayed = self.closed_form(number), self.closed_form(number - 1), here & before
@@ -206,8 +206,8 @@ class Phases:
 def present_game(game: Game, graph: "nx.DiGraph[Any]", absent: frozenset[Hashable]) -> Game:
     """Returns the game on a graph without the absent players and their edges.
 
-    A fan-out that exceeds a player's remaining degree is reduced to that degree. A player whose neighbours are all
-    absent gets an edge of α = 0, so that the graph stays valid.
+    If a fan-out exceeds a player's remaining degree, it is reduced to that degree. If all neighbours of a player are
+    absent, the player gets an edge of α = 0, so that the graph stays valid.
     """
     if not absent:
         return game_on(game, graph)

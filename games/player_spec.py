@@ -23,7 +23,7 @@ from .space import Batch, Space, require_count
 from .step_size import StepSize
 
 MAX_ROWS = 100_000
-"""The maximum number of rows in a message that players accept."""
+"""Players accept a message only if it has at most this many rows."""
 
 
 @dataclass(frozen=True)
@@ -52,7 +52,7 @@ class PlayerSpec:
 
     Arguments:
         family: the exponential family that the player fits; None for a black-box model.
-        model: a function without arguments that creates the black-box model; None to use the model of the family.
+        model: a function that takes no arguments and creates the black-box model; None to use the model of the family.
         data: the private training rows, or None. It may be a batch, a dictionary with an array `[n, *shape]` for each
             variable, or one array if there is only one variable; `parts` has the resulting batch. If rows lack
             different variables, such as a label or a modality, give several batches, each over a subset of the model's
@@ -65,14 +65,14 @@ class PlayerSpec:
             depend on data.
         samples: the number of rows in each message that the player sends.
         gossip: the push or pull policy, fan-out, interval and memory.
-        class_shares: the class proportions of the private rows, `[k]`, if the rows have no label. The driver uses them
-            for predictions, and the player never sees them.
+        class_shares: the class proportions of unlabelled private rows, `[k]`. The driver uses them for predictions, and
+            the player never sees them.
         label: the name of the class variable, if the driver knows it. The player does not use it.
         summary: a `DataSummary` that replaces `data` and `holdout` where the rows are not available; see
             `without_rows`. The summary is enough for theoretical predictions, but building and running a player
             requires its rows.
-        conduct: the attack of a Byzantine player, which replaces the rows that its model generates; None for an honest
-            player. All predictions except `predict_poisoned` assume honest players.
+        conduct: the attack of a Byzantine player; None for an honest player. The attack replaces the rows that the
+            player's model generates. All predictions except `predict_poisoned` assume honest players.
         defence: a combination of screening, trust and clipping, in place of a `rule`. It may also be a function
             `(parts, seed=…, index=…)` that creates an `agents.weighting.Weighting` for the private rows `parts`.
         verifier: filters received rows before training; None to keep all rows.
@@ -80,9 +80,10 @@ class PlayerSpec:
             uses the released statistics.
         space: the variables of the model that `model` creates. If it is None, an extra model is built to read them.
         commons: whether the player is a shared pool of rows rather than a learner. A commons stores the rows that it
-            receives and redistributes them together with its own rows, which are public. `family` or `model` then only
-            defines its variables.
-        columns: the columns of the source table, which map category codes to their values. The player never sees them.
+            receives and redistributes them together with its own rows. The commons' own rows are public. `family` or
+            `model` then only defines its variables.
+        columns: the columns of the source table. The columns map category codes to their values. The player never sees
+            them.
         owner: the player's name in the player column of the source table; None if there is no such column.
         stream: the settings for sampling new private rows at each move; None to train on all private rows in every
             move.
@@ -222,7 +223,7 @@ class PlayerSpec:
 
     @property
     def stratified(self) -> bool:
-        """Whether the player sends stratified rows, which both its gossip policy and its model must allow."""
+        """Whether the player sends stratified rows. Both its gossip policy and its model must allow stratification."""
         if self.gossip.sampling != "stratified" or self.commons:  # a commons resamples its rows independently
             return False
         if isinstance(self.model, ModelFactory):
@@ -290,7 +291,7 @@ class PlayerSpec:
 
         The tuple is empty if this process holds no rows of the player.
 
-        In training, each batch gets a fraction of the self-weight α_ii that is proportional to its number of rows.
+        In training, the self-weight α_ii is divided among the batches in proportion to their numbers of rows.
         """
         batches = self.data if isinstance(self.data, tuple) else (self.data,)
         return tuple(batch for batch in batches if isinstance(batch, Batch) and batch)
@@ -352,7 +353,7 @@ class PlayerSpec:
 
 @dataclass(frozen=True, eq=False)
 class DataSummary:
-    """Summary statistics of a player's rows, which replace the rows in a `PlayerSpec` and suffice for closed forms.
+    """Summary statistics of a player's rows. They replace the rows in a `PlayerSpec`, and suffice for closed forms.
 
     A summary of very few rows reveals much about them: the mean statistics of a single row are that row.
 
@@ -430,7 +431,7 @@ def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
 
 
 def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch, ...]]:
-    """Returns training rows and held-out rows that differ only in whether the player trained on them.
+    """Returns training rows and held-out rows. The two sets differ only in whether the player trained on them.
 
     Rows with missing variables may differ from complete rows in their other values too, and they match other rows more
     easily. If only complete rows were held out, the training rows with missing variables are therefore left out.

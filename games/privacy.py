@@ -47,7 +47,7 @@ class Privacy:
         noise: the noise multiplier σ of a neural network, so that the noise of a step has standard deviation σC. None
             uses the smallest σ with which the planned moves stay within the budget. An exponential family always uses
             the smallest σ.
-        seed: the seed of the noise that a family adds to its statistics. It must differ between players.
+        seed: the seed of the noise that a family adds to its statistics. The seed must differ between players.
         exclusions: sentences that state what ε does not cover, such as categories inferred from the private rows.
 
     Source: Dwork & Roth, *The Algorithmic Foundations of Differential Privacy*, 2014.
@@ -123,8 +123,9 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
     Arguments:
         batch: the private rows, at least 1.
         privacy: the budget. The random noise is seeded by the budget and the rows as well as by `privacy.seed`.
-            Otherwise, two releases would have proportional noise, which would reveal the mean, or the row in which two
-            data sets differ. The seed must be secret, since it allows an attacker to verify a guess of the rows.
+            Otherwise, two releases would have proportional noise. Together they would then reveal the mean, or the row
+            in which two data sets differ. The seed must be secret, since it allows an attacker to verify a guess of the
+            rows.
 
     Raises:
         PrivacyError: see `row_bound` and `noise_multiplier`.
@@ -193,7 +194,7 @@ def clipped_mean(family: ExponentialFamily, batch: Batch, clip: float) -> Array:
     Each row's statistics are clipped to the distance C = `clip` from the family's reference r, so the result is r +
     mean_k clip_C(φ(x_k) − r).
 
-    Rows whose statistics are not finite, such as x² for x = 1e200, count as null rows (φ = r).
+    If a row's statistics are not finite, such as x² for x = 1e200, the row counts as a null row (φ = r).
     """
     if clip >= family.bound(family.reference):
         return family.mean_statistics(batch)

@@ -1,9 +1,9 @@
-"""Stochastic rounding of real values to the 32-bit or 16-bit floats of a message, and the noise that it adds.
+"""Stochastic rounding of continuous values to the 32-bit or 16-bit floats of a message, and the noise that it adds.
 
 A value x between the neighbouring floats a and b becomes b with probability (x − a)/(b − a), and a otherwise. Its
 expectation is x, and its variance is s(x) = (x − a)(b − x). Values are rounded independently, so means and products of
 different values stay unbiased however wide the spacing b − a is. The square of a rounded value is too large by s(x) on
-average, which is at most a quarter of the squared spacing. No rounding scheme can avoid this bias and also keep the
+average. This bias is at most a quarter of the squared spacing. No rounding scheme can avoid this bias and also keep the
 mean unbiased.
 """
 
@@ -42,13 +42,13 @@ The squared spacing in each octave is a quarter of the squared spacing in the ne
 """
 
 _CELLS = 12
-"""The number of intervals between adjacent floats, on each side of a mean, that are integrated exactly."""
+"""The number of intervals that are integrated exactly on each side of a mean. Each lies between two adjacent floats."""
 
 _SIMULATED = 2000
 
 
 def round_rows(batch: Batch, encoding: Encoding, rng: np.random.Generator) -> Batch:
-    """Rounds the published real variables stochastically. Values that need no rounding stay as they are.
+    """Rounds the published real-valued variables stochastically. A value stays as it is if it needs no rounding.
 
     The bounds of a variable are treated as representable values, so rounded values stay within the bounds and remain
     unbiased.
@@ -92,8 +92,8 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
     Let s(x) be the variance of rounding the value x. The result is E s(x) for the statistic x, E 4x² s(x) for a square,
     and E[x² s(y) + y² s(x)] for a product; terms of order s² are left out. If the standard deviation is below the
     spacing δ of floats, s is integrated exactly. Otherwise s is replaced by its local mean δ(x)²/6. This approximation
-    is accurate to 3 %, provided that exponentially distributed values have a mean above 10⁻⁷. Bounds that are not
-    representable as floats are ignored. The bias of squares, E s(x), is not included.
+    is accurate to 3 %, provided that exponentially distributed values have a mean above 10⁻⁷. A bound is ignored if it
+    is not representable as a float. The bias of squares, E s(x), is not included.
 
     Arguments:
         family: the family. For a family that is not built in, the result is estimated from 2,000 rows with a fixed

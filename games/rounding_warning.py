@@ -26,7 +26,7 @@ _MOST_NAMED = 5
 
 
 class RoundingWarning(UserWarning):
-    """A warning that rounding the values in messages biases what receivers learn, rather than only adding noise.
+    """A warning that the rounding of messages does not only add noise, but also biases what receivers learn.
 
     It differs from `IgnoredSettingWarning`, which concerns a setting that has no effect.
     """
@@ -37,7 +37,7 @@ def warn_of_rounding(specs: Iterable[PlayerSpec]) -> None:
 
     The players' private rows serve as examples of the rows that will be sent.
 
-    Players whose rows are in another process are not checked.
+    A player is not checked if its rows are in another process.
     """
     found: dict[tuple[Encoding, str], dict[str, None]] = {}
     for spec in specs:
@@ -69,7 +69,7 @@ def inflates_variances(family: ExponentialFamily, mu: Array, encoding: Encoding)
 
 
 def _harms(spec: PlayerSpec) -> Iterator[tuple[str, str]]:
-    """Yields the name of each variable of a player that rounding distorts, with a description of the distortion."""
+    """Yields the name of each of a player's variables that rounding distorts, with a description of the distortion."""
     family = spec.family if spec.model is None else None
     safe = set() if family is None else set(_with_mean_only(family))
     for part in spec.parts:
@@ -85,7 +85,10 @@ def _harms(spec: PlayerSpec) -> Iterator[tuple[str, str]]:
 
 
 def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
-    """Yields the names of the real variables for which a family learns only the mean. Rounding does not bias a mean."""
+    """Yields the names of the real-valued variables for which a family learns only the mean.
+
+    Rounding does not bias a mean.
+    """
     if isinstance(family, Product):
         for block in family.blocks:
             yield from _with_mean_only(block)

@@ -15,13 +15,13 @@ Independent columns would satisfy such a rule with a probability below about 0.0
 """
 
 WINDOW = 200
-"""The maximum distance between the positions of two columns that are tested for a rule.
+"""Two columns are tested for a rule only if their positions are at most this far apart.
 
 The limit keeps the cost linear in the number of columns.
 """
 
 _MOST_VALUES = 1000
-"""The largest number of distinct values that a column may have to be tested as a function of another column."""
+"""A column is tested as a function of another column only if it has at most this many distinct values."""
 
 _MOST_BANDS = 20
 
@@ -52,8 +52,8 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
     Arguments:
         fields: the descriptions of the table's columns.
         cells: the values and states of the table's cells.
-        real: the number of real rows, which must precede the synthetic rows in `cells`; None if all rows are real. A
-            rule is reported only if no real row breaks it.
+        real: the number of real rows; None if all rows are real. In `cells`, the real rows must precede the synthetic
+            rows. A rule is reported only if no real row breaks it.
     """
     real = len(cells.values) if real is None else real
     present = cells.states == PRESENT
@@ -91,9 +91,9 @@ def comparable(first: Field, second: Field) -> bool:
 
 
 def breaks(rule: Rule, reference: Cells, cells: Cells) -> NDArray[np.bool_]:
-    """Returns a mask, `[n]`, of the rows of `cells` that break a rule that holds in the rows of `reference`.
+    """Returns a mask, `[n]`, that marks which rows of `cells` break a rule. The rule must hold in `reference`.
 
-    A value that the reference does not contain cannot break a rule of the kind `determines`.
+    A value can break a rule of the kind `determines` only if the reference contains that value.
     """
     columns = [rule.first, rule.second]
     applies = (cells.states[:, columns] == PRESENT).all(axis=1)
@@ -115,7 +115,8 @@ def _candidates(
 ) -> list[int]:
     """Returns the columns that column i may determine, as a quick filter before the full test.
 
-    A column qualifies if it rarely differs within a sample of pairs of rows that have the same value in column i.
+    The filter samples pairs of rows that have the same value in column i. A column qualifies if its values rarely
+    differ within these pairs.
     """
     tied = np.flatnonzero(ranks[rows[1:], i] == ranks[rows[:-1], i])
     tied = tied[:: max(1, len(tied) // 300)]

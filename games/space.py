@@ -227,7 +227,7 @@ class Space:
 
     @property
     def cells(self) -> float:
-        """The number of distinct possible rows, which is infinite if there is a count or real variable."""
+        """The number of distinct possible rows. The number is infinite if there is a count or real-valued variable."""
         if any(v.kind in ("count", "real") for v in self.variables):
             return math.inf
         return math.prod(float(v.categories or 2) for v in self.variables for _ in range(v.size))
@@ -290,8 +290,8 @@ class Space:
 class Batch:
     """Validated, read-only rows over a space. Create a batch with `Space.batch`.
 
-    `batch[name]` is an array `[n, *shape]`, and `len(batch)` is n. A batch that a player publishes may be lazy, in
-    which case its rows are generated on first access.
+    `batch[name]` is an array `[n, *shape]`, and `len(batch)` is n. A published batch may be lazy, in which case its
+    rows are generated on first access.
     """
 
     space: Space
@@ -394,7 +394,7 @@ class Batch:
         return [_batch(self.space, dict(zip(names, one)), rows) for one in zip(*arrays, strict=True)]  # noqa: B905
 
     def restrict(self, space: Space) -> "Batch":
-        """Returns the batch with only the variables of `space`, which must be a subset of this batch's space.
+        """Returns the batch with only the variables of `space`. These variables must all be in this batch's space.
 
         Raises:
             BatchError: the batch lacks a variable of `space`.
@@ -438,7 +438,7 @@ class Promise(ABC):
         self._kept: Batch | None = None
 
     def batch(self, space: Space, rows: int) -> Batch:
-        """Returns a lazy batch with `rows` rows over `space`, which may be a subset of the promised variables."""
+        """Returns a lazy batch with `rows` rows over `space`. The space may be a subset of the promised variables."""
         promised = _batch(space, None, rows, self)
         self._waiting.append(weakref.ref(promised))
         if self._kept is not None:  # another thread has just made them
@@ -481,13 +481,13 @@ def describe_variables(space: Space, most: int = 6) -> str:
 
 
 def require_real(space: Space, model: str) -> None:
-    """Checks that all variables of a space are real and unbounded.
+    """Checks that all variables of a space are real-valued and unbounded.
 
     Arguments:
         model: the name of the model for the error message, with its article.
 
     Raises:
-        SpaceError: a variable is not real, or has bounds.
+        SpaceError: a variable is not real-valued, or has bounds.
     """
     discrete = [f"{v.name} ({v.kind})" for v in space if v.kind != "real"]
     if discrete:

@@ -21,7 +21,7 @@ _BELOW_ONE = 1.0 - 2.0**-51
 """The total width of the strata. It is slightly below 1, so that rounding never produces the number 1."""
 
 _MOST_INTEGERS = 2**31
-"""The size of the widest range of integers from which draws are stratified.
+"""Integers are stratified only if they are drawn from a range of at most this size.
 
 In wider ranges, the limited resolution of a float would favour some values.
 """
@@ -33,9 +33,9 @@ _MOST_TABULATED = 2**22
 def stratify_by(rng: np.random.Generator, groups: ArrayLike) -> np.random.Generator:
     """Returns a generator that stratifies within each group of rows, or `rng` itself if it does not stratify.
 
-    A model that first draws a class, and then the other values given the class, should draw those other values from
-    `stratify_by(rng, classes)`. The means within each class are then accurate too. If `rng` has groups already, its
-    groups are subdivided.
+    Suppose that a model first draws a class, and then the other values given the class. The model should draw those
+    other values from `stratify_by(rng, classes)`. The means within each class are then accurate too. If `rng` has
+    groups already, its groups are subdivided.
 
     Arguments:
         rng: the generator that `generate` received.
@@ -61,8 +61,8 @@ class Stratified(np.random.Generator):
     Arguments:
         source: the generator of independent numbers. If a sequence of generators is given, a draw has a leading axis
             with one message per generator. Each message then gets the same numbers as if it were drawn separately.
-        axis: the axis that indexes rows. Set it if a single source draws several messages at once, which the preceding
-            axes then index.
+        axis: the axis that indexes rows. Set it if a single source draws several messages at once. The preceding axes
+            then index the messages.
 
     >>> np.sort(Stratified(np.random.default_rng(0)).integers(5, size=5))
     array([0, 1, 2, 3, 4])

@@ -19,7 +19,7 @@ def load_digits(*, binarize: float | None = None) -> Dataset:
     original values 0 … 16 divided by 16) or binary.
 
     Arguments:
-        binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep real values.
+        binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep intensities.
 
     Raises:
         DatasetOptionError: `binarize` is outside [0, 1].
@@ -41,15 +41,15 @@ def load_digits(*, binarize: float | None = None) -> Dataset:
 
 
 def load_breast_cancer(*, standardize: bool = True) -> Dataset:
-    """Loads the 569 breast tumours that are bundled with scikit-learn, of which 212 are malignant.
+    """Loads the 569 breast tumours that are bundled with scikit-learn. Of these tumours, 212 are malignant.
 
     An aspirate of each tumour was stained and photographed, the outline of every nucleus was traced, and features were
     computed for each nucleus. Each feature is summarised by three values: its mean over the nuclei, the standard error
-    of that mean, and its `worst` value, which is the mean of the three largest. A hospital that measures a feature has
-    all three values, so each feature is one variable of shape `[3]`, with the values in this order.
+    of that mean, and its `worst` value, which is the mean of the three largest. If a hospital measures a feature, it
+    has all three values, so each feature is one variable of shape `[3]`, with the values in this order.
 
-    The variable `diagnosis` is categorical, with 0 for benign and 1 for malignant. The real variables, `[n, 3]`, are
-    `radius`, `texture` (the standard deviation of gray values), `perimeter`, `area`, `smoothness` (of the outline),
+    The variable `diagnosis` is categorical, with 0 for benign and 1 for malignant. The real-valued variables, `[n, 3]`,
+    are `radius`, `texture` (the standard deviation of gray values), `perimeter`, `area`, `smoothness` (of the outline),
     `compactness` (perimeter² / area − 1), `concavity`, `concave_points`, `symmetry` and `fractal_dimension`.
 
     Arguments:

@@ -1,4 +1,4 @@
-"""NIST's excerpts of the American Community Survey, in which each row belongs to a census district."""
+"""NIST's excerpts of the American Community Survey. Each row belongs to a census district."""
 
 from collections.abc import Sequence
 from pathlib import Path

@@ -39,7 +39,7 @@ class Column:
         kind: the kind of the variable. If the column is not modelled, this is the reason instead: `player` (the column
             names the owner of each row), `identifier`, `empty` or `dropped`.
         words: the category labels, in the order of their codes.
-        mean, deviation: the scaling of a real variable, whose value is (number - mean) / deviation.
+        mean, deviation: the scaling of a real-valued variable. The variable's value is (number - mean) / deviation.
         unit: the unit before or after each number, such as `kg`; empty if there is none.
         decimals: the number of decimal places; None for non-numeric categories.
         date: the format of dates and times, as for `datetime.strftime`. Dates are represented as days since 1970.
@@ -306,7 +306,7 @@ def word_of(value: Any) -> str:
 def _different(column: Any) -> tuple[NDArray[np.int64], list[Any]]:
     """Returns an integer code for each cell of a column, and the list of distinct values that the codes index.
 
-    Distinct values that are texts are normalised with `clean`.
+    Texts among these values are normalised with `clean`.
     """
     import pandas as pd
 
@@ -370,13 +370,15 @@ def are_codes(texts: Iterable[str]) -> bool:
 # --- columns of numbers -----------------------------------------------------------------------------------------------
 
 _NEARLY_ALL = 0.9
-"""The fraction of a column's cells that must be numbers, or dates, for the column to be read as numbers or dates."""
+"""A column is read as numbers, or as dates, only if at least this fraction of its cells are numbers, or dates."""
 
 _SAMPLE = 200  # the number of texts that are sampled before all are parsed
 _FEW = 10  # up to this many distinct texts, numbers in several units may be categories
 
 _REPEATED, _MOST_MARKERS = 3, 5
-"""The thresholds for reading a word as a missing-value marker in a column with many distinct numbers or dates.
+"""The thresholds for reading a word as a missing-value marker.
+
+They apply if a column has many distinct numbers or dates.
 
 A word must occur at least three times, and at most five such words are accepted.
 """
@@ -478,7 +480,7 @@ class NumberReader:
         self._is_number[[k for k, number in self._spelled.items() if number.unit in ("", self._units[0])]] = True
 
     def _without_false_units(self) -> dict[int, "Spelled"]:
-        """Returns the numbers that were parsed from texts, except those whose apparent unit is not a real unit.
+        """Returns the numbers that were parsed from texts, except those whose apparent unit is not a true unit.
 
         The result leaves out dates such as 05JAN2023, and codes such as 1a in a column of numbers. The keys of the
         result are the indices of the texts.
@@ -499,7 +501,7 @@ class NumberReader:
         return [] if self.legacy else sorted(repeated, key=lambda k: -self._counts[k])[:_MOST_MARKERS]
 
     def has_long_codes(self) -> bool:
-        """Returns whether the column contains integers, written out in full, that are too long for float64 to store."""
+        """Returns whether the column contains integers that are written out in full and are too long for float64."""
         large = self.column.iloc[np.flatnonzero(np.abs(self._plain) >= 2**53)].tolist()
         large += [self.texts[k] for k, number in self._spelled.items() if abs(number.value) >= 2**53]
         return any(str(cell).isdecimal() for cell in large)
@@ -575,7 +577,7 @@ class NumberReader:
         return Numbers(values, _decimals(values), self._strange(parsed), self._units[0], patterns.most_common(1)[0][0])
 
     def _strange(self, parsed: NDArray[np.float64]) -> dict[str, int]:
-        """Returns a dictionary from each text that could not be parsed to the number of cells that contain the text."""
+        """Returns a dictionary that maps each unparsable text to the number of cells that contain the text."""
         failed = np.flatnonzero(np.isnan(parsed))
         return {str(self.texts[k]): int(self._counts[k]) for k in failed if self.texts[k] != ""}
 
@@ -610,7 +612,7 @@ class NumberReader:
         return Numbers(values, 0, self._strange(days), date=form, capitals=capitals and not self.legacy)
 
     def _require_one_unit(self) -> None:
-        """Raises an error for numbers in mixed units, such as 180 cm and 1.8 m, which would become categories."""
+        """Raises an error for numbers in mixed units, such as 180 cm and 1.8 m. The numbers would become categories."""
         units, with_unit = self._units, sum(" " in number.pattern for number in self._spelled.values())
         if with_unit > _FEW and with_unit >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < with_unit / 4:
             raise self._unclear(
@@ -620,7 +622,7 @@ class NumberReader:
 
 
 def conventions_of(columns: Iterable[NumberReader], day_first: bool | None) -> Conventions:
-    """Returns the decimal separator and the order of day and month on which the columns of a table agree.
+    """Returns the decimal separator and the order of day and month, as far as a table's columns agree on them.
 
     If the user has set `day_first`, that setting takes precedence over the columns.
     """
@@ -631,17 +633,17 @@ def conventions_of(columns: Iterable[NumberReader], day_first: bool | None) -> C
 
 
 def _unanimous(values: Iterable[Any]) -> Any:
-    """Returns the value on which all entries other than None agree, or None if they differ or there are none."""
+    """Returns the common value of all entries other than None, or None if they differ or there are none."""
     different = set(values) - {None}
     return different.pop() if len(different) == 1 else None
 
 
 def _plain_numbers(column: Any) -> tuple[NDArray[np.float64], NDArray[np.bool_], set[str]]:
-    """Parses the cells of a column that are plain numbers.
+    """Parses the plain numbers among a column's cells.
 
     The result has three parts. The first is the values, with NaN for all other cells. The second is a mask of the
-    numbers in which the point could also separate thousands. The third is the set of decimal separators that the cells
-    prove to be in use.
+    numbers in which the point could also separate thousands. The third is the set of decimal separators whose use is
+    evident from the cells.
     """
     import pyarrow as pa
     import pyarrow.compute as pc
@@ -694,7 +696,7 @@ class Spelled(NamedTuple):
     thousands: float | None
     """The value of the number if its only separator is read as a thousands separator; None if that is impossible."""
     decimal: str
-    """The decimal separator that the text of the cell proves or suggests, or an empty string if it suggests none."""
+    """The decimal separator that the cell's text proves or suggests, or an empty string if it suggests none."""
     unit: str
     pattern: str
 

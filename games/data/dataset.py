@@ -48,13 +48,13 @@ class Dataset:
     Arguments:
         name: the name of the data set in reports.
         batch: the rows, over a space of named variables.
-        label: the name of the scalar categorical variable that is each row's class; None if there is none.
-        gaps: a mask of the missing values, `[n, variables]`, for which the batch contains placeholders; None if no
-            value is missing.
+        label: the name of the scalar categorical variable that holds each row's class; None if there is none.
+        gaps: a mask of the missing values, `[n, variables]`; None if no value is missing. The batch contains
+            placeholders for the missing values.
         owners: the name of the player that owns each row, `[n]`; None if a split assigns the rows to players.
         notes: sentences that describe how each column of a table was interpreted.
-        columns: the metadata of each column of a user's table, in the table's order. It is used to convert values back
-            to cells.
+        columns: the metadata of a user's table, with one entry per column in the table's order. The metadata is used to
+            convert values back to cells.
         held_out: a mask of the rows that a published split holds out, `[n]`; None if held-out rows are drawn at random.
 
     Raises:
@@ -138,7 +138,7 @@ class Dataset:
     def views(self) -> list["ColumnView"]:
         """A readable description of each column of the table, in the order of the columns.
 
-        Descriptions of the variables that belong to no column follow at the end.
+        If a variable belongs to no column, its description follows at the end.
         """
         # A declared column stores no statistics of the rows, so its missing values are counted here.
         counted = {} if self.gaps is None else dict(zip(self.batch.space.names, self.gaps.sum(axis=0), strict=True))
@@ -209,7 +209,7 @@ def with_same_words(datasets: Sequence[Dataset]) -> list[Dataset]:
 
 
 def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset:
-    """Recodes a data set to new lists of category labels, each of which contains the variable's current labels."""
+    """Recodes a data set to new lists of category labels. Each list contains its variable's current labels."""
     space, arrays, notes = dataset.batch.space, dict(dataset.batch.arrays), list(dataset.notes)
     variables, columns = {v.name: v for v in space}, list(dataset.columns)
     for k, column in enumerate(columns):
@@ -317,7 +317,7 @@ _FEW = 10
 """The largest number of distinct integers for which a column is read as categorical."""
 
 _STEADY = 2.0
-"""The largest factor by which the variance and the mean of an integer column may differ if it is read as counts.
+"""An integer column is read as counts only if its variance and its mean differ by at most this factor.
 
 For a Poisson distribution, the variance equals the mean.
 """
@@ -350,12 +350,13 @@ def dataset_of(
     - Columns of codes are categorical. Codes are numbers with leading zeros, integers beyond 2^53, and the numbers in a
       column with a name such as `zip_code`.
     - Integers are categorical if there are at most 10 distinct ones. Other integer columns are counts if their variance
-      is between half and twice their mean, as for a Poisson distribution. The remaining integer columns are real
-      values.
-    - Real values are standardised to mean 0 and variance 1 over all rows. Dates and times are real values, in days.
+      is between half and twice their mean, as for a Poisson distribution. The remaining integer columns are treated as
+      continuous.
+    - Continuous values are standardised to mean 0 and variance 1 over all rows. Dates and times are continuous values,
+      in days.
     - Other texts and booleans become categories in alphabetical order. In such columns, only empty cells are missing
       values.
-    - Columns that identify rows or people are omitted, as are empty columns and a saved pandas index.
+    - A column is omitted if it identifies rows or people, is empty, or is a saved pandas index.
     - None of these rules applies to a column that `schema` declares.
 
     `Dataset.notes` describes how each column was interpreted, and `Dataset.columns` converts values back to cells.
@@ -365,22 +366,22 @@ def dataset_of(
         label: the column that contains each row's class. It is always categorical.
         player: the column that names the owner of each row. It becomes `Dataset.owners` instead of a variable.
         kinds: a mapping from column names to `binary`, `categorical`, `count`, `real` or `log`, to override the rules
-            above. `log` models non-negative, right-skewed numbers, such as incomes, as real values after a log
+            above. `log` models non-negative, right-skewed numbers, such as incomes, as continuous values after a log
             transform.
-        columns: the only columns to keep besides `label` and `player`; None for all. A column that is named here is
-            never omitted as an identifier.
+        columns: the only columns to keep besides `label` and `player`; None for all. A column in this list is never
+            omitted as an identifier.
         drop: the columns to omit.
         decimal: the decimal separator, `.` or `,`, for tables in which a number such as 1.234 is ambiguous.
         day_first: whether 01/02/2024 is in February, for tables in which the order of day and month is ambiguous.
         name: the name of the data set in reports.
-        schema: a declaration of the columns' kinds, categories, bounds and decimals, which are then not inferred from
-            the rows. An example is `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see
-            docs/data.md.
+        schema: a declaration of the columns' kinds, categories, bounds and decimals. These properties are then not
+            inferred from the rows. An example is
+            `{"columns": {"age": {"kind": "real", "bounds": [0, 120], "decimals": 0}}}`; see docs/data.md.
         model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
             missing values then gets a second variable that indicates them, and each numeric variable records its
             resolution. `agents.TreeModel` uses both, and experiments set this option for that model.
-        rules_version: the version of the rules that infer the kinds of columns. Stored runs that began under version 1
-            use that version automatically, so that they keep their variables.
+        rules_version: the version of the rules that infer the kinds of columns. If a stored run began under version 1,
+            it uses that version automatically, so that it keeps its variables.
 
     Raises:
         UnknownNameError: a column or a kind is unknown.
@@ -484,7 +485,9 @@ def _add_gap_variables(
 
 
 def with_lacking_columns(dataset: Dataset, groups: Sequence[NDArray[Any]]) -> Dataset:
-    """Returns the data set in which a column is marked as unknown for each group of rows that lacks it entirely.
+    """Returns the data set with lacking columns marked as unknown.
+
+    If a group of rows lacks a column entirely, the column is marked as unknown in that group.
 
     A group consists of the rows of one owner or one file. A player then learns such a column from its neighbours.
     """
@@ -559,10 +562,10 @@ def _as_declared(declared: DeclaredColumn, cells: Any, decimal: str | None) -> t
 
 
 def _row_owners(table: Table, column: Any) -> tuple[NDArray[np.str_], list[str]]:
-    """Returns the name of each row's owner, and a list of notes on the spellings of names that were merged.
+    """Returns the name of each row's owner, and a list of notes that report which spellings were merged.
 
-    Names that differ only in case, surrounding spaces or Unicode normalisation get their most frequent spelling. Names
-    of a single letter are never merged.
+    If names differ only in case, surrounding spaces or Unicode normalisation, they all get their most frequent
+    spelling. Names of a single letter are never merged.
     """
     words = words_of(column)
     if (words.rows < 0).any():
@@ -656,7 +659,7 @@ def _with_compact_dates(numbers: Numbers, cells: Any) -> Numbers:
 
 
 def _with_constant(column: Column, cells: Any, data: Values) -> Column:
-    """Returns the column's metadata with the field `constant` set, if the column has only one numeric value.
+    """Returns the column's metadata. If the column has only one numeric value, the field `constant` is set.
 
     Generated rows then contain exactly this value, whatever the model produces.
     """
@@ -721,6 +724,6 @@ def _as_numbers(table: Table, name: str, kind: str, numbers: Numbers) -> tuple[C
 
 
 def _gap_note(gaps: int, strange: Mapping[str, int]) -> str:
-    """Returns a phrase for a column's note that counts the missing values and lists the texts read as missing."""
+    """Returns a phrase for a column's note. The phrase counts missing values and lists the texts read as missing."""
     cells = abridged([f"{count} with {cell[:20]!r}" for cell, count in Counter(strange).most_common()], 3)
     return f", {gaps} gap{'s' * (gaps > 1)}{cells and f' ({cells})'}" if gaps else ""

@@ -61,7 +61,7 @@ def date_text(days: float, form: str) -> str:
 
 
 def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
-    """Returns the date format with constants in place of the time fields that are zero in all rows.
+    """Returns the date format in which a time field becomes a constant if it is zero in all rows.
 
     If all times are midnight, the whole time of day becomes constant. If they are whole minutes, only the seconds
     become constant.
@@ -118,7 +118,7 @@ def compact_dates(numbers: NDArray[np.float64]) -> NDArray[np.float64] | None:
     """Reads numbers such as 20220314 as days since 1970, or returns None if they are not dates.
 
     At least 90 % of the distinct numbers, and at least three, must be dates from 1800 to 2100. The placeholders 0,
-    99999999 and 99991231 do not count. A number that is not a date becomes NaN.
+    99999999 and 99991231 do not count. If a number is not a date, it becomes NaN.
 
     >>> compact_dates(np.array([19700101.0, 19700201.0, 19710101.0, 0.0])).tolist()
     [0.0, 31.0, 365.0, nan]

@@ -21,8 +21,8 @@ def locate(
 
     The files are taken from the first folder that has them all: `$NASHGOSSIP_DATA/name`, then `folders`. These files
     may be the user's own versions, so their checksums are not verified, and a `.gz` file may have been decompressed. If
-    no folder has them all, the files are taken from the user's cache, to which missing and damaged files are
-    downloaded.
+    no folder has them all, the files are taken from the user's cache. Missing and damaged files are first downloaded to
+    the cache.
 
     Arguments:
         name: the name of the data set and of its folder.
@@ -31,8 +31,8 @@ def locate(
         root: a local folder. If it is given, only this folder and its subfolder `name` are searched, and nothing is
             downloaded.
         folders: further folders to search.
-        remedy: a phrase for the error message that describes another way to obtain the files. It must end with a comma
-            and a space.
+        remedy: a phrase that describes another way to obtain the files. The phrase appears in the error message, and
+            must end with a comma and a space.
 
     Raises:
         DatasetOptionError: `base_url` is not a web address.

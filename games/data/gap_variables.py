@@ -17,14 +17,16 @@ from ..space import Batch, Space, Units, Variable
 from .columns import BOUND_SIGNS, Column, clean
 
 _REPEATED, _MOST_TEXTS = 3, 20
-"""The thresholds for keeping a text in a numeric column, such as `<5`, as a category of the column's gap variable.
+"""The thresholds that decide whether a text such as `<5` becomes a category of a numeric column's gap variable.
 
 `_REPEATED` is the minimum number of occurrences of such a text, and `_MOST_TEXTS` is the maximum number of texts kept.
 Other texts count as empty cells.
 """
 
 _LACKING = 0.01
-"""The significance level at which a group of rows, whose cells in a column are all empty, is taken to lack that column.
+"""The significance level of the test of whether a group of rows lacks a column.
+
+The test applies if all of the group's cells in that column are empty.
 
 The probability that all these cells are empty by chance is computed from the fraction of filled cells in the other
 rows.
@@ -71,7 +73,7 @@ def gap_variable(
         column: a column that has missing values, or that a schema allows to have them.
         cells: the column's cells as a pandas series.
         missing: a mask of the cells that have no value, `[n]`.
-        taken: the names that are already in use, which the gap variable must avoid.
+        taken: the names that are already in use. The gap variable must avoid these names.
         declared: whether a schema declares the column. Texts such as `<5` then get no categories, because these
             categories would reveal the content of the rows.
     """
@@ -91,8 +93,8 @@ def gap_variable(
 def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
     """Returns generated rows in which the missing cells of the given columns are marked as present.
 
-    These cells then show the value that the model generated for them. Cells that state a bound, such as `<5`, stay as
-    they are.
+    These cells then show the value that the model generated for them. A cell stays as it is if it states a bound, such
+    as `<5`.
     """
     arrays = dict(batch.arrays)
     for column in columns:
@@ -105,7 +107,9 @@ def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
 def lacking_cells(
     space: Space, arrays: Any, groups: Sequence[NDArray[Any]], public: Collection[str]
 ) -> NDArray[np.bool_]:
-    """Returns a mask, `[n, variables]`, that marks a gap variable as unknown in groups that lack its whole column.
+    """Returns a mask of the unknown values of gap variables, `[n, variables]`.
+
+    If a group lacks a whole column, that column's gap variable is unknown in the group.
 
     A gap variable indicates the missing cells of one column. A group consists of the rows of one owner or one file.
 

@@ -53,7 +53,7 @@ def load_heart_disease(
 
     Arguments:
         one_hot: whether each categorical feature becomes real-valued indicators of all categories but the first. This
-            gives FLamby's 13 features, for models of real values.
+            gives FLamby's 13 features, for models of continuous values.
         flamby_split: whether FLamby's 254 test patients are the held-out rows; see `Dataset.held_out`.
         root: a local folder. If it is given, only this folder and its subfolder `heart-disease` are searched, and
             nothing is downloaded.

@@ -1,4 +1,4 @@
-"""Recognises the columns of a table that identify rows or people, which a model must not learn."""
+"""Recognises the table columns that identify rows or people. A model must not learn such columns."""
 
 import re
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ The exception is a column whose name or values clearly denote people.
 """
 
 _ROWS_OF_ONE = 20
-"""The largest mean number of rows per distinct value for which a column can be an identifier of individuals.
+"""The limit on the mean number of rows per distinct value. This limit separates individuals from groups.
 
 A column with more rows per value is taken to name groups.
 """
@@ -69,7 +69,7 @@ _OF_CODES = re.compile(
 """Matches the names of columns whose numbers are codes rather than amounts."""
 
 _OF_AN_INDEX = re.compile(r"Unnamed: 0(?:\.\d+)*|__index_level_\d+__")
-"""Matches the column names that pandas gives to an index that was saved without a name."""
+"""Matches the column names under which pandas saves an unnamed index."""
 
 # --- values -----------------------------------------------------------------------------------------------------------
 

@@ -17,7 +17,7 @@ _FORMATS = ("PNG", "JPEG", "MPO", "BMP", "DIB", "GIF", "TIFF", "WEBP", "PPM", "J
 """The image formats that may be read. Pillow identifies them by their first bytes and starts no external program."""
 
 _MOST_VALUES = 1_000_000_000
-"""The maximum total number of pixels in all images. This many pixels take 8 GB of memory as real values."""
+"""The maximum total number of pixels in all images. This many pixels take 8 GB of memory as floats."""
 
 
 def load_images(file: str | Path, *, size: int | None = None, binarize: float | None = None) -> Dataset:
@@ -233,7 +233,7 @@ def check_media(files: Sequence[Path], expected: str) -> None:
 
 
 def name_files(files: Sequence[Path], folder: Path) -> str:
-    """Returns a short description of files for an error or a note, with their count and first few relative paths.
+    """Describes files for an error or a note. The description gives their count and the first few relative paths.
 
     The paths are relative to `folder`.
 

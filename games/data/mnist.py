@@ -87,7 +87,7 @@ def load_mnist_format(
         name: `mnist` or `fashion-mnist`.
         root: a local folder. If it is given, only this folder and its subfolder `name` are searched, and nothing is
             downloaded.
-        binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep real values.
+        binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep intensities.
         part: `train` (60,000 rows), `test` (10,000 rows), or `all`, in which the training rows come first.
         crop: the number of pixels to remove from each side. MNIST digits have a margin of 4.
         size: the height and width to which the cropped images are downsampled by area averaging; None to keep their
@@ -237,10 +237,10 @@ def load_medmnist(
         part: the rows to load. `all` has the training, validation and test rows in this order.
         image: the name of the image variable.
         label: the name of the label variable.
-        classes: the number of classes; None for the largest label of the whole file plus one. Files that share a label
-            variable must have the same number of classes.
+        classes: the number of classes; None for the largest label of the whole file plus one. If files share a label
+            variable, they must have the same number of classes.
         gray: whether to convert colour images to greyscale with the luma weights of ITU-R BT.601.
-        binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep real values.
+        binarize: the threshold in [0, 1] above which a pixel becomes 1; None to keep intensities.
 
     Raises:
         UnknownNameError: `part` is unknown. The message suggests the nearest name.
@@ -337,9 +337,9 @@ def load_built_polymnist(
 ) -> Dataset:
     """Builds a variant of PolyMNIST from MNIST and five photographs that are bundled with scikit-image.
 
-    Each image is a random crop of a photograph whose colours are inverted in the shape of a digit. The construction is
-    that of PolyMNIST, but the photographs differ, so accuracies are not comparable between the two. Each MNIST digit is
-    used once, in a randomly drawn style (photograph).
+    Each image is a random crop of a photograph. The colours of the crop are inverted in the shape of a digit. The
+    construction is that of PolyMNIST, but the photographs differ, so accuracies are not comparable between the two.
+    Each MNIST digit is used once, in a randomly drawn style (photograph).
 
     The variables are the digit `c` (10 classes), the style `d` (5 classes), the binary segmentation `s`, `(28, 28)`,
     and the colour image `x`, `(3, 28, 28)`, with values in [0, 1].
@@ -424,8 +424,8 @@ def invert_into(
 ) -> dict[str, NDArray[Any]]:
     """Draws PolyMNIST images by inverting the colours of a photograph in the shape of a digit.
 
-    Each digit gets a random style, and each style has one photograph. The image is a crop of that photograph, in which
-    each pixel value v inside the digit is replaced by 255 − v.
+    Each digit gets a random style, and each style has one photograph. The image is a crop of that photograph. In this
+    crop, each pixel value v inside the digit is replaced by 255 − v.
 
     Arguments:
         digits: the masks of the digits, `[n, 28, 28]`.

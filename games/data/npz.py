@@ -27,8 +27,8 @@ def load_npz(
     """Loads a `.npz` file. Each array, `[n, *shape]`, becomes a variable with the array's name.
 
     Booleans, and unsigned bytes that are all 0 or 1, are binary. Strings are categorical. Images of unsigned bytes
-    become real intensities from 0 to 1. Other integers are counts, and floats are real. NaN and empty strings are
-    missing values. `Dataset.notes` describes how each array was interpreted.
+    become continuous intensities from 0 to 1. Other integers are counts, and floats are real-valued. NaN and empty
+    strings are missing values. `Dataset.notes` describes how each array was interpreted.
 
     Arguments:
         file: a file that `numpy.savez` or `numpy.savez_compressed` wrote. Nothing in it is unpickled.
@@ -114,7 +114,7 @@ def read_archive(path: Path) -> dict[str, NDArray[Any]]:
 
 
 def _white_of(arrays: Mapping[str, NDArray[Any]], label: str | None) -> dict[str, float]:
-    """Returns a dictionary from the name of each array of images to the pixel value that stands for white in it."""
+    """Returns the pixel value that stands for white in each image array, keyed by the array's name."""
     white: dict[str, float] = {}
     for name, array in arrays.items():
         if array.ndim < _IMAGE or not array.size or _is_binary(array):

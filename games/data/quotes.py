@@ -1,7 +1,7 @@
 """Splits delimited text into records, and distinguishes multi-line cells from stray quotes.
 
 A quote at the start of a cell extends the cell to the next quote, even across lines. If the quote is a ditto mark or a
-typing error, the rows in between would become one cell, which a model would learn and publish verbatim.
+typing error, the rows in between would become one cell. A model would learn that cell and publish it verbatim.
 """
 
 import csv
@@ -17,7 +17,7 @@ _NUMERIC = re.compile(r"[-+.,:/ ]*\d[-+.,:/ \dTZeE%]*")
 """Matches a number, a date or a time."""
 
 _MANY_LINES = 10
-"""The number of lines from which a multi-line quoted cell is read as separate rows.
+"""A multi-line quoted cell is read as separate rows if at least this many lines follow its first line.
 
 This applies only if each of the lines has as many cells as a row of the table.
 """
@@ -31,9 +31,9 @@ def split_records(
     Arguments:
         lines: the lines of the file, with their line ends.
         separator: the character between cells.
-        sample: the first lines of the file, from which the typical row is inferred. If it is empty, no quote is treated
-            as stray.
-        strays: a list to which the numbers of the lines with a stray quote are appended.
+        sample: the first lines of the file. The typical row is inferred from these lines. If the sample is empty, no
+            quote is treated as stray.
+        strays: an output list. If a line has a stray quote, its line number is appended to this list.
 
     >>> lines, strays = ['1,"\n', "2,calm\n", '3,"\n', '4,"two\n', 'lines"\n'], []
     >>> [cells for _, cells in split_records(iter(lines), ",", lines, strays)], strays
@@ -71,7 +71,7 @@ def split_records(
 
 
 class _RowShape:
-    """A description of a table's typical row, which is used to distinguish stray quotes from multi-line cells.
+    """A description of a table's typical row. The description helps to distinguish stray quotes from multi-line cells.
 
     It records the number of cells in a row, the numeric columns, and the values that recur in each column.
     """
@@ -112,7 +112,7 @@ class _RowShape:
         return stray is not None and (cells[stray] != '"' or len(cells) != self._width)
 
     def are_rows(self, lines: Sequence[str]) -> bool:
-        """Returns whether lines that a quote joins into one record are really separate rows."""
+        """Returns whether the lines are really separate rows, although a quote joins them into one record."""
         first, column = self.split(lines[0])
         if column is None or len(first) != self._width:
             return False

@@ -1,4 +1,4 @@
-"""The registry of data sets, which loads them by name."""
+"""The registry that loads data sets by name."""
 
 import inspect
 from collections.abc import Callable, Mapping
@@ -22,7 +22,8 @@ def load_dataset(name: str, **options: Any) -> Dataset:
     """Loads a data set by name.
 
     Arguments:
-        name: a key of `DATA_SETS`, or `my_module:function` for a function of a trusted module that returns a `Dataset`.
+        name: a key of `DATA_SETS`, or `my_module:function` for a function of a trusted module. The function must return
+            a `Dataset`.
         options: keyword arguments for the loader, such as `load_digits`, `load_mnist_format` or `load_medmnist`.
 
     Raises:

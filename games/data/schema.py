@@ -1,4 +1,4 @@
-"""The declared schema of a table: public facts about its columns, which are then not inferred from private rows."""
+"""The declared schema of a table: public facts about its columns. These facts are not inferred from private rows."""
 
 import math
 from collections.abc import Callable, Mapping
@@ -51,8 +51,8 @@ class DeclaredColumn:
 
         Returns:
             A tuple of three elements. The first is the values of the variable, `[n]`, with 0 in place of missing
-            values. The second is the mask of missing values, `[n]`. The third is a note for the table's owner on the
-            cells that were changed, which is empty if no cell was changed.
+            values. The second is the mask of missing values, `[n]`. The third is a note that tells the table's owner
+            which cells were changed. The note is empty if no cell was changed.
         """
         column, read = self.column, _reader(self.column, decimal)
         filled = cells.notna().to_numpy()
@@ -164,7 +164,7 @@ def _with_categories(column: Column, given: Any, where: str) -> tuple[Column, st
 
 
 def _with_bounds(column: Column, entry: Mapping[str, Any], where: str) -> tuple[Column, str]:
-    """Adds the declared bounds and format to a numeric or date column. Real values are scaled to [-1, 1]."""
+    """Adds the declared bounds and format to a numeric or date column. Continuous values are scaled to [-1, 1]."""
     kind, bounds = column.kind, entry["bounds"]
     pair = isinstance(bounds, list | tuple) and len(bounds) == 2
     low, high = map(_days_of if kind == "date" else _float_of, bounds) if pair else (math.nan, math.nan)

@@ -65,8 +65,8 @@ def split_dataset(
             turn. The held-out rows are stratified by class if the data set has a label.
         kind: the name of the split function. The built-in names are `label`, `dirichlet`, `quantity`, `iid`, `few`,
             `sizes` and `whole`, which select `split_by_label` and the other functions of this module.
-            `my_module:function` selects a function of a trusted module, which must have the signature of a built-in
-            split function.
+            `my_module:function` selects a function of a trusted module. That function must have the signature of a
+            built-in split function.
         holdout_fraction: the fraction of each player's rows that is held out, unless `Dataset.held_out` is set.
         holdout_gaps: whether rows with missing values can be held out. If False, they are all training rows.
         options: keyword arguments of the split function.
@@ -122,7 +122,7 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
 def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
     """Keeps a uniform random sample of at most `rows` training rows, and adds the others to the held-out rows.
 
-    If the shard holds out only complete rows, the surplus rows that have missing values are dropped instead.
+    If the shard holds out only complete rows, surplus rows with missing values are dropped instead.
     """
     order = rng.permutation(len(shard.train))
     kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
@@ -169,7 +169,7 @@ def holdout(
         indices: the indices of the player's rows, `[m]`.
         fraction: the fraction to hold out, in [0, 1).
         rng: the generator that selects the rows.
-        labels: the class of every row of the data set, `[n]`, which is indexed by `indices`.
+        labels: the class of every row of the data set, `[n]`. This array is indexed by `indices`.
 
     Returns:
         The indices of the training rows and of the held-out rows.
@@ -261,7 +261,7 @@ def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
 
 
 def owner_notes(dataset: Dataset, players: Sequence[str]) -> list[str]:
-    """Returns notes that tell the user how the owners named in a table were matched to the players.
+    """Returns notes that tell the user how a table's owners were matched to the players.
 
     One note reports owners that were assigned to players with other names. Another reports rows that belong to no
     player.
@@ -549,7 +549,7 @@ _SPLITS: Mapping[str, Callable[..., list[Rows]]] = {
 
 
 def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None = None) -> NDArray[np.int64]:
-    """Returns the number of rows of each class that each player owns, `[players, classes]`.
+    """Returns how many rows each player has in each class, `[players, classes]`.
 
     Arguments:
         labels: the class of each row, `[n]`.

@@ -34,8 +34,8 @@ def with_types(table: Table, *, from_file: bool) -> Table:
     Arguments:
         table: the table, whose cells still have the data types of their source. Existing entries of its `types` are
             kept.
-        from_file: whether the table comes from a typed file, whose strings are kept as text even if they look like
-            numbers.
+        from_file: whether the table comes from a typed file. The strings of such a file are kept as text even if they
+            look like numbers.
     """
     frame, types = table.frame.copy(deep=False), {}
     for name, cells in table.frame.items():
@@ -90,7 +90,7 @@ def typed_column(column: Column, cells: Any, dtype: str) -> Column:
 
 
 def typed_frame(frame: Any, columns: Sequence[Column], suffix: str) -> Any:
-    """Converts generated rows to the data types of the original table, where the output format supports these types.
+    """Converts generated rows to the original table's data types, as far as the output format supports these types.
 
     Arguments:
         frame: the result of `table_of`.

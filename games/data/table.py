@@ -133,7 +133,7 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
 
 
 _ROOM = 12
-"""The number of bytes of memory that are needed to read a table, per byte of its file."""
+"""The memory that is needed to read a table, as a multiple of the file's size."""
 
 
 def read_cells(file: str | Path, **how: Any) -> Table:
@@ -174,13 +174,13 @@ def read_cells(file: str | Path, **how: Any) -> Table:
 def parse_cells(
     name: str, data: bytes, *, is_header: Callable[[Sequence[str]], bool], separator: str | None = None
 ) -> Table:
-    """Returns the raw cells of a table whose columns the caller knows, such as a timetable.
+    """Returns the raw cells of a table, such as a timetable, for a caller that already knows the columns.
 
-    Unlike in `read_cells`, the table may be empty, any unknown suffix means delimited text, and a line of text that
-    begins with `#` is a comment.
+    Unlike in `read_cells`, the table may be empty, any unknown suffix means delimited text, and a line of text is a
+    comment if it begins with `#`.
 
     Arguments:
-        name: the name of the file, whose suffix gives the format.
+        name: the name of the file. Its suffix gives the format.
         data: the decompressed content of the file.
         is_header: a function that returns whether the cells of the first row are the names of the columns.
         separator: the character between cells. A space stands for any white space, and None detects the separator.
@@ -235,7 +235,7 @@ class _File:
     """A function that decides whether the first row is a header. If given, it replaces the automatic detection."""
     separator: str | None = None
     comments: bool = False
-    """Whether lines that begin with `#` are skipped."""
+    """Whether a line is skipped if it begins with `#`."""
 
     def found_encoding(self) -> str | None:
         """Returns the given encoding or the detected one, or None if the content is not text."""
@@ -249,7 +249,7 @@ class _File:
 
 
 _Row = tuple[int, list[Any]]
-"""A row of a file, as a pair of the line number at which the row begins and the list of its cells."""
+"""A row of a file, as a pair that holds the row's first line number and the list of its cells."""
 
 _SAMPLE = 200
 """The number of rows from which the layout of a file is detected. Fewer rows are used if the rows are long."""
@@ -427,7 +427,7 @@ def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, s
 
 
 def _units_in(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
-    """Returns a dictionary from column index to unit if the row holds only units, and otherwise an empty dictionary."""
+    """Returns a dictionary from column index to unit. The dictionary is empty unless the row holds only units."""
     kinds = column_kinds(below, len(row), _kind)
     units = {k: clean(cell_text(cell)) for k, cell in enumerate(row) if not is_blank(cell)}
     if set(map(_kind, row)) - {"gap"} != {"word"} or any(kinds[k] != "number" for k in units):

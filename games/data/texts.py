@@ -90,8 +90,8 @@ def load_texts(
         by: the unit of text that becomes one row. It is a `line`, a `paragraph`, a whole `text`, or with `length`, as
             much text as fits into a row.
         length: the largest number of bytes in a row.
-        long: the treatment of a piece of text that is longer than `length`. `split` divides it between words, and `cut`
-            truncates it.
+        long: the treatment of a piece of text if it is longer than `length`. `split` divides it between words, and
+            `cut` truncates it.
         encoding: the encoding of the files, such as `cp1252`; None to detect it.
 
     Raises:
@@ -235,7 +235,7 @@ def _from_hugging_face(name: str, *, stored: bool) -> Table:
 
 
 def _cells_of(part: Any) -> Any:
-    """Converts one split of a Hugging Face data set to a pandas frame, in which the class -1 is a missing value."""
+    """Converts one split of a Hugging Face data set to a pandas frame. The class -1 becomes a missing value."""
     frame = part.to_pandas()
     for name, feature in part.features.items():
         if hasattr(feature, "int2str"):
@@ -250,8 +250,7 @@ _MODULES = 80
 _DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
 _APART = {"test", "tests", "site-packages", "dist-packages", "idlelib"}
-"""The folders of the standard library whose docstrings are not loaded, which hold tests, IDLE and third-party packages.
-"""
+"""The standard library folders whose docstrings are not loaded. They hold tests, IDLE and third-party packages."""
 
 
 def load_python_texts(
@@ -263,8 +262,8 @@ def load_python_texts(
     `licences` of this package's dependencies. The `docstrings` of the standard library are available on request.
 
     Arguments:
-        part: the texts to load. `players` selects the texts for the game, `base` selects other texts of the same kinds
-            on which a model can be pretrained, and `all` selects both sets.
+        part: the texts to load. `players` selects the texts for the game, `base` selects other texts of the same kinds,
+            and `all` selects both sets. A model can be pretrained on the `base` texts.
         length: the largest number of bytes in a row.
         rows: the largest number of rows of each kind.
         kinds: the kinds of texts, which become the classes.

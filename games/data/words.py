@@ -36,13 +36,13 @@ def load_words(
     """Samples `rows` words from each of several languages, in proportion to their frequencies.
 
     The variable `language` is the class, in the order of `languages`. Each script has one more variable, named after it
-    (`latin`, `cyrillic`, `greek`, …), which contains a word of at most `length` letters; see `Alphabet`.
+    (`latin`, `cyrillic`, `greek`, …). This variable contains a word of at most `length` letters; see `Alphabet`.
 
     Arguments:
         languages: language codes of wordfreq, or `sr` for Serbian, whose words are given in both of its scripts.
         rows: the number of words per language.
         length: the largest number of letters in a word. Longer words are omitted.
-        top: the number of most frequent words of each language to sample from.
+        top: how many of each language's most frequent words are candidates for the sample.
         seed: the seed of the sample.
 
     Raises:
@@ -65,11 +65,11 @@ class WordError(ValueError):
 
 @dataclass(frozen=True)
 class Alphabet:
-    """The alphabet of one writing script in a game, which consists of its letters and an end symbol.
+    """The alphabet of one writing script in a game. The alphabet consists of the script's letters and an end symbol.
 
     A word is a row of `length` categories: the indices of its letters in `letters`, padded with the end symbol,
-    `len(letters)`. All players that use the script share this alphabet, so their variables are compatible. Letters that
-    a language lacks never occur in its words.
+    `len(letters)`. All players that use the script share this alphabet, so their variables are compatible. If a
+    language lacks a letter, that letter never occurs in the language's words.
 
     Arguments:
         script: the name of the variable, such as `latin`.
@@ -201,7 +201,7 @@ class Lexicon:
     def dataset(self, rows: int, *, seed: int = 0) -> Dataset:
         """Samples `rows` words of each language independently, in proportion to their frequencies.
 
-        A row contains the empty word in the variable of each script that the row's language does not use.
+        If a row's language does not use a script, the variable of that script contains the empty word.
 
         Raises:
             DatasetOptionError: `rows` is below 1.
@@ -227,7 +227,7 @@ class Lexicon:
 
 
 def read_word_list(language: str, *, length: int = 12, top: int = 5000) -> WordList:
-    """Returns the `top` most frequent words of a language that consist of at most `length` letters of its script.
+    """Returns a language's `top` most frequent words that consist of at most `length` letters of its script.
 
     The script of a language is the script in which most of its running text is written. Its alphabet consists of the
     letters with a relative frequency of at least 2 in 10,000.

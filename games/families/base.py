@@ -16,8 +16,7 @@ Rows: TypeAlias = int | NDArray[np.int64]
 """The number of rows in a message, either as one integer or as an array with one entry per distribution."""
 
 _SIMULATED = 400
-"""The number of simulated messages from which the variance of a stratified message is estimated if it has no formula.
-"""
+"""If no formula gives the variance of a stratified message, it is estimated from this many simulated messages."""
 
 
 class BoundaryError(ValueError):

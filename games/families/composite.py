@@ -13,7 +13,9 @@ from .discrete import Categorical, draw_categories
 from .strata import category_counts
 
 _INWARDS = (1e-9, 1e-6, 1e-3, 1.0)
-"""The fractions of the way to the reference distribution that are tried in turn to move class means off the boundary.
+"""The steps that are tried in turn to move class means off the boundary.
+
+Each step is a fraction of the way to the reference distribution.
 """
 
 
@@ -156,8 +158,8 @@ class ClassConditional(ExponentialFamily):
     def class_probabilities(self, batch: Batch, mu: Array) -> Array:
         """Returns the posterior p_μ(c | x) of each row by Bayes' rule, `[n, k]`. A label in the rows is ignored.
 
-        Class means on the boundary are moved slightly towards the reference, so that even a row that is impossible
-        under every class is classified. A class with prior probability 0 has posterior probability 0.
+        Class means on the boundary are moved slightly towards the reference, so that a row is classified even if it is
+        impossible under every class. A class with prior probability 0 has posterior probability 0.
         """
         shares, means = self.members(mu)
         for share in _INWARDS:  # large values lose a small step to rounding

@@ -296,7 +296,7 @@ class Cells:
     def part(self, space: Space) -> NDArray[np.intp]:
         """Returns, for each cell of the joint table, the index of the matching cell in a marginal table, `[count]`.
 
-        The marginal table is over `space`, which is a subset of the variables.
+        The marginal table is over `space`, a subset of the variables.
         """
         wanted = [axis for name in space.names for axis in self._axes[name]]
         return _cell_codes(self._numbers[wanted], [self._sizes[axis] for axis in wanted])

@@ -1,4 +1,4 @@
-"""Families of real values: Gaussians with known or unknown variance, and the exponential distribution."""
+"""Families of continuous values: Gaussians with known or unknown variance, and the exponential distribution."""
 
 from typing import Any, final
 

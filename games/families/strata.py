@@ -1,4 +1,4 @@
-"""Variances of sums over n stratified rows, from which the families compute the noise of a stratified message.
+"""Variances of sums over n stratified rows. The families use them to compute the noise of a stratified message.
 
 One row is drawn from each of n equally probable strata. The variance of a sum is therefore the sum of the variances
 within the strata. docs/theory.md states the results.
@@ -41,7 +41,7 @@ _TABLES = 2000
 
 
 def threshold_variance(p: Array, n: Any, spread: Any = 0.0) -> Array:
-    """Returns the variance of the count of values below p among n stratified uniform random numbers.
+    """Returns the variance of a count: how many of n stratified uniform random numbers are below p.
 
     The variance is f (1 − f), with f = np mod 1. If p is itself random, with the variance `spread`, the result is
     averaged over p. For this average, the distance of p from the nearer of 0 and 1 is assumed to follow a gamma
@@ -71,7 +71,7 @@ def category_counts(probabilities: Array, n: Any) -> tuple[NDArray[np.int64], Ar
 
     Arguments:
         probabilities: the probability of each category, `[..., k]`.
-        n: the number of rows, which broadcasts against `probabilities`.
+        n: the number of rows. This argument broadcasts against `probabilities`.
 
     Returns:
         Three arrays of shape `[..., k]`. They hold the fixed number, the success probability of the first Bernoulli
@@ -84,7 +84,7 @@ def category_counts(probabilities: Array, n: Any) -> tuple[NDArray[np.int64], Ar
 
 
 def category_variance(probabilities: Array, n: Any, spread: Any = 0.0) -> Array:
-    """Returns the variance of the count of each category among n stratified rows, `[..., k]`.
+    """Returns the variance of each category's count among n stratified rows, `[..., k]`.
 
     If the probabilities are themselves random, `spread` is the variance of each probability.
     """
@@ -101,7 +101,7 @@ def category_variance(probabilities: Array, n: Any, spread: Any = 0.0) -> Array:
 
 
 def category_covariance(probabilities: Array, n: int) -> Array:
-    """Returns the covariance matrix of the counts of k categories among n stratified rows, `[k, k]`.
+    """Returns the covariance matrix of the k category counts among n stratified rows, `[k, k]`.
 
     >>> category_covariance(np.array([0.25, 0.25, 0.5]), 2)
     array([[ 0.25, -0.25,  0.  ],
@@ -133,8 +133,8 @@ def poisson_variance(means: Array, n: Any) -> Array:
 def normal_shares(n: Any) -> tuple[Array, Array]:
     """Returns the fractions of variance that remain when a standard normal z is sampled from n strata.
 
-    The first result is the fraction of the variance of z that lies within the strata. The second result is the same
-    fraction for z².
+    The first result is the variance of z within the strata, as a fraction of its total variance. The second result is
+    the same fraction for z².
 
     >>> np.round(normal_shares(np.array([1, 32])), 4)
     array([[1.    , 0.0092],
@@ -145,7 +145,7 @@ def normal_shares(n: Any) -> tuple[Array, Array]:
 
 
 def exponential_share(n: Any) -> Array:
-    """Returns the fraction of the variance of an exponential value that lies within its n strata."""
+    """Returns the variance of an exponential value within its n strata, as a fraction of its total variance."""
     return _shares(n)[..., 2]
 
 

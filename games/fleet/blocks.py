@@ -1,4 +1,4 @@
-"""Blocks of array rows, which threads process in parallel."""
+"""Blocks of array rows. Threads process the blocks in parallel."""
 
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -48,7 +48,7 @@ class Blocks:
             self._pool.shutdown(cancel_futures=True)
 
     def run(self, n: int, work: Callable[[int, slice], None]) -> None:
-        """Calls `work(number, rows)` with the index and the slice of each block of n rows, and waits for all calls."""
+        """Splits n rows into blocks, calls `work(number, rows)` with each block's index and slice, and waits."""
         parts = block_rows(n)
         if self._pool is None or len(parts) < 2:
             for number, rows in enumerate(parts):
@@ -64,7 +64,7 @@ def block_rows(n: int) -> list[slice]:
 
 @final
 class BlockStreams:
-    """Independent random generators, one for each block of rows of an array.
+    """Independent random generators, one for each block of array rows.
 
     Each generator is created on first use from the seed, the purpose and the number of its block.
 

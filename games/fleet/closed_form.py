@@ -19,7 +19,7 @@ _TOLERANCE = 1e-8
 """The relative tolerance to which the equilibrium is computed."""
 
 _SLOW = 0.97
-"""The largest row sum of the weight matrix W for which the equilibrium is found by fixed-point iteration."""
+"""The equilibrium is found by fixed-point iteration if no row sum of the weight matrix W exceeds this value."""
 
 
 @dataclass(frozen=True, eq=False)

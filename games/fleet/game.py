@@ -35,7 +35,7 @@ class NoShortcutError(ValueError):
 
 @dataclass(frozen=True, eq=False)
 class FleetGame:
-    """A game of N players that all fit the same exponential family with d sufficient statistics.
+    """A game in which N players all fit the same exponential family. The family has d sufficient statistics.
 
     Arguments:
         listening: the matrix W of message weights, `[N, N]`, a `scipy.sparse.csr_array`. Row i is the receiver, W_ij =
@@ -53,7 +53,7 @@ class FleetGame:
             any value.
 
     Raises:
-        NoShortcutError: the encoding rounds real values.
+        NoShortcutError: the encoding rounds continuous values.
         GameError: the shapes of the arrays do not match, a value is out of range, or α does not sum to 1.
         UnanchoredError: no real data reaches some players.
         BoundaryError: a row of `anchors` is outside the interior of the mean-parameter set.
@@ -153,7 +153,7 @@ class FleetGame:
         return float(np.average(np.mean(each, axis=1), weights=players))
 
     def step(self, moves: NDArray[np.int64] | int, rows: Any = slice(None)) -> float | Array:
-        """Returns the step size η_t that the players selected by `rows` have after `moves` moves.
+        """Returns the step size η_t after `moves` moves. `rows` selects the players.
 
         The result is a scalar if all players have the same step size, and otherwise an array `[n]`.
         """
@@ -262,8 +262,8 @@ def synthetic_fleet(
     distributions are drawn as in `synthetic_anchor`.
 
     Arguments:
-        shares: the matrix P of the relative weights of each player's neighbours, `[N, N]`, such as `array_graph`
-            returns. Its rows sum to 1. The game has the weight matrix W = (1 − a) P.
+        shares: the matrix P that holds the relative weights of each player's neighbours, `[N, N]`, such as
+            `array_graph` returns. Its rows sum to 1. The game has the weight matrix W = (1 − a) P.
         self_weight: the weight a = α_ii that every player gives to its private data.
         samples: the number of rows in a message.
         rows: the number of private rows of a player.

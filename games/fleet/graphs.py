@@ -21,8 +21,8 @@ def array_graph(name: str, rng: np.random.Generator, **arguments: Any) -> Any:
         name: the generator. With `array_k_out` (n, k), each player receives from k random others. `array_regular` (n,
             d) is the undirected union of d/2 random cycles through all players, so that each has degree d. With
             `array_small_world` (n, k, p), each player receives from its k nearest neighbours on a ring, and each edge
-            is rewired to a random player with probability p. `my_module:function` names a function of a trusted module,
-            which takes `rng` and the arguments.
+            is rewired to a random player with probability p. `my_module:function` names a function of a trusted module.
+            That function takes `rng` and the arguments.
         arguments: the arguments of the generator, as listed above.
 
     Raises:

@@ -20,7 +20,7 @@ into `out`, `[m, d]`. The number n is a scalar or an array `[m]`.
 
 
 def law_of(family: ExponentialFamily, dtype: DTypeLike, *, stratified: bool = False) -> Law:
-    """Returns a sampler of the family's sample means, which writes into arrays of the given precision.
+    """Returns a sampler of the family's sample means. The sampler writes into arrays of the given precision.
 
     The mean is μ + σξ/√n for a Gaussian of known variance, μ·Gamma(n)/n for the exponential distribution, and
     Poisson(nμ)/n for the Poisson distribution. All other families use `family.sample_mean` in float64. That method
@@ -80,7 +80,7 @@ def _stratified_law(family: ExponentialFamily, dtype: DTypeLike) -> Law:
 def edge_noise(
     family: ExponentialFamily, w: Any, samples: Any, dtype: DTypeLike, *, stratified: bool = False
 ) -> NDArray[Any] | None:
-    """Returns the standard deviation of the noise in each receiver's weighted sum of messages, `[N, d]`.
+    """Returns the standard deviation of each receiver's weighted sum of noisy messages, `[N, d]`.
 
     The result applies if each edge carries a separately generated batch. It equals σ√(Σ_j w_ij²/n_j), where n_j is the
     number of rows in a message of sender j.

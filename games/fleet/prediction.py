@@ -22,10 +22,10 @@ _PROBES = (4, 64)
 """The minimum and maximum number of random sign vectors for Hutchinson's trace estimator."""
 
 _SIGNS = 4_000_000
-"""The target for the total number of entries in all random sign vectors of Hutchinson's trace estimator."""
+"""The random sign vectors of Hutchinson's trace estimator should have about this many entries in total."""
 
 _PAIRS = 250_000
-"""The number of pairs of random walks from which the noise floor under Poisson clocks is estimated."""
+"""Under Poisson clocks, the noise floor is estimated from this many pairs of random walks."""
 
 _LEFT = 1e-4
 """The series for the noise floor is truncated when its remainder is below this fraction of its sum."""

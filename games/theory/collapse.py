@@ -32,7 +32,7 @@ _COVERED = {name: getattr(Gossip(), name) for name in ("memory", "echo", "weight
 """The `Gossip` fields that may have non-default values in `predict_collapse`, each with its default value."""
 
 _Place: TypeAlias = tuple[str, int, int]
-"""The key of a mean that a receiver keeps in its memory, in the state of the collapse prediction.
+"""A key into the state of the collapse prediction. The key identifies a mean that a receiver keeps in its memory.
 
 The key is (`older`, sender, age) for an older message, (`all`, sender, 0) for the mean of all messages of a sender, or
 (`budget`, sender, receiver) for the mean of a subsample of rows.
@@ -50,7 +50,7 @@ class Collapse:
     Arguments:
         drift: the variance of the consensus mean πᵀμ around its start, for each location statistic, `[T + 1, k]`.
         error: the variance of each player's mean parameters μ_i, averaged over the location statistics, `[T + 1, N]`.
-        variance: the expected variance of a row of each player's model, averaged over the location statistics,
+        variance: the expected variance of one row under each player's model, averaged over the location statistics,
             `[T + 1, N]`.
         level: the expected value of each player's location statistics after the last round, `[N, k]`.
         weights: the consensus weights π, which are the left Perron vector of W, `[N]`. In a game with anchors, the rows
@@ -61,9 +61,9 @@ class Collapse:
             only some players do.
         well_mixed: the value that `factor` would have if all players had the same model at all times. It is 1 − p Σ_j
             π_j²/n_j, where p is the period of W.
-        exact: whether the moments are exact. If False, the variance of stratified messages of binary or categorical
-            variables was estimated by simulation. The averages of `drift` and `error` over the statistics then have an
-            error of a few percent.
+        exact: whether the moments are exact. If False, the messages are stratified and have binary or categorical
+            variables, and their variance was estimated by simulation. The averages of `drift` and `error` over the
+            statistics then have an error of a few percent.
         survival: the probability that a player's model never loses a given category, or the value 1 of a given binary
             variable, `[N, k]`. The probability is exact if all players start at the same point. It is None unless
             `factor` is 1 and the graph is connected.
@@ -243,7 +243,7 @@ def _moment_statistics(family: ExponentialFamily, mu: Array) -> tuple[Array, Arr
 
 
 def location_statistics(family: ExponentialFamily) -> int:
-    """Returns the number of a family's statistics that are means of values. These precede any second moments."""
+    """Returns how many of a family's statistics are means of values. These statistics precede any second moments."""
     return family.space.variables[0].size if isinstance(family, GaussianDiagonal | GaussianFull) else family.size
 
 
@@ -335,7 +335,7 @@ class _Memories:
             mean, covariance: the mean, `[size, k]`, and the covariance, `[k, size, size]`, of the extended state before
                 the round.
             variance: the expected variance E V(μ_j) of a row from each player's model, `[N, k]`.
-            noise: the expected variance of the mean of each player's message, `[N, k]`.
+            noise: the expected variance of each player's message mean, `[N, k]`.
         """
         budgets = [(j, i, place) for (kind, j, i), place in self._places.items() if kind == "budget"]
         if not budgets:
@@ -456,12 +456,12 @@ is the relative tolerance of `_solve`.
 
 @dataclass(frozen=True)
 class RealShare:
-    """A weight of real data and the stationary error that results from it.
+    """A weight of real data and the stationary error that results from this weight.
 
     Arguments:
         weight: the self-weight α_ii of all players.
-        error: the mean square of μ_i − μ* over the players, in units of σ²/n, which is the variance of the mean of one
-            message.
+        error: the mean square of μ_i − μ* over the players, in units of σ²/n. This unit is the variance of one
+            message's mean.
     """
 
     weight: float
@@ -471,7 +471,7 @@ class RealShare:
 def best_real_share(
     G: "nx.Graph[Any]", *, shared: bool = False, rows: float = 1.0, scheme: str = "uniform"
 ) -> RealShare:
-    """Returns the weight of real data that minimises the stationary error, together with that error.
+    """Finds the weight of real data at which the stationary error is smallest, and returns the weight and the error.
 
     The computation assumes that in every move a player learns from new real rows and from the neighbours' newest
     messages.
@@ -484,7 +484,7 @@ def best_real_share(
     Arguments:
         G: the graph of players. Its weights α are ignored.
         shared: whether all players learn from the same real rows.
-        rows: the ratio k of the number of real rows per move to the number of rows in a message.
+        rows: the ratio k, which is the number of real rows per move divided by the number of rows per message.
         scheme: how α is divided among the neighbours; see `topology.attach_alpha`.
 
     Raises:

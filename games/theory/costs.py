@@ -1,4 +1,4 @@
-"""The shift of the equilibrium that Byzantine (hostile) players, differential privacy and verifiers cause."""
+"""How Byzantine (hostile) players, differential privacy and verifiers shift the equilibrium."""
 
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from dataclasses import dataclass, replace
@@ -57,7 +57,7 @@ def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
     - A collapse attack adds noise but no bias.
     - A free rider of the type `constant` sends its initial state, and so does a liar of the type `ahead` or `behind`.
     - A copying free rider sends the mean of its senders' messages.
-    - A player that is mute or sends invalid messages counts as absent, and a flooder counts as honest.
+    - A player counts as absent if it is mute or sends invalid messages. A flooder counts as honest.
 
     Arguments:
         shares: the average aggregation weights that the players used, `[N, N]`. Row i is the receiver, has α_ii on the
@@ -66,8 +66,8 @@ def predict_poisoned(game: Game, shares: Array | None = None) -> Poisoned:
 
     Raises:
         NoClosedFormError: see `ClosedForm.of`. It is also raised for a user-defined attack, for an attack that is not
-            linear in the mean parameters (label flipping, becoming mute later, a shift that bounds truncate), and for a
-            defence that compares messages if `shares` is missing.
+            linear in the mean parameters (label flipping, becoming mute later, a shift that is truncated by bounds),
+            and, if `shares` is missing, for a defence that compares messages.
     """
     closed_form = ClosedForm.of(game)
     w = closed_form.listening if isinstance(closed_form.listening, np.ndarray) else closed_form.listening.toarray()
@@ -158,8 +158,8 @@ def honest_players(specs: Mapping[Any, PlayerSpec], players: Iterable[Hashable])
 def _effective_weights(game: Game, listening: Array, own: Array) -> tuple[Array, Array]:
     """Returns the message weights W and the self-weights that players use under the game's attacks and defences.
 
-    The weight of each sender that delivers no valid messages is redistributed among the receiver's other sources.
-    Defences then clip the weights.
+    If a sender delivers no valid messages, its weight is redistributed among the receiver's other sources. Defences
+    then clip the weights.
     """
     listening = np.where([_silent(game.specs[player].conduct) for player in game.players], 0.0, listening)
     total = own + listening.sum(axis=1)
@@ -238,10 +238,10 @@ class PrivacyCost:
     """The distance between each player's equilibrium with differential privacy and without it.
 
     Arguments:
-        noise: the standard deviation of each player's equilibrium that is caused by the privacy noise of all players,
-            as a root mean square over the statistics, `[N]`.
-        bias: the shift of the equilibrium that is caused by clipping the rows, `[N, d]`. It is None if clipped rows are
-            not available in this process or have no finite mean.
+        noise: the standard deviation that the privacy noise of all players causes in each player's equilibrium, as a
+            root mean square over the statistics, `[N]`.
+        bias: the equilibrium shift that is caused by clipping the rows, `[N, d]`. It is None if clipped rows are not
+            available in this process or have no finite mean.
         shift: the equilibrium for the noisy statistics that were actually released, minus the equilibrium without
             privacy, `[N, d]`. It is None if rows are not available in this process or have no finite mean.
     """
@@ -282,8 +282,8 @@ def predict_privacy(game: Game) -> PrivacyCost:
         E‖μ*_i − μ*_i without privacy‖² / d = Σ_j (B_ij s_j σ_j C_j / n_j)² + ‖Σ_j B_ij s_j b_j‖² / d,
 
     where s_j = n_j / (n_j + λ_j) is the shrinkage from smoothing and b_j is the clipping bias of player j's mean. A
-    release outside the set of valid mean parameters is projected back into it, which usually moves it towards the true
-    value. With large noise the measured cost is therefore below the prediction.
+    release outside the set of valid mean parameters is projected back into that set. The projection usually moves the
+    release towards the true value. With large noise the measured cost is therefore below the prediction.
 
     Arguments:
         game: a game of one exponential family. Players without a privacy budget release their exact statistics.
@@ -315,7 +315,7 @@ def predict_privacy(game: Game) -> PrivacyCost:
 
 
 def _spread(shares: Array, own: Array) -> Array | None:
-    """Returns the shift of the equilibrium, `[N, d]`, that results from the shifts `own` of the private statistics.
+    """Returns how far the equilibrium shifts, `[N, d]`, if the private statistics shift by `own`.
 
     The result is the influence matrix B times `own`. It is None if the square of any shift is not finite.
     """
@@ -347,13 +347,13 @@ class Curation:
 def predict_curation(game: Game) -> Curation:
     """Compares the equilibria with all verifiers, with each single verifier, and with none.
 
-    A verifier shifts the rows that its player receives towards a point. This shift spreads through the influence matrix
-    B, as the player's own data does. Suppose that all verifiers are equally strong and pull in one of two opposite
+    A verifier shifts its player's received rows towards a point. This shift spreads through the influence matrix B, as
+    the player's own data does. Suppose that all verifiers are equally strong and pull in one of two opposite
     directions. A player then moves in the direction of its own verifier if and only if players with that direction have
     more than half of the influence on its model.
 
     Arguments:
-        game: a game of one exponential family whose verifiers prefer rows `near` a point.
+        game: a game of one exponential family. The game's verifiers must prefer rows `near` a point.
 
     Raises:
         NoClosedFormError: the game has other models, other verifiers or no verifier.

@@ -77,8 +77,8 @@ def optimise_graph(
     The mean error is never higher than if every player trained alone, but an individual player's error can be higher.
 
     Arguments:
-        game: a game of at most 300 players. The edges of its graph with α > 0 are the candidate edges, so a complete
-            graph allows any edge.
+        game: a game of at most 300 players. An edge of its graph is a candidate if it has α > 0, so a complete graph
+            allows any edge.
         objective: the target of each player. With `own`, the target is the player's own distribution. With `pooled`, it
             is the mixture of all players' distributions, weighted by their numbers of rows.
         max_neighbours: the largest number of incoming edges of a player; None for no limit.

@@ -32,7 +32,7 @@ last `_SETTLED` iterations is at most `_STILL`.
 """
 
 _POOLED = 2000
-"""The number of rounds that are computed to find the limit of a game whose players keep and pool all rows.
+"""If players keep and pool all rows, this many rounds are computed to find the limit of the game.
 
 After this many rounds the players agree, up to an error that they have in common.
 """
@@ -41,8 +41,8 @@ After this many rounds the players agree, up to an error that they have in commo
 class NoClosedFormError(ValueError):
     """The equilibrium of a game has no closed form; `ClosedForm.of` lists the causes.
 
-    It differs from `GameError`, as such a game can be played. Only the metrics that need the closed form are missing
-    (null).
+    It differs from `GameError`, as such a game can be played. A metric is missing (null) only if it needs the closed
+    form.
     """
 
 
@@ -87,8 +87,8 @@ class ClosedForm:
         anchors: μ̂, the smoothed mean statistics of the private data, `[N, d]`.
         start: the mean parameters μ before the first move, `[N, d]`.
         verifiers: the verifier of each receiver; empty if no player has one.
-        drawn: the covariance of the best responses that is caused by resampling private rows at each move, averaged
-            over the statistics, `[N, N]`; None if no player has a stream of new rows.
+        drawn: the covariance of the resampling noise, averaged over the statistics, `[N, N]`; None if no player has a
+            stream of new rows. Resampling private rows at each move adds this noise to the best responses.
         limit: the equilibrium μ*, `[N, d]`, of a game in which the weight of the private rows tends to 0. In such a
             game W alone does not determine the equilibrium. It is None for other games.
     """
@@ -147,7 +147,8 @@ class ClosedForm:
     def equilibrium(self) -> Array:
         """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`.
 
-        With verifiers, the equilibrium is the fixed point of `best_response`, which is found by iteration from `start`.
+        With verifiers, the equilibrium is the fixed point of `best_response`. The fixed point is found by iteration
+        from `start`.
         """
         if self.limit is not None:
             return self.limit
@@ -167,8 +168,9 @@ class ClosedForm:
     def best_response(self, mu: Array) -> Array:
         """Returns the best responses m_i = α_ii μ̂_i + Σ_j α_ij μ_j, `[N, d]`.
 
-        With verifiers, μ_j is replaced by the mean statistics of those rows of sender j that pass the verifier of
-        receiver i. If no row passes, the weight of j is redistributed among the receiver's other sources.
+        With verifiers, the rows of sender j are filtered by the verifier of receiver i, and μ_j is replaced by the mean
+        statistics of the rows that pass. If no row passes, the weight of j is redistributed among the receiver's other
+        sources.
         """
         response: Array = self.self_weights[:, None] * self.anchors
         if not self.verifiers:
@@ -198,7 +200,7 @@ class ClosedForm:
         """Returns the utilities U_i = ⟨θ_i, m_i⟩ − A(θ_i) with θ_i = θ(μ_i), in nats, `[N]`.
 
         U_i is the expected log-likelihood of player i on its training mixture, Σ_j α_ij E_j log p_i(x), without the
-        mean of the log base measure log h(x), which the player cannot change. The gain from a best response is the
+        mean of the log base measure log h(x). The player cannot change that mean. The gain from a best response is the
         regret, so U_i = A*(m_i) − KL(p_{m_i} ‖ p_{μ_i}). Because θ is infinite on the boundary, U_i is computed from
         the reference distribution r as U(r) + KL(p_{m_i} ‖ p_r) − KL(p_{m_i} ‖ p_{μ_i}). The utility is −∞ if the
         player's model gives probability 0 to rows of its mixture, and NaN if m_i is degenerate.
@@ -233,7 +235,7 @@ def anchors_and_start(specs: Sequence[PlayerSpec], family: ExponentialFamily) ->
 
 
 def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: int = 20_000) -> Array:
-    """Estimates the mean statistics, `[size]`, of those rows from the distribution p_μ that a verifier keeps.
+    """Estimates the mean statistics, `[size]`, of the rows that a verifier keeps. The rows are sampled from p_μ.
 
     The estimate is for the limit of long messages. It is computed from n rows that are sampled with a fixed seed.
 
@@ -262,7 +264,7 @@ def rms(values: Array | None) -> float | None:
 
 
 def row_rms(values: Array) -> Array:
-    """Returns the root mean square of each row of `values`, `[N, d]`, which gives one number per player, `[N]`."""
+    """Returns the root mean square of each row of `values`, `[N, d]`. The result has one number per player, `[N]`."""
     roots: Array = np.sqrt((values**2).mean(axis=-1))
     return roots
 

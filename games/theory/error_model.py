@@ -32,10 +32,10 @@ class ErrorModel:
 
     Arguments:
         sources: the matrix X of the players' private statistics, `[N, m]`.
-        targets: the matrix T of the means that the players should reach, `[N, m]`.
+        targets: the matrix T of the players' target means, `[N, m]`.
         uncertainty: the error u that remains even if a player reaches its target, because the true means are unknown,
             `[N]`.
-        noise: the variance v of the mean of each player's message, `[N]`.
+        noise: the variance v of each player's message mean, `[N]`.
         step: the step sizes η, `[N]`.
         echo: the weight of each player's own last message, `[N]`.
         fresh: for each sender, whether it generates a separate batch for each receiver, `[N]`.

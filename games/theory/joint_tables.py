@@ -15,21 +15,20 @@ from ..step_size import StepSize
 from .equilibrium import ClosedForm, NoClosedFormError, require_fixed_weights
 
 _MOST_LINEARISED = 1500
-"""The largest total number of cells of all players for which the update map is linearised."""
+"""The update map is linearised only if all players together have at most this many cells."""
 
 _TINY = float(np.finfo(np.float64).tiny)
 
 
 @dataclass(frozen=True, eq=False)
 class TableSource:
-    """One source of a player's training data, which covers the subset S of the player's variables.
+    """One source of a player's training data. The source covers the subset S of the player's variables.
 
     Arguments:
         weight: the weight α of the source.
         index: for each cell of the player's table, the index of the matching cell in the marginal table over S,
             `[cells]`.
-        part: the fraction of the private rows in each cell of the marginal table over S; None if the source is a
-            neighbour.
+        part: the marginal table of the private rows over S, as relative frequencies; None if the source is a neighbour.
         sender: the index of the neighbour among the players; None for private rows.
         theirs: for each cell of the neighbour's table, the index of the matching cell in the marginal table over S;
             None for private rows.
@@ -126,7 +125,7 @@ class TableGame:
     def response(self, tables: Sequence[Array]) -> list[Array]:
         """Returns F(p), the table that is each player's best response to its training data.
 
-        Each player first fills in the variables that a source of its data lacks, using its current table.
+        If a data source lacks variables, the player first uses its current table to fill them in.
         """
         return [_mixed(tables[i], sources, tables) for i, sources in enumerate(self.sources)]
 
@@ -138,8 +137,8 @@ class TableGame:
     def rounds(self, *, full: bool = False) -> Iterator[list[Array]]:
         """Yields the players' tables after each round of synchronous play with infinitely long, noise-free messages.
 
-        The first result is the state after training on the private rows alone. A player that has not trained yet sends
-        nothing, and its weight is divided among the other sources.
+        The first result is the state after training on the private rows alone. If a player has not trained yet, it
+        sends nothing, and its weight is divided among the other sources.
 
         Arguments:
             full: whether all players use the step size η = 1 instead of their step sizes in `steps`.
@@ -228,7 +227,7 @@ class TableConvergenceError(RuntimeError):
 
 
 def table_equilibrium(game: Game | TableGame, *, tol: float = 1e-12, most: int = 100_000) -> TableEquilibrium:
-    """Returns the fixed point that updates with step size 1 reach from the initial tables.
+    """Returns the fixed point that is reached from the initial tables if every update has step size 1.
 
     For fixed incoming messages, each player's optimisation problem is concave, and the update map is one step of
     expectation-maximisation towards its solution. The solution is unique if fully observed private rows, or smoothing,
@@ -340,15 +339,15 @@ class Linearised:
     error of the messages.
 
     The update matrix is A = (1 − η)I + η ∂F/∂p, where F is the update map. M is the derivative of F with respect to the
-    messages. A message of n rows from a table p has an error ε with the covariance (diag(p) − p pᵀ)/n, which all
-    receivers share. For a stratified message the covariance comes from `category_covariance`. Cells with probability 0
+    messages. A message of n rows from a table p has an error ε with the covariance (diag(p) − p pᵀ)/n. All receivers
+    share this error. For a stratified message the covariance comes from `category_covariance`. Cells with probability 0
     are omitted, and D cells remain.
 
     Arguments:
         step: the update matrix A, `[D, D]`.
         drive: the covariance of the noise η M ε that each round adds, `[D, D]`.
         owner: the index of the player that each cell belongs to, `[D]`.
-        possible: a mask over the cells of all tables that marks the D cells with a probability above 0.
+        possible: a mask over the cells of all tables. The mask marks the D cells with a probability above 0.
     """
 
     step: Array
@@ -389,7 +388,7 @@ class Linearised:
     def tangent(self) -> Array:
         """The update matrix A, restricted to deviations that preserve the sum of every table, `[D, D]`.
 
-        The matrix maps deviations that are constant within each table to 0.
+        If a deviation is constant within each table, the matrix maps it to 0.
         """
         same = self.owner[:, None] == self.owner
         return np.asarray(self.step - self.step @ (same / same.sum(axis=1)))

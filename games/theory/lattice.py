@@ -6,7 +6,7 @@ and without bias to a multiple of 1/n. The variance of this mean is f(1 − f)/n
 holds for each cumulative probability. A *cell* is an interval between two neighbouring multiples of 1/n.
 
 Source: Aysal, Coates & Rabbat, *Distributed average consensus with dithered quantization*, for the result that players
-which average such messages agree on one of the multiples almost surely.
+almost surely agree on one of the multiples if they average such messages.
 """
 
 from typing import final
@@ -89,7 +89,7 @@ class LatticeNoise:
         return np.asarray((errors**2).mean(axis=1))
 
     def _message(self, player: int) -> Array:
-        """Samples the mean statistics of a player's message in each of the H simulated runs, `[H, k]`."""
+        """Samples the mean statistics of a player's message, once for each of the H simulated runs, `[H, k]`."""
         mu, n = self._histories[player], int(self._samples[player])
         if not self._stratified[player]:
             return self._family.sample_mean(mu, n, self._rng)
@@ -110,8 +110,8 @@ def survival(family: Bernoulli | Categorical, mu: Array, n: int) -> Array:
     probability within its cell. The probability is a martingale, so it ends at the upper end of the cell with the
     probability f. The value 1 of a bit with the initial probability p therefore survives with the probability min(1,
     np). The same holds for a category if the cumulative probabilities at both of its ends lie in the same cell. If they
-    lie in neighbouring cells, at the relative positions f and g, the category is lost when they meet, which has the
-    probability f(1 − g).
+    lie in neighbouring cells, at the relative positions f and g, the category is lost when they meet. They meet with
+    the probability f(1 − g).
 
     Arguments:
         family: the family of all players.

@@ -61,7 +61,7 @@ def long_run_in_rounds(
     """Predicts the long-run behaviour of synchronous rounds in which every message arrives in time.
 
     Arguments:
-        closed_form: the closed form of the game on the graph whose weights are averaged over time.
+        closed_form: the closed form of the game with the weights averaged over time.
         rounds: the number of rounds for which each graph applies.
         schedule: the schedule that the engine would have on a fixed graph.
 
@@ -155,7 +155,7 @@ def _log_radius(step: Array) -> float | None:
 
 
 def _message_noise(game: Game, closed_form: ClosedForm) -> tuple[Array, Array]:
-    """Returns the coefficients 1/n and κ/n of the variance of each player's message, `[N]` each.
+    """Returns the coefficients 1/n and κ/n of each player's message variance, `[N]` each.
 
     A message with the effective sample size n has the variance (V(E μ) − κ Var μ)/n. Here κ is 1 for independent rows
     of binary or categorical variables, and 0 otherwise.
@@ -170,9 +170,9 @@ def _periodic(
 ) -> tuple[Array, Array, float | None] | None:
     """Computes the long-run behaviour of a game on a repeating sequence of graphs.
 
-    Returns three values. The first is the long-run mean m. The second is the matrix of second moments of μ − m between
-    players, `[N, N]`. The third is the convergence rate per round. Returns None if the equation for the covariance
-    cannot be solved.
+    Returns three values. The first is the long-run mean m. The second is a matrix, `[N, N]`, that holds the second
+    moments of μ − m for each pair of players. The third is the convergence rate per round. Returns None if the equation
+    for the covariance cannot be solved.
     """
     n, steps = len(eta), [_step(w, eta) for _, w in weights]
     inputs = [(eta * own)[:, None] * closed_form.anchors for own, _ in weights]
@@ -210,7 +210,7 @@ def _periodic(
 
 
 def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, *, fresh: bool) -> Array | None:
-    """Returns the second moments between players of the deviation of μ from its long-run mean m, `[N, N]`.
+    """Returns the second moments of μ − m for each pair of players, `[N, N]`. Here m is the long-run mean of μ.
 
     The formula applies if each round has a new random regular graph or a new random matching.
 
@@ -253,7 +253,7 @@ def _edge_moments(n: int, degree: int) -> tuple[float, float, float, float]:
 
 
 def _graph_variance(z: Array, h: Array, k: Array, same: float, adjacent: float, disjoint: float) -> Array:
-    """Returns the covariance between players that the random choice of a graph causes, `[N, N]`.
+    """Returns the covariance that the random choice of a graph causes between players, `[N, N]`.
 
     The entry for players i and k is Σ_jl Cov(a_ij, a_kl) ⟨z_j − μ̂_i, z_l − μ̂_k⟩, where a is the adjacency matrix and
     z contains the messages.

@@ -1,8 +1,8 @@
-"""The variance of a message's mean statistics, through which sampling and encoding enter all predictions.
+"""The variance of a message's mean statistics. Sampling and encoding enter all predictions through this variance.
 
 For independent rows, this variance is V(μ)/n. For stratified binary and categorical variables, it depends on the
-fractional part of nμ. It is therefore averaged over the fluctuations of μ around the equilibrium, which are in turn
-caused by the noise of the messages.
+fractional part of nμ. It is therefore averaged over the fluctuations of μ around the equilibrium. These fluctuations
+are in turn caused by the noise of the messages.
 """
 
 from collections.abc import Sequence
@@ -70,7 +70,10 @@ def has_plain_noise(game: Game) -> bool:
 
 
 def message_variances(game: Game, closed_form: ClosedForm) -> Array:
-    """Returns the variance of each mean statistic of each player's message around the equilibrium, `[N, d]`."""
+    """Returns the variance of each player's message, with one value per mean statistic, `[N, d]`.
+
+    The variance applies to play around the equilibrium.
+    """
     specs = [game.specs[player] for player in game.players]
     family, at = closed_form.family, closed_form.equilibrium
     settings = tuple((spec.samples, spec.stratified, spec.step.size, spec.gossip.encoding) for spec in specs)
@@ -92,10 +95,11 @@ def rounding_variances(family: ExponentialFamily, at: Array, specs: Sequence[Pla
 
 
 def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
-    """Returns the covariance of the mean statistics of each player's message around the equilibrium, `[N, d, d]`.
+    """Returns the covariance matrix of each player's message, with one row per mean statistic, `[N, d, d]`.
 
-    The variances come from `message_variances`. For independent rows, the correlations equal the correlations of a
-    single row's statistics. For stratified rows, the correlations are estimated from simulated messages.
+    The covariance applies to play around the equilibrium. The variances come from `message_variances`. For independent
+    rows, the correlations equal the correlations of a single row's statistics. For stratified rows, the correlations
+    are estimated from simulated messages.
     """
     family, at = closed_form.family, closed_form.equilibrium
     covariances = np.array(family.covariance(at))
@@ -112,11 +116,11 @@ def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
 
 
 def simulated_errors(family: ExponentialFamily, mu: Array, rows: int | None = None) -> Array:
-    """Simulates the sampling errors of the mean statistics of 400 messages from the distribution p_μ, `[400, size]`.
+    """Simulates 400 messages from the distribution p_μ, and returns the errors of their mean statistics, `[400, size]`.
 
-    The errors show how the noise of different statistics is correlated. Each message has `rows` stratified rows, or a
-    single row if `rows` is None. Messages of more than 101 rows are approximated by messages of 101 rows. The errors
-    are centred, and the seed is fixed.
+    These sampling errors show how the noise of different statistics is correlated. Each message has `rows` stratified
+    rows, or a single row if `rows` is None. Messages of more than 101 rows are approximated by messages of 101 rows.
+    The errors are centred, and the seed is fixed.
     """
     rng = np.random.default_rng(0)
     if rows is None:
@@ -180,8 +184,8 @@ def sampling_variances(
 def typical_spread(independent: Array, rows: NDArray[Any]) -> Array:
     """Returns a typical variance of the fluctuations of μ, `[N, d]`, for predicting the noise of stratified messages.
 
-    The variance is large enough to average out the dependence of that noise on the fractional part of nμ. `independent`
-    is the variance V/n of a message of independent rows, and `rows` is n.
+    The noise of these messages depends on the fractional part of nμ. The returned variance is large enough to average
+    out this dependence. `independent` is the variance V/n of a message of independent rows, and `rows` is n.
     """
     return np.asarray(np.minimum(independent / 2, (0.3 / rows[:, None]) ** 2), np.float64)
 

@@ -1,4 +1,4 @@
-"""The number of rows that messages need for the noise floor to meet a target."""
+"""The number of rows that messages must have so that the noise floor meets a target."""
 
 import math
 from collections.abc import Callable
@@ -26,7 +26,7 @@ Without bounds, the estimate would be erratic between similar sizes of stratifie
 """
 
 _TOLERANCE = 0.02
-"""The relative precision of the number of rows at which the search for a message size stops."""
+"""The search for a message size stops when the number of rows is known to this relative precision."""
 
 _INTERPOLATIONS = 6
 """The number of predictions after which the search for a message size switches to bisection, so that it always ends."""
@@ -63,10 +63,10 @@ def rows_for_error(
 
     Arguments:
         game: a game with a closed form and constant step sizes.
-        target_error: the largest acceptable root mean square distance of the mean parameters from the equilibrium.
+        target_error: the largest acceptable root mean square distance between the mean parameters and the equilibrium.
         sampling: the sampling method that all players use, in place of their own gossip settings.
-        schedule: a schedule as for `predict`, or a function of a game that returns its noise floor, or None if the
-            floor is unknown.
+        schedule: a schedule as for `predict`, or a function that takes a game and returns its noise floor. The function
+            returns None if the floor is unknown.
 
     Returns:
         The message size with its predicted noise floor, or None if stratified rows are requested and the model of a

@@ -26,7 +26,7 @@ def predicted_mixtures(game: Game, label: str | None = None, *, carrier: str | N
     proportions are taken from their fixed point.
 
     The arguments and the exceptions are the same as for `private_mixtures`, and the result is NaN for the same players.
-    A `GameError` is also raised if a player has a verifier, which can prefer some classes.
+    A `GameError` is also raised if a player has a verifier, because a verifier can prefer some classes.
     """
     if any(game.specs[player].verifier is not None for player in game.players):
         raise GameError("a verifier can prefer some classes: no class shares are predicted")

@@ -1,4 +1,4 @@
-"""The log of the messages that each move of a run learned from, and the mapping from its columns to senders."""
+"""The log of the messages that each move of a run learned from, and the mapping from the log's columns to senders."""
 
 from array import array
 from collections.abc import Collection, Container, Hashable, Iterator, Mapping, Sequence
@@ -46,8 +46,8 @@ class MoveLog:
     def add(self, player: int, rows: NDArray[np.int32] | None) -> None:
         """Appends moves of a player, `[moves, 3 + message columns]`. `rows` is None if the moves are unknown.
 
-        Moves that are already logged may be repeated. The log is discarded if moves are missing, or if it exceeds
-        2,000,000 moves. This limit bounds the memory that the log uses.
+        A move may be passed again even if it is already logged. The log is discarded if moves are missing, or if it
+        exceeds 2,000,000 moves. This limit bounds the memory that the log uses.
         """
         if self.lack:
             return
@@ -98,8 +98,8 @@ class Senders:
     Arguments:
         self_weight: the weight of the player's private rows.
         current: a mapping from each current neighbour to the weight α of its edge.
-        former: a mapping from each sender of an earlier graph to a pair of weights. The pair is the weight α of the
-            sender's edge and the player's self-weight, both from the last graph that had this edge.
+        former: a mapping that gives a pair of weights for each sender of an earlier graph. The pair is the weight α of
+            the sender's edge and the player's self-weight, both from the last graph that had this edge.
     """
 
     self_weight: float
@@ -123,7 +123,7 @@ def senders_by_graph(
     absent: Sequence[Container[Hashable]],
     numbers: Collection[int],
 ) -> dict[int, Senders]:
-    """Returns the senders of a player in selected graphs of a sequence, keyed by the number of the graph.
+    """Returns a player's senders in selected graphs of a sequence, keyed by the number of the graph.
 
     Arguments:
         place: the position of each player in the game.

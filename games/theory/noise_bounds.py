@@ -5,9 +5,8 @@ player i satisfies
 
     q_i ≤ r_i Σ_j w_ij (q_j + v_j),    r_i = Σ_j w_ij,
 
-for any correlation between the messages. Here v_j is the variance of the mean of a message of player j. Smaller steps
-and longer memories only average such sums. The bounds therefore need no record of a run, and hold for every clock,
-delay and loss.
+for any correlation between the messages. Here v_j is the variance of player j's message mean. Smaller steps and longer
+memories only average such sums. The bounds therefore need no record of a run, and hold for every clock, delay and loss.
 """
 
 from typing import Any
@@ -49,8 +48,8 @@ def regret_bound(listening: Any, variances: Array, row_variances: Array) -> Arra
 
     Arguments:
         listening: the matrix W of message weights, `[N, N]`, dense or sparse.
-        variances: the bound on the variance of each player's statistics that `variance_bound` returns, `[N, d]`.
-        row_variances: V, the variance of each statistic of one row at the equilibrium, `[N, d]`.
+        variances: the result of `variance_bound`, which bounds the variance of each player's statistics, `[N, d]`.
+        row_variances: V, the variance of each statistic for a single row, `[N, d]`. It is evaluated at the equilibrium.
     """
     deviations = np.sqrt(variances)
     squares = (deviations + listening @ deviations) ** 2

@@ -92,8 +92,9 @@ class Prediction:
         mode: the mode that `rate` belongs to. A run measures its actual convergence rate along this mode.
         samples_factor: the factor by which messages must be longer to make a mode measurable, if no mode is measurable
             at present. It is None if longer messages do not help, and for stratified or rounded messages.
-        replay: the expected error of a completed run each time that it recorded metrics, given the moves that it
-            actually made. If a replay is present, `floors` and `rate` refer to these moves.
+        replay: the expected error of a completed run, given the moves that the run actually made. There is a value for
+            each time at which the run recorded metrics. If a replay is present, `floors` and `rate` refer to these
+            moves.
         long_run: the source of the prediction if the graph keeps changing. It is `formula`, `simulation` (of a pilot
             run), or `unknown` if there is no prediction. For such graphs, the long-run mean takes the place of the
             equilibrium μ*, and a replay does not change the predicted values. For all other graphs, this field is None.
@@ -252,7 +253,7 @@ def lasts(span: float, rate: float) -> bool:
 
 
 def _eigenvectors(matrix: Array, schedule: Schedule) -> Iterator[tuple[Any, Any]]:
-    """Yields the eigenvalues of a matrix together with a matrix whose columns are the eigenvectors.
+    """Yields the eigenvalues of a matrix, and a second matrix whose columns are the eigenvectors.
 
     For a large matrix it first yields only the few slowest modes, which are cheap to compute. The last result contains
     all modes.
@@ -318,14 +319,16 @@ def _covariance(game: Game, closed_form: ClosedForm, schedule: Schedule) -> Arra
 def stationary_covariance(
     eta: Array, noise: Array, w: Any, schedule: Schedule, drawn: Array | None = None
 ) -> Array | None:
-    """Returns the stationary covariance S between players of one coordinate of μ − μ*, without delay or loss.
+    """Returns the stationary covariance S between the players' errors μ − μ*.
+
+    The covariance refers to one coordinate of the error, and assumes no delay or loss.
 
     Arguments:
         eta: the step sizes, `[N]`.
-        noise: the variance v_j of the mean of a message of each player j, `[N]`.
+        noise: the variance v_j of each player j's message mean, `[N]`.
         w: the matrix W of message weights, `[N, N]`, dense or sparse.
         schedule: the schedule. Only its clock and its `fresh` flag are used.
-        drawn: the covariance that resampling the private rows at each move adds; see `ClosedForm`.
+        drawn: the covariance that is added by resampling the private rows at each move; see `ClosedForm`.
 
     Returns:
         The covariance matrix S, `[N, N]`. It is None for more than 1,000 players, and if players on Poisson clocks
@@ -375,10 +378,10 @@ def lyapunov_series(step: Array, drive: Array, *, tol: float) -> Array:
 def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool) -> Array | None:
     """Returns the stationary covariance S on Poisson clocks with instant delivery.
 
-    The latest message that player i holds from player j has the error z_ij = e_j + ε_ij. Here e_j is the error of j's
-    model, and ε_ij is the sampling noise of j's last batch. `_heard_noise` gives G_ik = Σ_j w_ij E ε_ij e_k in closed
-    form. Then, for i ≠ k, (η_i + η_k) S_ik = η_i (WS + G)_ik + η_k (WS + G)_ki, and (2 − η_i) S_ii = 2 (1 − η_i)(WS +
-    G)_ii + η_i (WSWᵀ + 2WGᵀ)_ii + η_i (Σ_j w_ij² v_j + d_i), with d_i the variance of resampled private rows.
+    Player i holds the latest message from player j. This message has the error z_ij = e_j + ε_ij. Here e_j is the error
+    of j's model, and ε_ij is the sampling noise of j's last batch. `_heard_noise` gives G_ik = Σ_j w_ij E ε_ij e_k in
+    closed form. Then, for i ≠ k, (η_i + η_k) S_ik = η_i (WS + G)_ik + η_k (WS + G)_ki, and (2 − η_i) S_ii = 2 (1 −
+    η_i)(WS + G)_ii + η_i (WSWᵀ + 2WGᵀ)_ii + η_i (Σ_j w_ij² v_j + d_i), with d_i the variance of resampled private rows.
     """
     from scipy.sparse import csr_array
 
@@ -390,7 +393,7 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
     def pull(ws: Array, own: Array) -> Array:
         """Evaluates the right-hand sides of the equations for the covariance S in `_clocks`.
 
-        `ws` is the matrix WS or the matrix G. `own` contains the terms of the diagonal that are quadratic in W.
+        `ws` is the matrix WS or the matrix G. `own` contains the diagonal terms that are quadratic in W.
         """
         s: Array = (eta[:, None] * ws + (eta[:, None] * ws).T) / rates
         s[diagonal] = (2 * (1 - eta) * np.diag(ws) + eta * own) / (2 - eta)
@@ -458,9 +461,9 @@ _MOST_STATISTICS = 100
 def expected_regrets(game: Game, schedule: Schedule | None = None) -> Array | None:
     """Returns each player's expected stationary regret to second order, ½ tr(V_i⁻¹ Cov(μ_i − m_i)), in nats, `[N]`.
 
-    Let m be the best responses, and S the stationary covariance of μ − μ* between players. The covariance of μ − m is
-    then (I − W) S (I − W)ᵀ. This covariance is a sum over the senders j, whose messages add noise with the covariance
-    V_j / n_j if their rows are independent.
+    Let m be the best responses, and S the stationary covariance between the players' errors μ − μ*. The covariance of
+    μ − m is then (I − W) S (I − W)ᵀ. This covariance is a sum over the senders j. If the rows of sender j are
+    independent, its messages add noise with the covariance V_j / n_j.
 
     Arguments:
         game: a game of one exponential family.
@@ -513,8 +516,8 @@ def simulate_schedule(game: Game, closed_form: ClosedForm, schedule: Schedule) -
     """Estimates each player's noise floor under any clock, delay and loss, `[N]`, to within about 2 %.
 
     The times of moves and messages are simulated with a fixed seed and then replayed. No model is trained, because a
-    replay needs only the newest message of each neighbour at each move. The floor is the root mean square of the noise
-    in the second half of the simulation.
+    replay needs only the newest message of each neighbour at each move. The floor is the root mean square of the noise,
+    taken over the second half of the simulation.
 
     Returns:
         The floors, or None for more than 200 players and for games that cannot be replayed, such as games with a
@@ -564,9 +567,9 @@ def _newest_heard(listening: Array, speaking: Array, schedule: Schedule, rng: np
 
 
 def floor_limits(game: Game) -> tuple[float, float] | None:
-    """Returns a lower and an upper bound on the noise floor of all players that hold for any clock, delay and loss.
+    """Returns a lower and an upper bound on the noise floor of all players. Both hold for any clock, delay and loss.
 
-    The lower bound comes from the solution s of (2 − η) s = η (W∘W)(s + v), which is attained when messages are so
+    The lower bound comes from the solution s of (2 − η) s = η (W∘W)(s + v). This bound is attained when messages are so
     stale that they are uncorrelated. The upper bound comes from the fixed point of T_ik = max((WT)_ik, (WT)_ki), T_ii =
     (WT)_ii + v_i; see docs/theory.md.
 
@@ -600,10 +603,10 @@ def floor_limits(game: Game) -> tuple[float, float] | None:
 # --- games of joint tables --------------------------------------------------------------------------------------------
 
 _PATH = 2000
-"""The maximum number of noise-free rounds that are computed to check the slowest mode of a game of joint tables."""
+"""In a game of joint tables, at most this many noise-free rounds are computed to check the slowest mode."""
 
 _FADED = 1e-4
-"""The fraction of its initial amplitude below which the mode of a game of joint tables is no longer tracked."""
+"""In a game of joint tables, a mode is no longer tracked once it falls below this fraction of its initial amplitude."""
 
 _STRAIGHT = 0.02
 """The relative tolerance within which an observed slope must match a mode's rate for the decay to be exponential."""

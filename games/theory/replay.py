@@ -2,8 +2,8 @@
 
 A formula for clocks and delays only approximates a single run. Given the realised schedule, the mean and variance of
 every player's error follow exactly, move by move (docs/theory.md). This holds for every engine, network and order of
-moves that does not depend on the content of messages. For long runs, the variances are estimated by Monte Carlo
-simulation of the noise; each simulated realisation is called a history.
+moves, provided that the schedule does not depend on the content of messages. For long runs, the variances are estimated
+by Monte Carlo simulation of the noise; each simulated realisation is called a history.
 
 Players record their moves in a `MoveLog`. `replay` applies the same moves to the means and variances of the players'
 states instead of to models. `_Moves` lists the inputs of each move, `_States` applies the moves, and `_Errors` collects
@@ -51,7 +51,7 @@ _NEGLIGIBLE = 1e-12
 """The fraction of the variance below which a squared bias counts as 0."""
 
 _SHARED_SEED = 7
-"""The seed for the noise of resampled private rows that all players share."""
+"""If all players share their resampled private rows, this seed is used for the noise of these rows."""
 
 
 class ReplayError(ValueError):
@@ -73,16 +73,16 @@ class Replay:
         variances: the part of `squares` that is caused by noise, `[T, N]`. The rest is what remains of the initial
             error.
         deviations: the standard deviation of each player's mean square error, `[T, N]`.
-        histories: the random fluctuation of the mean square error in R simulated realisations of the noise, `[T, R]`.
-            Each entry is the error averaged over the players, minus its expectation.
+        histories: the random fluctuation of the mean square error, `[T, R]`, with one column for each of R simulated
+            noise realisations. Each entry is the error averaged over the players, minus its expectation.
         amplitudes: the expected amplitude of the error along the mode (eigenvector) that was passed to `replay`, `[T]`;
             None if no mode was passed.
         along: the deviation of that amplitude from its expectation in the same R realisations, `[T, R]`.
         noise: the root mean square of the noise along the mode, `[T]`.
         level: the expected mean parameters E μ, averaged over the late records, `[N, d]`. The late records start at the
             argument `since` of `replay`.
-        covariance: the covariance between players of one statistic's noise, after averaging the noise over the late
-            records, `[N, N]`; None for more than 5,000 players.
+        covariance: the covariance between the players' noise, `[N, N]`; None for more than 5,000 players. The noise is
+            that of one statistic, and is first averaged over the late records.
         drawn: the number of histories from which `covariance` is estimated; infinite if it is exact.
     """
 
@@ -146,11 +146,11 @@ def replay(
 ) -> Replay:
     """Propagates the mean and variance of every player's error through the logged moves of a run.
 
-    Let s(ℓ) be the state from which message ℓ was generated. Move m of player i, which keeps the fraction c of its
-    previous state, gives E μ_m = c E μ_m⁻ + a μ̂_i + Σ_ℓ w_ℓ E μ_s(ℓ). The noise of each message has the variance E
-    V(μ_s(ℓ)) / n_j and propagates with the same weights. For up to 4,096 messages, the noise of each message is tracked
-    exactly. For more messages, 256 realisations (histories) of the noise of one statistic are simulated. Independent
-    moves are applied together.
+    Let s(ℓ) be the state from which message ℓ was generated. Suppose that move m of player i keeps the fraction c of
+    the player's previous state. The move then gives E μ_m = c E μ_m⁻ + a μ̂_i + Σ_ℓ w_ℓ E μ_s(ℓ). The noise of each
+    message has the variance E V(μ_s(ℓ)) / n_j and propagates with the same weights. For up to 4,096 messages, the noise
+    of each message is tracked exactly. For more messages, 256 realisations (histories) of the noise of one statistic
+    are simulated. Independent moves are applied together.
 
     Arguments:
         records: the number of moves that each player had made at each of the T records (times at which metrics were
@@ -279,7 +279,7 @@ class _Moves:
     def _memory_entries(
         self, listener: int, alphas: dict[int, float], gossip: Gossip, mailboxes: NDArray[np.int32]
     ) -> tuple[_Integers, Array, _Integers]:
-        """Returns the senders, weights and sequence numbers of the entries of a receiver that accumulates messages.
+        """For a receiver that accumulates messages, returns the sender, weight and sequence number of each entry.
 
         An entry is one input of a move, which is either a message or a whole memory. The method also assigns a number
         to each of the receiver's memories.
@@ -347,7 +347,7 @@ def _window_entries(
     mailboxes: NDArray[np.int32],
     sizes: Array | None,
 ) -> tuple[Array, _Integers, Array, NDArray[Any]]:
-    """Returns the inputs of each move of a receiver that keeps a window of the newest messages from each sender.
+    """For a receiver that keeps a window of each sender's newest messages, returns the inputs of each move.
 
     The first result is the self-weight α_ii of each move, `[moves]`. The other three results are the senders, the
     weights and the sequence numbers of the messages that each move learns from, `[moves, entries]` each.
@@ -356,7 +356,7 @@ def _window_entries(
         by_graph: the receiver's senders in each graph in which the receiver made moves.
         lengths: the number of the receiver's moves in each of these graphs.
         place: the index of each player in the game.
-        window: the number of the newest messages of each sender that the receiver keeps.
+        window: the number of messages that the receiver keeps from each sender. These are the newest messages.
         mailboxes: the columns of `MoveLog.of` with the sequence numbers of the received messages.
         sizes: the weight of a message of each player, `[N]`; None if the messages of a sender share its α evenly.
     """
@@ -469,7 +469,7 @@ class _States:
         each player has reached.
 
         The moves are not applied in chronological order. A state depends only on the player's previous state and on the
-        messages that it reads, so all players whose messages are available can move together.
+        messages that it reads, so players can move together as soon as the messages that they read are available.
 
         Arguments:
             records: the number of moves that each player had made at each of the T records, `[T, N]`.
@@ -538,7 +538,7 @@ class _States:
     def _remember(self, listener: int, sender: int, message: Array) -> None:
         """Adds a message to the memory that a receiver keeps of one sender.
 
-        The memory is represented by the mean of a uniform subsample of all rows received from that sender.
+        The memory is a uniform subsample of all rows received from that sender, and is represented by its mean.
 
         Whichever rows are kept, the expectation A of this mean is the mean of all messages. The t-th message z updates
         it by A ← A + (z − A) / t. Once the memory has reached its row budget, each message also adds noise, because new
@@ -630,7 +630,7 @@ class _States:
 
 
 def choice_variance(kept: float, before: float, n: float, within: Any, variance: Any, apart: Any) -> Any:
-    """Returns the variance that random subsampling adds to the mean of a memory with a limited number of rows.
+    """Returns the variance that random subsampling adds to a memory's mean if the memory has a row budget.
 
     The formula applies when n new rows arrive and the memory cannot keep them all.
 
@@ -638,7 +638,7 @@ def choice_variance(kept: float, before: float, n: float, within: Any, variance:
     subsample of the old rows.
 
     Arguments:
-        kept: the number R of rows that the memory can keep, which is less than `before + n`.
+        kept: the number R of rows that the memory can keep. R is less than `before + n`.
         before: the number of rows received before.
         n: the number of new rows.
         within: the variance within the old rows.
@@ -762,7 +762,7 @@ class _Errors:
 def independent_statistics(
     family: ExponentialFamily, mu: Array, unit: Array | float = 1.0, stratified_rows: int | None = None
 ) -> tuple[float, float]:
-    """Returns two effective numbers of degrees of freedom for the mean square of a family's sampling errors.
+    """Returns two effective degrees of freedom for a family's mean square sampling error.
 
     The first number, (tr V)² / tr V², matches the variance of the mean square. The second number, (tr V²)³ / (tr V³)²,
     matches its skewness. The covariance V of the statistics is estimated from 400 rows of p_μ, or from 400 messages of

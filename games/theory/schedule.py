@@ -30,7 +30,7 @@ class Schedule:
         clock: with `rounds`, all players move at the times 1, 2, …. With `poisson`, each player moves at the ticks of
             its own Poisson clock of rate 1.
         delay: the latency of every message. A message that arrives exactly at the time of a round is too late for it.
-        delivery: p, the probability that a message reaches its receiver, which is the same for all edges.
+        delivery: p, the probability that a message reaches its receiver. This probability is the same for all edges.
         fresh: whether each receiver gets its own batch instead of one batch that is shared by all.
         known: whether the other fields describe the run. It is False if they do not, as with churn, changing graphs,
             random delays or unequal speeds. The convergence rate and the noise floor then require a replay.
@@ -74,7 +74,7 @@ def _is_number(value: Any) -> bool:
 
 
 def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
-    """Returns the decay rates of the error along a left eigenvector of W with the eigenvalue λ.
+    """Returns the rates at which the error decays along a left eigenvector of W. The eigenvalue is λ.
 
     Let e be the mean error along the eigenvector, and m the mean error of the best response to the received messages.
     Let η be the step size and p the delivery probability. In rounds with `lag` = k, e(t) = (1 − η) e(t−1) + η m(t) and

@@ -1,4 +1,4 @@
-"""The log-volume of Gaussian models, which reveals a collapse that their expected variances do not show."""
+"""The log-volume of Gaussian models. It reveals a collapse that the models' expected variances do not show."""
 
 import numpy as np
 

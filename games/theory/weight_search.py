@@ -19,7 +19,7 @@ _NEGLIGIBLE = 1e-5
 """The weight below which an edge is removed, because every edge costs one message per round."""
 
 _ROUGH, _FINE = 100, 1000
-"""The maximum number of L-BFGS-B iterations while edges are being selected, and in the final fit of the weights."""
+"""Two limits on L-BFGS-B iterations. The first applies while edges are selected, the second in the final weight fit."""
 
 _EXCHANGES, _SWAPS = 5, 30
 """The maximum numbers of attempts to improve a pruned graph by replacing edges.

@@ -40,9 +40,9 @@ def play(
     """Plays a game to the end.
 
     Arguments:
-        runner: the engine, which is a `Rounds`, `Virtual`, `Cluster` or `Fleet`. It may also be given by name, as
-            `rounds`, `virtual`, `ray` or `fleet`, or as `my_module:engine` for a function in a trusted module; see
-            `topology.named`.
+        runner: the engine, which is a `Rounds`, `Virtual`, `Cluster` or `Fleet`. The engine may also be given by name,
+            as `rounds`, `virtual`, `ray` or `fleet`. To use a function in a trusted module, write `my_module:engine`;
+            see `topology.named`.
         seed: the seed of all random streams.
         moves: the number of rounds, or of moves per player on average.
         measure: the number of rows that each player generates for a measurement before and after play. This argument is
@@ -57,7 +57,8 @@ def play(
             as `play(game, Virtual(network=network))`.
 
     Returns:
-        The `Outcome` of the run. A run that does not converge also returns an outcome, and raises no exception.
+        The `Outcome` of the run. If the run does not converge, the function still returns an outcome, and raises no
+        exception.
 
     Raises:
         UnknownNameError: no engine has this name.
@@ -119,7 +120,7 @@ class Playthrough:
     Arguments:
         game: the game. `runner`, `seed`, `moves`, `measurements`, `examiner`, `keep_states` and `options` are as for
             `play`.
-        history: the records from before an interruption, if the engine resumes the run.
+        history: if the engine resumes a run, the records from before the interruption.
         earlier_measurements: the measurements from before an interruption.
 
     Raises:

@@ -28,7 +28,7 @@ The threshold is slightly below 1, because the `fleet` engine stores its weights
 
 
 def spectral_gap(network: "DiGraph | SparseMatrix") -> float | None:
-    """Returns 1 − |λ₂|, where λ₂ is the eigenvalue of the mixing matrix A with the second largest modulus.
+    """Returns 1 − |λ₂|, where |λ₂| is the second largest modulus among the eigenvalues of the mixing matrix A.
 
     A includes the self-weights and need not be symmetric. The gap is the rate at which repeated averaging with A leads
     to consensus, and it is 0 if two groups of players receive nothing from outside. The convergence rate of the game is
@@ -76,7 +76,7 @@ def spectral_gap(network: "DiGraph | SparseMatrix") -> float | None:
 
 
 def effective_neighbours(network: "DiGraph | SparseMatrix") -> float | None:
-    """Returns the factor by which averaging over the graph lowers the variance of the noise of messages.
+    """Returns the factor by which averaging over the graph lowers the variance of message noise.
 
     The factor is Σ_t ‖Wᵗ1‖² / Σ_t ‖Wᵗ‖²_F over t ≥ 1, where W is the mixing matrix with its diagonal set to 0. The
     numerator is the stationary variance if all messages had the same noise. The denominator is the stationary variance

@@ -219,8 +219,8 @@ def sequence(
     Arguments:
         pieces: pairs of a time and the graph that applies from then on. The first time must be 0. The players of each
             graph are put into the order of the first graph.
-        self_weight, scheme: as for `attach_alpha`, applied to every graph. By default the α on the edges are kept. A
-            player that is temporarily without neighbours then needs an edge of α = 0, so that it is not isolated.
+        self_weight, scheme: as for `attach_alpha`, applied to every graph. By default the α on the edges are kept. If a
+            player is temporarily without neighbours, it then needs an edge of α = 0, so that it is not isolated.
 
     Raises:
         SequenceError: as for `GraphSequence`.
@@ -311,7 +311,7 @@ def failing_edges(
     time 0, then P(up at t) = π + (1 − π) exp(−(f + r) t), with π = r/(f + r).
 
     A failed edge stays in the graph with α = 0, so it carries no messages and no player is isolated. The receiver's
-    other weights, including α_ii, are rescaled to sum to 1, as by `normalize`. A player that has lost all its senders
+    other weights, including α_ii, are rescaled to sum to 1, as by `normalize`. If a player has lost all its senders, it
     learns from its own data alone, α_ii = 1.
 
     Players with α_ii = 0 depend on others for real data. If the failures would cut such a player off from all real
@@ -391,7 +391,8 @@ def _links(edges: EdgeArrays, *, one_way: bool) -> tuple[NDArray[np.intp], int]:
 def _jumps(up: NDArray[np.bool_], fail: float, repair: float, end: float, rng: np.random.Generator) -> dict[float, int]:
     """Draws the times at which links fail or recover.
 
-    It returns a mapping from each time to the index of the link that changes then, sorted by time.
+    It returns a mapping that is sorted by time. Each key is a time, and its value is the index of the link that changes
+    then.
     """
     jumps: dict[float, int] = {}
     for link, is_up in enumerate(up.tolist()):
@@ -421,11 +422,11 @@ def _reweighed(G: DiGraph, edges: EdgeArrays, live: NDArray[np.bool_], rule: str
 
 
 def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") -> GraphSequence:
-    """Returns the sequence of graphs that results when players of G join and leave (churn).
+    """Returns a sequence of graphs in which players of G join and leave (churn).
 
-    A player whose first event is a join is absent until then. A player that leaves may join again. An absent player has
-    α_ii = 1, and its edges stay in the graph with α = 0. Events with the same time are applied in the given order, and
-    the new graph applies from exactly that time. While all players are present, the graph is G.
+    If a player's first event is a join, the player is absent until then. A player may join again after leaving. An
+    absent player has α_ii = 1, and its edges stay in the graph with α = 0. Events with the same time are applied in the
+    given order, and the new graph applies from exactly that time. While all players are present, the graph is G.
 
     Let ℓ_i be the total weight that receiver i gave to absent players. It is redistributed by one of these rules:
 
@@ -561,7 +562,7 @@ def rewired(
         G: the initial graph, with or without α.
         fraction: the fraction of edges to swap at each change, in [0, 1]. If positive, at least one swap is made.
         every: the time between two changes.
-        until: the time at which the changes stop. They happen at all positive multiples of `every` below this time.
+        until: the time at which the changes stop. Changes happen at all positive multiples of `every` below this time.
         seed: the random seed.
         self_weight, scheme: as for `attach_alpha`, applied to every graph.
 

@@ -25,10 +25,10 @@ def d_cliques(class_shares: ArrayLike, size: int = 10, *, seed: int | None = Non
 
     Every two cliques are joined by one edge.
 
-    The skew of a clique is the L1 distance between the mean class shares of its players and those of all players. The
-    players are first assigned to cliques at random. Each step then draws two cliques, and swaps the pair of players
-    between them that lowers their total skew most. An edge between two cliques joins the members that have the fewest
-    such edges so far.
+    The skew of a clique is an L1 distance. It compares the clique's mean class shares with the mean class shares of all
+    players. The players are first assigned to cliques at random. Each step then draws two cliques, and swaps one player
+    of each. The chosen swap is the one that lowers the total skew of the two cliques most. An edge between two cliques
+    joins the members that have the fewest such edges so far.
 
     Arguments:
         class_shares: the class proportions of each player, `[N, classes]`, with row sums of 1.
@@ -36,7 +36,8 @@ def d_cliques(class_shares: ArrayLike, size: int = 10, *, seed: int | None = Non
         seed: the random seed of the initial cliques and of the swaps. With None, a seed is drawn from the system.
 
     Returns:
-        An undirected graph of the players 0, …, N − 1, whose node attribute `clique` numbers the cliques.
+        An undirected graph of the players 0, …, N − 1. The node attribute `clique` holds the index of a player's
+        clique.
 
     Raises:
         GeneratorError: the shares are not distributions, or `size` is not a whole number of at least 2.
@@ -69,7 +70,7 @@ def d_cliques(class_shares: ArrayLike, size: int = 10, *, seed: int | None = Non
 
 
 def _swap_best(first: Any, second: Any, excess: Array) -> None:
-    """Swaps the pair of players between two cliques that reduces their total label skew most.
+    """Swaps two players between two cliques, choosing the swap that reduces the cliques' total label skew most.
 
     The cliques are changed in place. Nothing is swapped if no swap reduces the skew.
     """

@@ -28,7 +28,7 @@ _DECIMAL_COMMA = re.compile(r"-?\d+(,\d+)?")
 _ENDS_IN_DECIMAL_COMMA = re.compile(r"\S\s+\S+\s+\d+,\d+$")
 _BLANK_SEPARATED = re.compile(r'"(?:[^"]|"")*"|\S+')
 _HEADER_WITHIN = 5
-"""The number of leading rows in which a header with known names is searched for."""
+"""The number of leading rows that are searched for a header with known names."""
 
 
 def find_separator(lines: Sequence[str], *, ragged: bool, prefer: str = "", blanks: bool = True) -> str | None:
@@ -40,7 +40,7 @@ def find_separator(lines: Sequence[str], *, ragged: bool, prefer: str = "", blan
     A decimal comma is not taken for a separator.
 
     Arguments:
-        lines: the lines of the file that are not empty, or a sample from its start.
+        lines: the file's non-empty lines, or a sample from the start of the file.
         ragged: whether rows may differ in length, as in an adjacency list. If so, the separator must occur in every
             line below the titles. Otherwise the result is the separator that splits the most lines into the same number
             of cells.
@@ -72,7 +72,7 @@ def find_separator(lines: Sequence[str], *, ragged: bool, prefer: str = "", blan
 
 
 def declared_separator(line: str) -> str | None:
-    """Returns the separator that a line such as `sep=;` declares for Excel, or None for any other line.
+    """Returns the separator from an Excel declaration such as `sep=;`, or None for any other line.
 
     The result is empty if nothing follows `sep=`.
 
@@ -93,7 +93,7 @@ def count_titles(
     """Returns the number of leading rows that are titles, comments or names of column groups.
 
     Arguments:
-        rows: the cells of the rows that are not empty.
+        rows: the cells of each non-empty row.
         kind: returns the kind of a cell.
         is_header: a function that returns whether the first of the given rows is a header with known names. If this
             function is given, a short row counts as a title only above such a header, because a short row may be data

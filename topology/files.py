@@ -123,11 +123,11 @@ def is_graph_file(name: str | Path) -> bool:
 
 
 def write_graph(G: AnyGraph, path: str | os.PathLike[str] | BinaryIO) -> None:
-    """Writes G as GraphML, with `alpha` at full precision. A file that is given by name is written atomically.
+    """Writes G as GraphML, with `alpha` at full precision. If `path` is a file name, the write is atomic.
 
     Arguments:
-        G: the graph. Only attributes whose values are strings, numbers or booleans are written. In string values,
-            characters that XML forbids are escaped, and a warning is logged.
+        G: the graph. An attribute is written only if its value is a string, a number or a boolean. If XML forbids a
+            character in a string value, the character is escaped, and a warning is logged.
         path: a file name that ends in `.graphml` or `.graphml.gz`, or a binary file that is open for writing.
 
     Raises:

@@ -18,7 +18,7 @@ from .overlays import overlay_optimised, overlay_ring, overlay_star, overlay_tre
 def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> AnyGraph:
     """Creates a graph with a named generator, as in `generate_graph("star_graph", n=5)`.
 
-    Every public function of `networkx.generators` that builds a graph from numbers is available under its own name and
+    If a public function of `networkx.generators` builds a graph from numbers, it is available under its own name and
     with its own arguments. There are also the short names `ring, path, star, complete, tree, grid, torus`,
     `directed_cycle` and `exponential` (deterministic), and `small_world, scale_free, regular` (random). Their `n` is
     the number of players, except that a grid or torus has `m` × `n` players. `edges` takes pairs of player names.
@@ -29,7 +29,7 @@ def generate_graph(name: str, *, seed: int | None = None, **arguments: Any) -> A
     If the nodes are neither integers nor strings, as in lattices, they are renamed 0, 1, … in order. `create_using` may
     be given as "Graph" or "DiGraph".
 
-    Arguments that could exhaust the memory are rejected. A numeric argument may be at most 3,000. For generators of
+    Arguments are rejected if they could exhaust the memory. A numeric argument may be at most 3,000. For generators of
     sparse graphs, it may be up to 1,000,000, but the number of players times the number of neighbours may be at most
     10,000,000. For a list, these limits apply to the sum of its entries.
 
@@ -101,7 +101,7 @@ def is_deterministic(name: str) -> bool:
 
 
 def generator_parameters(name: str) -> Mapping[str, inspect.Parameter]:
-    """Returns the parameters of a generator by name. Raises `UnknownNameError` if there is no such generator."""
+    """Returns the parameters of the generator `name`. Raises `UnknownNameError` if there is no such generator."""
     return inspect.signature(named("generator", name, _generators())).parameters
 
 
@@ -115,7 +115,7 @@ def generator_names() -> list[str]:
 
 
 def _require_counts(name: str, arguments: Mapping[str, Any]) -> None:
-    """Checks the types of the arguments of a generator with a short name, such as `ring`.
+    """Checks the argument types for a generator that has a short name, such as `ring`.
 
     Without this check, networkx would treat a string as a list of nodes.
     """

@@ -26,7 +26,7 @@ _Edge: TypeAlias = tuple[Any, Any]
 """An edge (j, i), along which player i learns from player j."""
 
 Scheme: TypeAlias = Callable[[DiGraph], Mapping[_Edge, float]]
-"""A function that returns a weight ≥ 0 for each edge of a graph without self-loops. See `attach_alpha`."""
+"""A function that takes a graph without self-loops, and returns a weight ≥ 0 for each edge. See `attach_alpha`."""
 
 _TOLERANCE = 1e-9
 """The tolerance within which the incoming α of a player must sum to 1."""
@@ -75,7 +75,8 @@ class IsolatedPlayerError(GraphError):
 class UnanchoredError(GraphError):
     """No real data reaches a player.
 
-    Neither the player itself nor any player that it learns from, directly or indirectly, has a self-weight α_jj > 0.
+    The player's self-weight is 0, and it learns, directly or indirectly, only from players whose self-weight α_jj is 0
+    too.
 
     The equilibrium would not be unique, and the player's model would drift and collapse. Unlike with
     `IsolatedPlayerError`, the player may have many neighbours.
@@ -99,7 +100,7 @@ class GeneratorError(ValueError):
 class GraphFileError(ValueError):
     """A graph file cannot be read or written, for example because it is missing, damaged or of unknown format.
 
-    A graph that was read but is invalid raises `GraphError` instead.
+    If the file was read but its graph is invalid, `GraphError` is raised instead.
     """
 
 
@@ -308,7 +309,7 @@ def _isolated_error(alone: list[Any]) -> IsolatedPlayerError:
 def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) -> NDArray[np.bool_]:
     """Returns a mask, `[N]`, of the players that real data reaches.
 
-    Data travels only along edges that have α > 0 and that are selected by the mask `live`, `[E]`.
+    Data travels along an edge only if the edge has α > 0 and is selected by the mask `live`, `[E]`.
     """
     reached = edges.self_weights > 0
     if reached.all():
@@ -344,7 +345,7 @@ def _require_directed(G: object) -> None:
 
 
 def require_simple(G: AnyGraph) -> None:
-    """Raises `GraphError` unless G is a graph of networkx without parallel edges."""
+    """Raises `GraphError` unless G is a networkx graph that has no parallel edges."""
     if not isinstance(G, nx.Graph) or G.is_multigraph():
         raise GraphError(
             f"expected a networkx.Graph or DiGraph, got {type(G).__name__}; collapse parallel edges with "
@@ -582,19 +583,19 @@ RULES = ("proportional", "neighbours", "self")
 def remaining(edges: EdgeArrays, live: NDArray[np.bool_], rule: str) -> Array:
     """Redistributes the weights of lost edges over the remaining edges, so that each receiver's weights sum to 1.
 
-    The weights of a receiver that lost no edge are unchanged. Let ℓ_i be the sum of the weights α_ij that receiver i
-    lost. The rules are:
+    If a receiver lost no edge, its weights are unchanged. Let ℓ_i be the sum of the weights α_ij that receiver i lost.
+    The rules are:
 
     - "proportional": α_ij ← α_ij / (1 − ℓ_i), including j = i
     - "neighbours": α_ij ← α_ij (1 − α_ii) / (1 − α_ii − ℓ_i) for j ≠ i, and α_ii is unchanged
     - "self": α_ii ← α_ii + ℓ_i, and the other weights are unchanged
 
-    Under every rule, a player that has lost all its senders learns from its own data alone, α_ii = 1.
+    Under every rule, if a player has lost all its senders, it learns from its own data alone, α_ii = 1.
 
     Arguments:
-        edges: the edges of a graph in which each receiver's weights sum to 1. Every player that loses an edge must have
-            a self-loop.
-        live: `[E]`, the mask of the edges that remain, which must include the self-loops.
+        edges: the edges of a graph in which each receiver's weights sum to 1. If a player loses an edge, it must have a
+            self-loop.
+        live: `[E]`, the mask of the remaining edges. The mask must include the self-loops.
         rule: one of `RULES`.
 
     Returns:

@@ -31,7 +31,7 @@ def usable_cpus(root: Path = Path("/")) -> int:
 def memory_limit(root: Path = Path("/")) -> int | None:
     """Returns the memory limit of this process in bytes, or None if there is no limit.
 
-    The limit is the smallest of the limits of the enclosing cgroups and of Slurm.
+    The enclosing cgroups and Slurm can each set a limit, and the smallest limit applies.
 
     Arguments:
         root: the folder that holds `proc` and `sys`.

@@ -25,14 +25,14 @@ _DENSE = 1000
 _FEW_STEPS = 40.0
 """The threshold up to which `solve_listening` uses fixed-point iteration instead of BiCGSTAB.
 
-The threshold applies to the expected number of steps of the absorbing random walk on the graph.
+The threshold applies to the expected length, in steps, of the graph's absorbing random walk.
 """
 
 _COLUMNS = 128
-"""The number of right-hand sides of a linear system that the fixed-point iteration solves at a time."""
+"""The number of right-hand sides for which the fixed-point iteration solves a linear system at a time."""
 
 _DENSE_SPECTRUM = 400
-"""The largest size of a matrix block for which LAPACK computes the spectral radius if the power method is slow."""
+"""If the power method is slow, LAPACK computes the spectral radius of matrix blocks up to this size."""
 
 _SWEEPS = 1000
 """The maximum number of iterations when computing the spectral radius."""
@@ -192,7 +192,7 @@ def influence(
 
 
 def blend(G: DiGraph, values: ArrayLike) -> Array:
-    """Returns, for each player, the weighted average of all players' values that results at equilibrium.
+    """Returns, for each player, a weighted average of all players' values. The weights are the equilibrium influences.
 
     The result is B · values, where B is the `influence` matrix. B itself is never formed.
 
@@ -238,7 +238,7 @@ def _unit(n: int, where: NDArray[np.intp]) -> Array:
 def effective_sources(B: "DiGraph | ArrayLike") -> Array:
     """Returns the effective number of players whose data is in each model: exp(−Σ_j B_ij log B_ij).
 
-    It is 1 for a player whose model depends on one data set, and N for a player that mixes all data sets evenly.
+    The number is 1 if a player's model depends on one data set, and N if the model mixes all data sets evenly.
 
     Arguments:
         B: rows of an influence matrix, `[k, N]`, or the graph of players. For a graph, at most 512 rows of B are kept
@@ -506,7 +506,7 @@ def left_eigenvector(W: SparseMatrix, rho: float) -> Array | None: ...
 
 
 def left_eigenvector(W: "Array | SparseMatrix", rho: float) -> Array | None:
-    """Returns the unit vector v ≥ 0 with vᵀW = ρvᵀ, which gives the weight of each player in the slowest mode.
+    """Returns the unit vector v ≥ 0 with vᵀW = ρvᵀ. Its entries are the players' weights in the slowest mode.
 
     For a dense W, the vector is computed by inverse iteration. For a sparse W, it is computed by the power method on Wᵀ
     + I/2, to a relative error of 1e-7. Both methods start from a constant vector.

@@ -43,8 +43,8 @@ class UntrustedModuleError(UnknownNameError):
 def named(kind: str, name: str, known: Mapping[str, T]) -> T:
     """Looks up a built-in name, a name from an installed package, or `my_module:Name` in a trusted module.
 
-    A package provides a name through an entry point in the group `nashgossip.KIND`, such as `nashgossip.model-kind`.
-    Every kind of object that an experiment can name is looked up here.
+    A package provides a name through an entry point. The entry point's group is `nashgossip.KIND`, such as
+    `nashgossip.model-kind`. This function looks up every kind of object that an experiment can name.
 
     Arguments:
         kind: the kind of object, such as "family" or "attack". It selects the entry-point group and appears in errors.
@@ -111,7 +111,7 @@ def trusted() -> tuple[str, ...]:
 
 
 def trusting(function: Callable[P, T]) -> Callable[P, T]:
-    """Wraps a function that will run in another process, so that the modules trusted here are trusted there too.
+    """Wraps a function that will run in another process, so that the other process trusts the same modules as this one.
 
     The wrapper calls `trust` with the currently trusted modules before it calls the function.
     """

@@ -67,8 +67,8 @@ def old_dataclass(copy: str, *names: str) -> Callable[[T], T]:
     """Returns a decorator that keeps `fields`, `asdict` and `replace` working on a former dataclass.
 
     Arguments:
-        copy: the dotted name of a function in `released.py` that initialises a new object. The function receives the
-            new object, the object that is being copied, and the value of each field by keyword.
+        copy: the dotted name of a function in `released.py`. The function initialises a new object. It receives the new
+            object, the object that is being copied, and the value of each field by keyword.
         names: the former fields, which are now attributes of the class.
     """
 

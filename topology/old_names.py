@@ -6,12 +6,12 @@ This module is the mechanism. The data is in `released_names.py` of each top-lev
   A renamed object is written as `old=new`.
 - `GONE` maps each removed name to advice on what to use instead. A name may be removed only if no page or example of
   its release showed it.
-- `MODULES` maps each old module to the modules that have its names now. An old module that still exists calls
+- `MODULES` maps each old module to the modules that have its names now. If an old module still exists, it calls
   `forward_moved_names`.
 - `ADAPTERS` maps a class or function to the decorators that `@compatible` applies to it.
 
-`tests/releases` reports missing entries. An old function that has no successor with the same signature is kept in
-`released.py`. Its docstring begins with what to use instead.
+`tests/releases` reports missing entries. An old function is kept in `released.py` if it has no successor with the same
+signature. Its docstring begins with what to use instead.
 """
 
 import importlib
@@ -113,7 +113,7 @@ def released(place: str) -> Any:
 
 
 def _advice(thing: Any) -> str:
-    """Returns the first line of the docstring of a deprecated object, which says what to use instead."""
+    """Returns the first line of a deprecated object's docstring. That line says what to use instead."""
     return str(thing.__doc__ or "see its documentation").partition("\n")[0]
 
 
@@ -126,7 +126,7 @@ def warn_old(what: str, advice: str) -> None:
 
 
 class _OldModules(MetaPathFinder, Loader):
-    """An import finder that creates the old modules in `MODULES` that no longer have a file.
+    """An import finder that creates an old module from `MODULES` if the module no longer has a file.
 
     Python tries it after all other finders.
     """

@@ -28,8 +28,8 @@ class Fates:
             the set.
         drifting: the members of orphaned sets, and the players that learn from them directly or indirectly. Their final
             distance from the equilibrium does not decrease with the message size.
-        uniform: the players whose generated rows all become identical. A player that learns from two collapsed sets is
-            not among them.
+        uniform: the players whose generated rows all become identical. A player is not included if it learns from two
+            collapsed sets.
         helper: the player that should be given real data to stop the most players from drifting. It is None if no
             player drifts.
         edge: a new edge (sender, receiver) that would stop the same number of players from drifting. It is None if no
@@ -52,10 +52,10 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
     away from the equilibrium if and only if it learns, directly or indirectly, from an orphaned set (see `Fates`).
 
     A *lineage* is a pool of rows that circulates in an orphaned set. With Poisson clocks, an orphaned set has one
-    lineage. With synchronous rounds, the number of lineages is the period of the set, which is the greatest common
-    divisor of its cycle lengths. For example, two players that learn only from each other exchange two lineages that
-    never mix. All rows of a player become identical if and only if no real data reaches it and everything that it
-    receives descends from one lineage.
+    lineage. With synchronous rounds, the number of lineages is the period of the set. The period is the greatest common
+    divisor of the set's cycle lengths. For example, if two players learn only from each other, they exchange two
+    lineages that never mix. All rows of a player become identical if and only if no real data reaches it and all its
+    received rows descend from one lineage.
 
     Arguments:
         G: graph with α; edge (j, i) means that i learns from j, and α_ii > 0 means that i has real data.

@@ -1,7 +1,7 @@
 """Gossip graphs that are designed for a physical network (overlays).
 
-Each generator takes a matrix `delays`, `[N, N]`. The entry in row j and column i is the time that one message takes
-from player j to player i.
+Each generator takes a matrix `delays`, `[N, N]`. The entry in row j and column i is the travel time of one message from
+player j to player i.
 
 Source: Marfoq, Xu, Neglia and Vidal, *Throughput-optimal topology design for cross-silo federated learning*, 2020.
 """
@@ -71,13 +71,13 @@ def overlay_optimised(
     If no candidate is predicted to reach the target, the candidate with the lowest noise floor is returned.
 
     The candidates are the directed ring, the undirected ring, the minimum spanning tree, the star, and up to 20 denser
-    graphs. Each denser graph adds the fastest remaining edges to the tree, within limits on the delay of an edge and on
-    the degree of a player. The result is the best of these candidates, and not necessarily of all graphs.
+    graphs. Each denser graph adds the fastest remaining edges to the tree, while it limits each edge's delay and each
+    player's degree. The result is the best of these candidates, and not necessarily of all graphs.
 
     Arguments:
-        delays: `[N, N]`, the time that one message takes from the player of the row to the player of the column.
+        delays: `[N, N]`, the travel time of one message. The row is the sender, and the column is the receiver.
         time_to_error: a function that takes a graph and a target error. It returns the predicted time to reach that
-            error, which may be infinite, and the noise floor.
+            error, and the noise floor. The time may be infinite.
         error: the target for the distance to the equilibrium.
     """
     if not (isinstance(error, int | float) and 0 < error < math.inf):

@@ -20,7 +20,9 @@ _MOST_GRAPHS, _MOST_EDGES = 1_000_000, 4_000_000
 """The largest number of graphs in a repeating sequence, and the largest total of edges in a random sequence."""
 
 _EARLY = 1 - 2.0**-40
-"""A factor just below 1, by which the times of graph changes are multiplied if their interval is not an integer.
+"""A factor just below 1 for the times of graph changes.
+
+If the interval between changes is not an integer, the times are multiplied by this factor.
 
 The factor ensures that rounding errors never put a change after a move that is due at the same time.
 """
@@ -80,7 +82,8 @@ def one_peer_exponential(
     n.
 
     Arguments:
-        players: the number of players n, a list of their names, or a graph of the players, whose edges are ignored.
+        players: the number of players n, a list of their names, or a graph of the players. The edges of such a graph
+            are ignored.
         until, every, self_weight: as for `repeating`.
 
     Source: Ying et al., *Exponential graph is provably efficient for decentralized deep training*, 2021.
@@ -109,7 +112,8 @@ def random_graphs(
     In every graph, a player gives equal weights to its senders.
 
     Arguments:
-        players: the number of players, a list of their names, or a graph of the players, whose edges are ignored.
+        players: the number of players, a list of their names, or a graph of the players. The edges of such a graph are
+            ignored.
         kind: the distribution of the graphs. With `regular`, each graph is undirected and every player has `degree`
             neighbours (EL-Oracle in the source below). With `out`, every player sends to `degree` randomly chosen
             players (EL-Local). With `matching`, the players form pairs, and one player stays alone if the number of

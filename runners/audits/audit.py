@@ -1,4 +1,4 @@
-"""Membership inference attacks on each player's private rows, from attackers at each distance in the graph.
+"""Membership inference attacks on each player's private rows. Attackers are placed at each distance in the graph.
 
 `audit_batches` attacks each player at each distance, and `_finding` assembles the results. The module `findings` has
 the confidence intervals, the tests and the verdict, `table_attacks` has the attacks on tables, and `gaps` imputes
@@ -181,7 +181,9 @@ def audit_batches(
 
 
 def membership_auc(experiment: Experiment, game: Game, kept: Sequence[PublishedBatch]) -> float | None:
-    """Returns the AUC of the strongest membership inference attack by a direct receiver on the honest players.
+    """Returns the AUC of the strongest membership inference attack on the honest players.
+
+    The attacker is a direct receiver of a player's messages.
 
     This is the quick part of an audit. It runs only the four attacks that need no replays of the game (shadow games),
     and uses at most 200 held-out rows of each player. The result is None if no message was kept, or if there are too
@@ -247,7 +249,7 @@ def _count(parts: Sequence[Batch]) -> int:
 
 
 def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit"]) -> dict[Hashable, str]:
-    """Returns a mapping from each player that the audit did not fully test to the reason.
+    """Returns the players that the audit did not fully test, as a mapping from player to reason.
 
     This includes players that were tested on only some of their training rows.
     """
@@ -279,7 +281,7 @@ def _untested(game: Game, kept: Sequence[PublishedBatch], units: Sequence["_Unit
 
 @dataclass(frozen=True, eq=False)
 class _Unit:
-    """The input of the attacks on one player from one distance in the graph.
+    """The data for attacking one player. The attacker is at a given distance from that player.
 
     It holds the player's training rows, the player's held-out rows, and the rows that the attacker receives. All three
     sets of rows are restricted to the variables that they have in common.
@@ -503,7 +505,7 @@ def shadow_games(
         pools: the training rows and the held-out rows of each attacked player. Rows with missing values come as several
             batches.
         count: the number of games.
-        seed: the seed of the games and of the splits, which is independent of the seed of the run.
+        seed: the seed of the games and of the splits. This seed is independent of the seed of the run.
 
     Raises:
         GameError: ten consecutive splits left a player with rows that its model cannot train on.
@@ -544,8 +546,8 @@ def _play_shadow(
 ) -> list[PublishedBatch]:
     """Plays one shadow game, and returns the batches that its players published.
 
-    `pools` holds the training and held-out rows of each attacked player. The player trains on the rows that its mask in
-    `learned` selects.
+    `pools` holds the training and held-out rows of each attacked player. The player's mask in `learned` selects the
+    rows on which the player trains.
     """
     specs = with_new_noise(game.specs, seed)
     for player, pool in pools.items():
@@ -574,13 +576,14 @@ _DIMENSIONS = 8
 class RowEncoder:
     """The attacker's encoding of rows as feature vectors.
 
-    Counts are transformed to log(1 + count). Counts and real values are then divided by their standard deviation.
+    Counts are transformed to log(1 + count). Counts and continuous values are then divided by their standard deviation.
     Categories are one-hot encoded, so two different categories are √2 apart, like two differing binary values.
 
     Arguments:
         space: the variables that the attacker receives.
         scale: the rows from which standard deviations are computed. The attacker is assumed to know these scales.
-        family: the family of the player's model, whose sufficient statistics are attacked, or None if it has none.
+        family: the exponential family of the player's model, or None if the model has no such family. The attacks use
+            the sufficient statistics of the family.
     """
 
     def __init__(self, space: Space, scale: Batch, family: ExponentialFamily | None = None) -> None:
@@ -623,10 +626,10 @@ class RowEncoder:
         return np.asarray(self._family.mean_statistics(batch), np.float64)
 
     def trace(self, rows: Batch, mean: Matrix) -> Matrix:
-        """Returns a membership score for each row, `[n]`, from the tracing attack on the mean of the published rows.
+        """Scores each row for membership, `[n]`. This tracing attack uses the mean of the published rows.
 
-        The score measures how well the row correlates with the deviation of the published mean from the population
-        mean.
+        The published mean deviates from the population mean. The score measures how well the row correlates with that
+        deviation.
 
         The score of a row x is ⟨φ(x) − m, (φ̄ − m)/v⟩, where φ(x) is the row's `statistics`, and m and v are their mean
         and variances in the population. The argument `mean` is φ̄, the `mean_statistics` of the published rows.
@@ -657,7 +660,9 @@ def nearest(encoder: RowEncoder, members: Batch, others: Batch, published: Batch
 def mahalanobis(
     encoder: RowEncoder, members: Batch, others: Batch, published: Batch, label: str | None = None
 ) -> RowScores:
-    """Scores each row for membership by its negative Mahalanobis distance to the published rows of its class.
+    """Scores each row for membership by comparing it with the published rows of its class.
+
+    The score is the negative Mahalanobis distance.
 
     The mean and the covariance are estimated from the published rows. This detects a model that copies no row but
     generates only mixtures of its training rows. `label` is the class variable, or None if there are no classes.
@@ -710,16 +715,16 @@ def density_ratio(
 def likelihood_ratio(learned: NDArray[np.bool_], shadows: Matrix, observed: Matrix, members: int) -> RowScores:
     """Scores each row by the Gaussian log-likelihood ratio of being a member against being a non-member.
 
-    A shadow game is a replay of the run with a different set of training rows. In the shadow games that trained on a
-    row, the row's statistics are modelled as a + b/2 + noise. In the other games, they are modelled as a − b/2 + noise.
-    The effect b of membership is estimated for each row. It is shrunk towards its mean over all rows, so that few games
+    A shadow game is a replay of the run with a different set of training rows. If a shadow game trained on a row, the
+    row's statistics in that game are modelled as a + b/2 + noise. Otherwise they are modelled as a − b/2 + noise. The
+    effect b of membership is estimated for each row. It is shrunk towards its mean over all rows, so that few games
     suffice. All rows share one noise covariance.
 
     Arguments:
-        learned: a mask of the rows that each of G shadow games trained on, `[G, n]`.
+        learned: a mask of the training rows in each of G shadow games, `[G, n]`.
         shadows: k statistics of each row in each shadow game, `[G, n, k]`.
         observed: the same statistics in the audited run, `[n, k]`.
-        members: the number of training rows in the audited run. They come first among the n rows.
+        members: the number of training rows in the audited run. These training rows come first among the n rows.
 
     Source: N. Carlini, S. Chien, M. Nasr, S. Song, A. Terzis and F. Tramèr, Membership Inference Attacks From First
     Principles (LiRA), 2022. Statistics of the generated rows replace the model's confidence.
@@ -763,7 +768,8 @@ def reconstruction(
         members: the training rows.
         others: the held-out rows.
         published: the batches that the attacker received.
-        thinned: the published rows to which distances are computed, as one batch over the variables of `encoder`.
+        thinned: the published rows to which distances are computed. These rows form one batch over the variables of
+            `encoder`.
 
     Returns:
         A dictionary with three entries, each of which has one result for `members` and one for `others`. `copied` is

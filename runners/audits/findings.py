@@ -95,7 +95,7 @@ class Budget:
             and contributes zero in the other.
         delta: the δ of the whole run.
         players: the players that have this budget.
-        auc: the bound on the AUC of membership inference that the budget implies; see `auc_bound`.
+        auc: the bound on the AUC of membership inference. The budget implies this bound; see `auc_bound`.
     """
 
     epsilon: float
@@ -111,7 +111,7 @@ class Budget:
 
 @dataclass(frozen=True, eq=False)
 class Finding:
-    """The results of the attacks by an attacker at one distance in the graph.
+    """The results of an attacker that is at a given distance from its target in the graph.
 
     The target is the private rows of one player, or of all players together.
 
@@ -129,8 +129,8 @@ class Finding:
             were not trained on). The mapping is empty without canaries.
         tables: the risk of each attack on tables, or None with too few rows. It is empty if the data is not a table.
             See `table_attacks.attack_table`, and `pooled_risk` for all players together.
-        bound: the upper bound on the expected AUC that the player's privacy budget implies; see `auc_bound`. For all
-            players together it is the largest bound, or None if some player has none. The bound does not apply to
+        bound: the upper bound on the expected AUC. The player's privacy budget implies this bound; see `auc_bound`. For
+            all players together it is the largest bound, or None if some player has none. The bound does not apply to
             canaries, because a run cannot have both canaries and a privacy budget.
         scores: each attack's scores of the rows, for pooling with other runs. `figures` omits them.
     """
@@ -177,7 +177,8 @@ class Audit:
         settings: the settings of the experiment, including defaults. `figures` omits them.
         reasons: the names of the tests that found a leak at each distance, the most significant first.
         budgets: the privacy budgets of the players, with the bounds that they imply.
-        untested: a mapping from each player that was not tested, or tested on only some of its rows, to the reason.
+        untested: the players that were not tested, or were tested on only some of their rows, as a mapping from player
+            to reason.
     """
 
     name: str
@@ -239,7 +240,7 @@ class Audit:
 # --- the verdict ------------------------------------------------------------------------------------------------------
 
 _LEVEL = 0.05
-"""The significance level of an audit, which bounds the probability of reporting a leak that does not exist."""
+"""The significance level of an audit. This level bounds the probability of reporting a leak that does not exist."""
 
 _SMALLEST = float(np.finfo(np.float64).tiny)
 
@@ -256,15 +257,15 @@ def concluded(
 
     Membership inference attacks, including those on canaries, form one family of tests, and the attacks on tables form
     another. Each family is corrected by Holm's procedure. If both families are present, each gets half of the 5 %
-    significance level. The many tests on tables therefore only double the corrected p-values of the membership
-    inference attacks.
+    significance level. The tests on tables are numerous, but this split means that they only double the corrected
+    p-values of the membership inference attacks.
 
     Arguments:
         findings: the findings for each player and distance.
         played: the number of shadow games that were played.
         notes: sentences on the limitations of the audit.
         budgets: the privacy budgets of the players.
-        untested: a mapping from each player that was not fully tested to the reason.
+        untested: the players that were not fully tested, as a mapping from player to reason.
     """
     distances = sorted({f.distance for f in findings})
     together = tuple(_together(d, [f for f in findings if f.distance == d]) for d in distances)
@@ -353,7 +354,7 @@ def pooled_risk(risks: Sequence[TableRisk]) -> TableRisk | None:
 
 
 def strengths(finding: Finding) -> dict[str, Strength]:
-    """Returns the strength of each membership inference or canary attack that had enough rows, keyed by its name."""
+    """Returns the strength of each membership inference or canary attack by name, if the attack had enough rows."""
     on_rows = {name: s for name, s in finding.attacks.items() if s is not None}
     return on_rows | {f"canaries, {name}": s for name, (s, _) in finding.canaries.items()}
 
@@ -373,8 +374,8 @@ def auc_bound(spec: PlayerSpec) -> float | None:
     """Returns an upper bound on the AUC of any membership inference attack, on average over noise and holdout splits.
 
     The bound is Φ(1/σ), where Φ is the standard normal distribution function and σ is the result of
-    `games.privacy.noise_multiplier`. The player releases the mean of the statistics φ of its n rows, each clipped to
-    the norm C, plus Gaussian noise of standard deviation σC/n.
+    `games.privacy.noise_multiplier`. The player clips the statistics φ of each of its n rows to the norm C. It releases
+    their mean plus Gaussian noise of standard deviation σC/n.
 
     The AUC is the probability that a member a scores higher than a non-member b. Swapping these two rows would shift
     the released mean by ‖φ(a) − φ(b)‖/n ≤ 2C/n, and leave the noise unchanged. The two resulting Gaussians can be
@@ -511,7 +512,7 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> 
 def _rate(members: Matrix, others: Matrix, rate: float) -> tuple[float | None, Interval | None]:
     """Returns the true-positive rate at the false-positive rate `rate`, and its confidence interval.
 
-    The k-th largest of n non-member scores is a threshold whose false-positive rate follows Beta(k, n + 1 − k). The
+    Take the k-th largest of n non-member scores as a threshold. Its false-positive rate follows Beta(k, n + 1 − k). The
     estimate uses k = ⌊n · rate⌋, for which the expected false-positive rate is just below `rate`. Each end of the
     interval is a Clopper-Pearson limit at another k. With high probability, the k of the lower end gives a
     false-positive rate below `rate`, and the k of the upper end gives a false-positive rate above `rate`.
@@ -539,9 +540,9 @@ def exposure(scores: RowScores) -> float:
     """Returns the mean exposure in bits of the canaries, `scores.members`, among the decoys, `scores.others`.
 
     Canaries are artificial rows that were added to the training rows, and decoys are similar rows that were not added.
-    The exposure of a canary is −log₂ of the share of decoys that score higher than the canary. The value for random
-    guessing is subtracted, so the exposure is 0 on average if nothing leaks. It is at most about log₂(decoys + 1) −
-    1.44.
+    The exposure of a canary is −log₂ s, where s is the share of decoys that score higher than the canary. The value for
+    random guessing is subtracted, so the exposure is 0 on average if nothing leaks. The mean exposure in bits is at
+    most about log₂(decoys + 1) − 1.44.
 
     Source: N. Carlini, C. Liu, Ú. Erlingsson, J. Kos and D. Song, The Secret Sharer, 2019.
 

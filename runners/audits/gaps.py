@@ -30,7 +30,7 @@ class MaskedRows:
         """Concatenates batches over `space`, or by default over the union of their variables.
 
         Missing values are filled with placeholders. These are observed values of the same variable, taken from evenly
-        spaced rows, so that `batch` has the scale of the real values. Each variable of `space` must occur in some
+        spaced rows, so that `batch` has the scale of the observed values. Each variable of `space` must occur in some
         batch.
         """
         space = space_of(parts) if space is None else space
@@ -69,7 +69,7 @@ class MaskedRows:
         """Fills each row's missing values from the complete row (donor) that is nearest in the observed variables.
 
         This is nearest-neighbour hot-deck imputation. An imputed row differs from its nearest donor only in the
-        observed variables. A row that a model has copied therefore has distance 0, no matter how the model filled the
+        observed variables. If a model has copied a row, the distance is therefore 0, no matter how the model filled the
         missing values.
 
         Arguments:

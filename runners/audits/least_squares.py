@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 _RIDGE = 0.1
 """The ridge penalty of the least-squares attack.
 
-The penalty is relative to the mean eigenvalue of the Gram matrix of the rows that are scored.
+The attack forms the Gram matrix of the scored rows. The penalty is relative to the mean eigenvalue of that matrix.
 """
 
 _LEAST_VARIANCE = 0.1
@@ -29,10 +29,10 @@ def least_squares(
 ) -> RowScores:
     """Scores each row for membership by how much it contributes to the mean statistics of the published rows.
 
-    The score is the row's coefficient in a ridge regression of that mean on the statistics of all members and
-    non-members.
+    A ridge regression fits that mean from the statistics of all members and non-members. The score is the row's
+    coefficient in the regression.
 
-    Attacks that score one row at a time treat the other private rows as noise, so they gain little from accurate
+    If an attack scores one row at a time, it treats the other private rows as noise, and so gains little from accurate
     messages. This attack accounts for all rows at once. Members and non-members enter the regression in the same way,
     so their scores are exchangeable if the model does not depend on its training rows.
 

@@ -71,7 +71,7 @@ def _page(audit: Audit) -> str:
 def _attack_table(audit: Audit, findings: Sequence[Finding], caption: str, who: str) -> PageTable:
     """Returns a table of the membership inference results, with one row for each finding and attack.
 
-    `who` is the heading of the first column, which names the attacked player.
+    The first column names the attacked player, and `who` is the heading of that column.
     """
     if any(s.rates[rate] is None for f in audit.players for s in f.attacks.values() if s for rate in RATES):
         caption += "; – means too few held-out rows"
@@ -141,8 +141,8 @@ def _victim(finding: Finding) -> str:
 def draw_audit(audit: Audit) -> Picture | None:
     """Plots each attack's AUC on all players with its 95 % interval. Returns None if no attack had enough rows.
 
-    The dashed line marks random guessing. Thick lines mark the upper bound on the AUC that the privacy budgets imply,
-    if all players have a budget.
+    The dashed line marks random guessing. If all players have a privacy budget, the budgets imply an upper bound on the
+    AUC. Thick lines mark that bound.
     """
     shown: dict[str, list[tuple[int, Strength]]] = {}
     for finding in audit.together:
@@ -220,7 +220,7 @@ def audit_lines(audit: Audit) -> list[str]:
 
 
 def _untested_lines(audit: Audit) -> list[str]:
-    """Returns the lines of text that list the players that an audit did not fully test.
+    """Lists the players that an audit did not fully test, as lines of text.
 
     A headline is followed by one line for each reason. The list is empty if all players were tested.
     """

@@ -24,7 +24,7 @@ _Predicate = list[tuple[int, str, float]]
 TABLE_ATTACKS = ("singling out, one column", "singling out, several columns", "linkability", "inference")
 
 _COLUMNS = (3, 64)
-"""The minimum and maximum numbers of columns of a table that is attacked."""
+"""The minimum and maximum numbers of columns that a table may have for the attacks to run."""
 
 _LEAST, _MOST = 8, 1000
 """The minimum and maximum numbers of rows that are attacked."""
@@ -61,13 +61,15 @@ class TableRisk:
     Arguments:
         guesses: the number of guesses in each of the main, control and baseline attacks.
         main: the success rate on private training rows.
-        control: the success rate on equally many held-out rows, which measures what the distribution alone reveals.
-        baseline: the success rate on private rows of a naive attack that does not use whole published rows.
+        control: the success rate on equally many held-out rows. This rate measures what the distribution alone reveals.
+        baseline: the success rate of a naive attack on the private rows. The naive attack does not use whole published
+            rows.
         risk: (main − control) / (1 − control), with Wilson's estimates of both rates. It is negative if the attack is
             more successful on held-out rows.
-        interval: the 95 % confidence interval of `risk`, computed from the half-widths of the Wilson intervals of both
-            rates. In multivariate singling out, the predicates overlap, so the guesses are not independent. That attack
-            therefore uses jackknife half-widths over the rows wherever these are wider.
+        interval: the 95 % confidence interval of `risk`. Each of the two rates has a Wilson interval, and the
+            half-widths of these intervals determine the interval of `risk`. In multivariate singling out, the
+            predicates overlap, so the guesses are not independent. That attack therefore uses jackknife half-widths
+            over the rows wherever these are wider.
         p: the one-sided p-value for the hypothesis that private and held-out rows are indistinguishable.
     """
 
@@ -86,7 +88,7 @@ class TableRisk:
 
 @dataclass(frozen=True, eq=False)
 class _Table:
-    """The published rows as a matrix, with a mask of the ordered (real or count) columns and each column's scale."""
+    """The published rows as a matrix, with column scales and a mask of the ordered (continuous or count) columns."""
 
     rows: Matrix
     ordered: NDArray[np.bool_]
@@ -109,8 +111,9 @@ def attack_table(
     **Singling out** finds predicates that match exactly one published row. A predicate succeeds if it also matches
     exactly one private row. A predicate is a rare or extreme value of one column, or a condition on three columns of a
     published row. **Linkability** splits the columns of a row into two halves, and succeeds if both halves have the
-    same nearest published row. **Inference** guesses one column of a row from the published row that is nearest in the
-    other columns. It succeeds if the category is the same, or if the number is within 0.05 standard deviations.
+    same nearest published row. **Inference** hides one column of a row, and finds the published row that is nearest in
+    the other columns. That published row supplies the guess. The guess succeeds if the category is the same, or if the
+    number is within 0.05 standard deviations.
 
     A missing value satisfies no predicate and adds nothing to a distance. A guess counts as a failure if the true value
     is missing. A link counts as a failure if all values in one half of the row are missing.
@@ -151,7 +154,7 @@ def units_of(rows: Matrix) -> Matrix:
 
 
 def _rare(table: _Table, rng: np.random.Generator) -> list[_Predicate]:
-    """Returns single-column predicates for the singling-out attack, each of which matches exactly one published row.
+    """Returns single-column predicates for the singling-out attack. Each predicate matches exactly one published row.
 
     A predicate tests for a category, a minimum or a maximum that occurs only once.
     """
@@ -166,7 +169,7 @@ def _rare(table: _Table, rng: np.random.Generator) -> list[_Predicate]:
 
 
 def _corners(table: _Table, rng: np.random.Generator) -> list[_Predicate]:
-    """Returns predicates for the singling-out attack, each of which matches exactly one published row.
+    """Returns predicates for the singling-out attack. Each predicate matches exactly one published row.
 
     Each predicate is a condition on three random columns of that row.
 
@@ -241,8 +244,8 @@ def _permuted(holds: NDArray[np.float32], n: int, count: int, rng: np.random.Gen
     The statistic is the number of successful guesses on private rows minus the number on held-out rows.
 
     A permutation test is needed because overlapping predicates make the guesses dependent. `holds`, `[predicates, 2n]`,
-    marks which predicate matches which row. Of the 2n rows, n are private. Rows that match no predicate do not affect
-    the statistic.
+    marks which predicate matches which row. Of the 2n rows, n are private. A row affects the statistic only if it
+    matches a predicate.
     """
     touched = holds[:, holds.any(axis=0)]
     differences, step = np.empty(count, dtype=np.int64), max(1, _BLOCK // max(1, touched.shape[1]))

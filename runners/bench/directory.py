@@ -1,4 +1,4 @@
-"""The output directory of the benchmark, which belongs to one method and can be resumed."""
+"""The output directory of the benchmark. A directory belongs to one method and can be resumed."""
 
 import json
 from importlib.metadata import version

@@ -33,7 +33,7 @@ class Entry:
     Arguments:
         name: the name of its file without `.py`.
         settings: its `METHOD`, with functions and classes replaced by their names.
-        checksum: the SHA-256 of the file, followed by the modules that it imports from its own folder.
+        checksum: one SHA-256 checksum that covers the file and the modules that the file imports from its own folder.
     """
 
     name: str
@@ -97,7 +97,7 @@ def entered(file: Path) -> Iterator[Entry]:
 
 
 def _local_modules(file: Path, names: set[str]) -> Iterator[Path]:
-    """Yields the files of those named modules that were imported from the folder of the method file."""
+    """Yields the file of each module in `names` if the module was imported from the method file's folder."""
     for name in sorted(names - {file.stem}):
         path = Path(getattr(sys.modules[name], "__file__", None) or "")
         expected = file.absolute().parent.joinpath(*name.split("."))

@@ -31,8 +31,8 @@ class Row(Section):
         worst_gain: the smallest difference between an honest player's quality and its quality when it trains alone.
         bytes: the size of all delivered messages, or None if real rows are pooled.
         simulated_time: the duration of the run in seconds, or None if real rows are pooled.
-        membership_auc: the AUC of membership inference from a player's first message or from all of them, whichever is
-            larger. It is None if no message is sent.
+        membership_auc: the larger of two AUCs of membership inference. One attack uses a player's first message, and
+            the other uses all its messages. The value is None if no message is sent.
         reason: why there is no result.
         failed: whether that reason is an error in a trial.
     """
@@ -57,8 +57,8 @@ class Results(Section):
     Arguments:
         suite: the version of the suite.
         rows: the results, by task.
-        skipped: the reason for each task that could not be played.
-        entries: the SHA-256 checksum of the code of each user's method.
+        skipped: the tasks that could not be played, each with the reason.
+        entries: for each user's method, the SHA-256 checksum of its code.
         notes: warnings about the comparison.
         about: the wall-clock seconds, the machine and the versions of packages.
     """
@@ -131,10 +131,10 @@ def _worst_gain(trial: Mapping[str, Any], alone: Mapping[str, Any]) -> float:
 
 
 def averaging_time(experiment: Experiment, exchange: str, trial: Mapping[str, Any]) -> float:
-    """Returns the seconds that a trial of parameter averaging takes on the network of a task.
+    """Returns the duration in seconds of a parameter-averaging trial, given the network of a task.
 
-    The engine that averages parameters has no clock. Since the times of the suite are constant, a round takes the
-    compute time plus one transfer, as in the simulation. FedAvg has two transfers, to the server and back.
+    The parameter-averaging engine has no clock. Since the suite's compute and transfer times are constant, a round
+    takes the compute time plus one transfer, as in the simulation. FedAvg has two transfers, to the server and back.
     """
     network = experiment.network
     assert network.bandwidth is not None  # The suite sets one for all tasks.

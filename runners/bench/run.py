@@ -42,7 +42,7 @@ def run_benchmark(
         out: the directory. If it holds a benchmark of the same method, only the missing trials are played, and the
             results of its other tasks are kept.
         jobs: the most trials at a time, by default one for each CPU.
-        on_progress: called with the numbers of finished and of all tasks, and a description.
+        on_progress: a callback that receives the number of finished tasks, the total number of tasks and a description.
 
     Raises:
         ValueError: an argument or the method is invalid.

@@ -42,11 +42,11 @@ class Task(Section):
         description: one sentence for tables.
         quality: the metric; see `quality.METRICS`.
         seeds: the number of seeds, which count from 0.
-        experiment: the game with fixed weights, which each method changes.
+        experiment: the game with fixed weights. Each method changes this game.
         packages: the optional packages that it needs.
         one_move: the methods that play a single move.
-        settings: further settings of built-in methods, by method, which apply to this task only.
-        not_applicable: the reason for each method that cannot be played.
+        settings: further settings of built-in methods, by method. These settings apply to this task only.
+        not_applicable: the methods that cannot be played, each with the reason.
     """
 
     description: str

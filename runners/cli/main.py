@@ -96,7 +96,7 @@ def _claims(incomplete: str) -> list[str]:
 
 
 def _trusted(modules: list[str] | None) -> list[str] | None:
-    """Imports and trusts the modules given with `--trust`, which may be in the working directory."""
+    """Imports and trusts the modules given with `--trust`. The modules may be in the working directory."""
     if not modules:
         return modules
     from ...topology import trust

@@ -33,7 +33,7 @@ def require_players(ready: Prepared) -> Game:
 
 
 def advise_message_size(ready: Prepared, prediction: Prediction, target_error: float) -> dict[str, Any]:
-    """Returns the message size that meets the target error with each sampling method, as values for JSON.
+    """For each sampling method, returns the message size that meets the target error, as values for JSON.
 
     The entry of a sampling method is None if the model does not support the method. The key `bytes` of an entry is the
     size of the largest message.

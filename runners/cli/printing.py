@@ -184,7 +184,7 @@ The terminal table of players shows as many of these metrics as fit its width.
 """
 
 _LEFT = 17
-"""The number of characters that must remain for the metrics in the terminal table of players.
+"""The minimum width, in characters, that the terminal table of players reserves for the metrics.
 
 If class names as column headings would leave less space, the classes are shown by number.
 """
@@ -272,7 +272,7 @@ def _gain_cell(gain: Gain | None) -> str:
 
 
 def _share(player: PlayerOutcome, c: int) -> str:
-    """Formats the measured and the predicted share of class `c` in a player's generated rows, in per cent."""
+    """Formats the measured and the predicted percentage of class `c` in a player's generated rows."""
     return "/".join("–" if m is None else f"{100 * m[c]:.0f}" for m in (player.mixture, player.predicted_mixture))
 
 
@@ -299,7 +299,7 @@ If these columns do not fit the width, they continue in a second table.
 """
 
 _LAST = "rate_ratio"
-"""The name of the last standard column in the results of a study. The columns that measures add come after it."""
+"""The name of the last standard column in the results of a study. Measures add their columns after this column."""
 
 
 def study_table(study: Study, width: int) -> Group:
@@ -383,7 +383,8 @@ def _study_columns(study: Study) -> list[str]:
 _MOST_COLUMNS, _NAME_WIDE, _LONGEST = 100, 24, 400
 """The limits for displaying a user's data table in the terminal.
 
-They are the number of columns listed, the width of a column name in characters, and the length of a text in characters.
+They are the number of listed columns, the width of a column name, and the length of a text. The width and the length
+count characters.
 """
 
 
@@ -421,8 +422,8 @@ def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[C
 
     Arguments:
         figures: the graph properties and predictions, as `graph_figures` or `array_figures` returns them.
-        graph: the final graph with its weights α. It is None for a large graph that is stored as arrays, whose players
-            are not listed.
+        graph: the final graph with its weights α. It is None for a large graph that is stored as arrays. The players of
+            such a graph are not listed.
         changes: the set of players at the start, followed by each join or leave. It is empty if no player joins or
             leaves.
     """

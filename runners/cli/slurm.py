@@ -125,14 +125,14 @@ def _check_study(options: Mapping[str, Any], settings: Sequence[str]) -> _Checke
 def _kept(options: Mapping[str, Any]) -> list[str]:
     """Returns the command-line options that must be repeated when a job is resumed.
 
-    These are the options that the directory of a run or study does not store.
+    The directory of a run or study does not store these options.
     """
     jobs = [] if options.get("jobs") is None else ["--jobs", str(options["jobs"])]
     return [*jobs, *(f"--trust={module}" for module in trusted()), *(["--json"] if options["as_json"] else [])]
 
 
 def _unused(name: str) -> Path:
-    """Returns the first of `NAME.sbatch`, `NAME-1.sbatch` and so on that does not exist."""
+    """Returns the first unused path in the series `NAME.sbatch`, `NAME-1.sbatch` and so on."""
     path, number = Path(f"{name}.sbatch"), 0
     while path.exists():
         number += 1

@@ -19,7 +19,7 @@ from ...topology.ignored import IgnoredSettingWarning
 
 @contextlib.contextmanager
 def terminal(*, as_json: bool = False) -> Iterator["Terminal"]:
-    """Yields the `Terminal` of a command. Anything else that is printed in the block goes to standard error.
+    """Yields the `Terminal` of a command. All other output of the block goes to standard error.
 
     With `as_json`, standard output receives only one JSON object.
     """
@@ -153,7 +153,7 @@ _SPELLED = {"–": "-", "…": "...", "≥": ">=", "≤": "<=", "→": "->", "×
 
 
 def _spelled(error: UnicodeError) -> tuple[str, int]:
-    """Transliterates the characters that an encoding lacks to ASCII, such as `α` to `alpha` and `é` to `e`."""
+    """Transliterates a character to ASCII if the encoding lacks it, such as `α` to `alpha` and `é` to `e`."""
     if not isinstance(error, UnicodeEncodeError):
         raise error
     spelling = ""

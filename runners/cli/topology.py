@@ -224,7 +224,7 @@ def _game_to_optimise(plan: Experiment) -> Game:
 def _run_command(source: str, settings: Sequence[str], file: Path) -> str:
     """Returns the command that runs the experiment on the optimised graph.
 
-    The command resets the section `alpha`, which would otherwise override the weights α in the graph file.
+    The command resets the section `alpha`, because that section would override the weights α in the graph file.
     """
     kept = [one for one in settings if one.partition("=")[0].split(".")[0].strip() not in ("topology", "alpha")]
     changes = [*kept, _file_setting(str(file)), "alpha={}"]

@@ -203,9 +203,10 @@ def draw_samples(outcome: Outcome | Run) -> Picture | None:
     """Draws images that the players generate before the first move and after the last, ordered by class.
 
     The difference between the two panels reflects all training, both on the players' own data and on messages. To
-    isolate the effect of the messages, compare with a run of the same length that has `alpha.self_weight=1`.
+    isolate the effect of the messages, set `alpha.self_weight=1` in a second run of the same length, and compare the
+    two runs.
 
-    For a run that was read from its directory, the stored sample sheets are drawn instead; see `draw_sheets`.
+    If the run was read from its directory, the stored sample sheets are drawn instead; see `draw_sheets`.
 
     If the players generate different image variables, only one variable is shown, for the players that have it. A
     variable of colour images is preferred. Otherwise the image variable of the first player is shown. If the rows have
@@ -273,7 +274,9 @@ def draw_sheets(run: Run | RunPath | str, most: int = 6) -> Picture | None:
 
 @plain_texts
 def draw_mixtures(run: Run | Outcome) -> Picture | None:
-    """Draws a scatter plot of the measured against the predicted share of each class in each player's generated rows.
+    """Draws a scatter plot of measured against predicted class shares.
+
+    Each point is the share of one class in one player's generated rows.
 
     Up to ten named classes get a colour and a marker each. The result is None if the data have no classes.
     """
@@ -307,8 +310,8 @@ def draw_mixtures(run: Run | Outcome) -> Picture | None:
 def draw_influence(run: Game | Outcome | Run) -> Picture | None:
     """Draws the influence matrix B as a heat map.
 
-    Row i holds the share of each player's data in player i's model at the equilibrium, and sums to 1. The result is
-    None if there is no graph, or if real data does not reach every player.
+    Row i describes player i's model at the equilibrium. The row holds the share of each player's data in that model,
+    and sums to 1. The result is None if there is no graph, or if real data does not reach every player.
     """
     if run.graph is None:
         return None
@@ -372,15 +375,15 @@ def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | No
     Arguments:
         run: a game, the outcome of a run, or a run that was read from its directory.
         by: the metric that colours the players. `regret` (in nats) and `error` (root mean square distance to the
-            equilibrium) are taken at the end of a run. `influence` is the mean share of a player's data in all models
-            at equilibrium. The default is `regret` for a run, and `influence` for a game.
+            equilibrium) are taken at the end of a run. `influence` is the share of a player's data in an equilibrium
+            model, averaged over all models. The default is `regret` for a run, and `influence` for a game.
 
     Returns:
         The figure, or None if there is no graph or no player has a value of the metric.
 
     Raises:
         UnknownNameError: `by` is not `regret`, `error` or `influence`.
-        ValueError: regret or error is requested for a game, which has not been played.
+        ValueError: regret or error is requested, but `run` is a game that has not been played.
         UnanchoredError: influence is requested, but real data does not reach every player.
     """
     labels = {
@@ -467,8 +470,9 @@ class Drawing:
 def drawing_of(view: Run) -> Drawing | None:
     """Returns the layout of a run's graph, or None if its directory holds no graph.
 
-    If there are more than 1,500 players, only the 600 players that are nearest to one starting player are drawn, with
-    all edges between them. This breadth-first sample keeps neighbourhoods intact and omits distant parts of the graph.
+    If there are more than 1,500 players, the layout has only the 600 players that are nearest to one starting player,
+    and all edges between them. This breadth-first sample keeps neighbourhoods intact and omits distant parts of the
+    graph.
     """
     if (listening := _listening(view)) is None:
         return None
@@ -534,7 +538,7 @@ def _listening(view: Run) -> tuple[csr_array, list[str]] | None:
 
 
 def _influence(weights: csr_array) -> NDArray[np.float64] | None:
-    """Returns the mean share of each player's data in all models at equilibrium, `[N]`.
+    """Returns the share of each player's data in an equilibrium model, averaged over all models, `[N]`.
 
     These are the column means of the influence matrix B = (I − W)⁻¹D. The result is None if real data does not reach
     every player.
@@ -604,7 +608,7 @@ class NoStoryError(ValueError):
 
 
 def animate(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPath:
-    """Writes an animation of the graph that shows the samples of each player over the course of a run.
+    """Writes an animation of the graph. The animation shows how each player's samples change during a run.
 
     Arguments:
         run: a run directory, its URL, or a `Run`.
@@ -615,7 +619,7 @@ def animate(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPa
 
     Raises:
         RunDirectoryError: `run` is not a run directory.
-        NoStoryError: the players generate neither images nor classes, or there are more than 60 of them.
+        NoStoryError: the players generate neither images nor classes, or there are more than 60 players.
         ValueError: `out` has another suffix.
     """
     view = Run.existing(run, 2) if isinstance(run, str | RunPath) else run

@@ -1,4 +1,4 @@
-"""The HTTP server that shows the page of a run while it is played. It listens on loopback by default."""
+"""The HTTP server that shows the page of a run in progress. The server listens on loopback by default."""
 
 import asyncio
 import hashlib
@@ -71,8 +71,8 @@ def watch_run(
             yet, the server waits up to 30 s for it.
         host: the name or address to listen on.
         port: the port to listen on; 0 chooses a free one.
-        hosts: the host names that browsers may use besides `host`, `127.0.0.1` and `localhost`, such as the name of a
-            proxy.
+        hosts: further host names that browsers may use, such as the name of a proxy. The names `host`, `127.0.0.1` and
+            `localhost` are always allowed.
         until_end: whether to stop once the run has ended and the open pages show its results.
         on_start: a callback that receives the address of the page once it can be opened.
         on_wait: a callback that receives a message if the run does not exist yet. By default it prints to standard
@@ -157,7 +157,7 @@ def _wait_for_run(run: RunPath | str, on_wait: Callable[[str], None]) -> Run:
 
 @final
 class _LivePage:
-    """The page of a run, which is rendered again when the files of the run change.
+    """The page of a run. The page is rendered again when the files of the run change.
 
     Attributes:
         news: the time of the latest activity, from `time.monotonic`. An activity is a change of the run's files, or a

@@ -1,4 +1,4 @@
-"""The figures of the weights that a weighting rule chose."""
+"""Plots that show which weights a weighting rule chose."""
 
 from typing import Any
 

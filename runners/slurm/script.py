@@ -24,7 +24,7 @@ class Request:
         nodes: the number of nodes.
         cpus: the CPUs on each node.
         gpus: the GPUs on each node.
-        memory: the memory on each node as Slurm writes it, such as `16G`, or None for the default of the site.
+        memory: the memory on each node in Slurm's notation, such as `16G`, or None for the default of the site.
         time: the time limit as Slurm writes it, such as `4:00:00`.
         options: further options of `sbatch`.
 

@@ -17,8 +17,8 @@ DRAFT = ".draft"
 def write_whole(path: RunPath, data: bytes) -> None:
     """Writes a file atomically. The file's folder must exist.
 
-    Object stores (S3, GCS, Azure) create an object atomically. On SFTP, SMB and similar storages, a process that is
-    killed can leave a truncated file.
+    Object stores (S3, GCS, Azure) create an object atomically. On SFTP, SMB and similar storages, a killed process can
+    leave a truncated file.
     """
     if not isinstance(path, Path):
         path.write_bytes(data)
@@ -29,7 +29,7 @@ def write_whole(path: RunPath, data: bytes) -> None:
 
 @contextmanager
 def whole_file(path: RunPath) -> Iterator[IO[bytes]]:
-    """Opens a temporary file for writing, which atomically replaces `path` if the block ends without an error.
+    """Opens a temporary file for writing. The file atomically replaces `path` if the block ends without an error.
 
     The folder of `path` must exist.
 

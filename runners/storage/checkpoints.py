@@ -37,17 +37,17 @@ class CheckpointStore:
     header stays small for a tree of any size. This matters because safetensors limits the header to 100 MB.
 
     In the JSON text, `{"$array": TYPE, "shape": SHAPE}` stands for the next elements of the tensor `TYPE`. A read-only
-    array that occurs several times in the tree, such as the rows of a message with several receivers, is stored once.
-    Its later occurrences are `{"$array": K}`, which refers to the K-th stored array, counted from 0 over all types.
-    Such an array is loaded as a single read-only array. All other arrays are loaded as separate, writable arrays. After
-    1,000 references, an array is stored again. This limit bounds the memory that a forged file can consume in a reader
-    that copies every array.
+    array is stored once, even if it occurs several times in the tree. An example is the rows of a message with several
+    receivers. The array's later occurrences are `{"$array": K}`, which refers to the K-th stored array, counted from 0
+    over all types. Such an array is loaded as a single read-only array. All other arrays are loaded as separate,
+    writable arrays. After 1,000 references, an array is stored again. If a reader copies every array, this limit bounds
+    the memory that a forged file can consume.
 
     Arrays are streamed to and from the file, so neither saving nor loading needs memory for a second copy of them.
 
     Arguments:
         parent: the parent folder. A local path is made absolute, so that it is valid in any working directory.
-        name: the name of the store's folder, which must be a plain file name.
+        name: the name of the store's folder. The name must be a plain file name.
         kept: the number of checkpoints to keep.
 
     Raises:
@@ -129,7 +129,7 @@ class CheckpointStore:
         """Returns the number and the tree of the newest readable checkpoint, or None if there are no checkpoints.
 
         Arguments:
-            on_damaged: a callback that receives the error of each newer checkpoint that cannot be read. By default, the
+            on_damaged: a callback that receives the error whenever a newer checkpoint cannot be read. By default, the
                 error is logged.
 
         Raises:

@@ -47,7 +47,7 @@ _FOLDERS = re.compile(r"""(?:^|(?<=[=\s\[,"']))/(?:[^/=,"'\[\]{}]+/)+(?=[^/])"""
 
 
 def without_folders(command: Sequence[str]) -> list[str]:
-    """Returns a command line with the name of the program in place of its path, and with absolute paths shortened.
+    """Returns a command line in which the program's name replaces its path, and absolute paths are shortened.
 
     >>> without_folders(["/home/ann/.venv/bin/nashgossip", "run", "a/b.yaml", "--set", "data.file=/home/ann/rows.csv"])
     ['nashgossip', 'run', 'a/b.yaml', '--set', 'data.file=…/rows.csv']

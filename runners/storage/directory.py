@@ -32,7 +32,7 @@ former neighbours. Runs in format 3 can be used without conversion.
 
 
 class NewerVersionError(ValueError):
-    """A file that cannot be read because a newer version of the program wrote it.
+    """A file cannot be read because a newer version of the program wrote it.
 
     Unlike with `RunDirectoryError` or `StudyError`, nothing is damaged.
     """
@@ -102,7 +102,7 @@ _RENEWED_S = 10.0
 """The interval, in seconds, at which a lease is renewed. A lease replaces the write lock on storage without locks."""
 
 _SILENT_S = 3 * _RENEWED_S
-"""The time without renewal, in seconds, after which the process that holds a lease is assumed to have ended."""
+"""The time without renewal, in seconds, after which the holder of a lease is assumed to have ended."""
 
 
 class BusyError(ValueError):
@@ -229,7 +229,7 @@ def _lease(lock: UPath) -> bytes | None:
 # --- the local copy of a directory at a URL --------------------------------------------------------------------------
 
 _ATTEMPTS = 10
-"""The number of attempts to download a folder that changes during the download."""
+"""The number of attempts to download a folder if it changes during the download."""
 
 
 @final
@@ -283,8 +283,8 @@ class Mirror:
         """Uploads new and changed files, and removes the remote files that were removed locally.
 
         An interruption at any point leaves a run that can be read and resumed. Records are uploaded before the
-        checkpoints that refer to them, and the files that mark the run as finished come last. The storage must create
-        files atomically, as object stores do.
+        checkpoints that refer to them, and the last uploads are the files that mark the run as finished. The storage
+        must create files atomically, as object stores do.
 
         Raises:
             StorageError: the storage cannot be written to.

@@ -40,7 +40,7 @@ def write_table(path: RunPath, frames: Iterable[Any], *, like: Any = None, sheet
 
     Arguments:
         path: the file, which must end in one of `TABLE_SUFFIXES`. Its folder must exist.
-        frames: one or more frames with the same columns, whose rows are concatenated.
+        frames: one or more frames with the same columns. The rows of the frames are concatenated.
         like: a frame with the column types of the whole table. With None, the types of the first frame are used.
         sheet: name of the worksheet in a workbook.
 
@@ -93,7 +93,7 @@ class _Target:
         self._examples: dict[str, str] = {}
 
     def change(self, convert: Callable[[str], str], note: str, text: str) -> str:
-        """Returns `convert(text)`. The first text that is changed is kept as an example for the warning `note`."""
+        """Returns `convert(text)`. The first changed text is kept as an example for the warning `note`."""
         converted = convert(text)
         if converted != text:
             self._examples.setdefault(note, text[:40])

@@ -23,7 +23,7 @@ def readable(name: str) -> str:
 
 
 def require_file_name(name: str) -> str:
-    """Returns `name` unchanged after checking that it is a plain file name, which cannot refer to another folder.
+    """Returns `name` unchanged after checking that it is a plain file name. Such a name cannot refer to another folder.
 
     Raises:
         ValueError: the name is empty, hidden or too long, or contains a separator or a control character.

@@ -1,4 +1,4 @@
-"""An append-only table on disk that keeps its rows if the process is killed."""
+"""An append-only table on disk. The table keeps its rows if the process is killed."""
 
 import logging
 import os
@@ -16,7 +16,7 @@ from .paths import RunPath, StorageError, listing
 _STREAM, _PARQUET = ".arrows", ".parquet"
 
 _DAMAGE = (pa.ArrowException, OSError, EOFError)
-"""The exceptions that reading a damaged Parquet or Arrow file raises."""
+"""The exceptions that are raised when a damaged Parquet or Arrow file is read."""
 
 _EARLIER = {"measurements": ("looks",)}
 """A mapping from the name of a record table to the names that it had in earlier versions."""
@@ -44,7 +44,7 @@ class GrowingTable:
     """A table on disk to which rows are appended.
 
     Rows are written to the Arrow IPC stream `DIR/NAME.arrows` and passed to the operating system immediately, so a
-    process that is killed loses no rows. `close` converts the stream to `DIR/NAME.parquet`.
+    killed process loses no rows. `close` converts the stream to `DIR/NAME.parquet`.
 
     Arguments:
         directory: an existing local folder for the files.
@@ -130,15 +130,15 @@ def read_table(
     """Reads all rows of the table `name` in a folder, even while another process appends to it.
 
     The columns of the schema come first, in its order and with its types, followed by any other columns of the files.
-    Columns that an earlier version did not record are null.
+    A column is null if an earlier version did not record it.
 
     Arguments:
         keep: a filter that receives a part of the table and the index of its first row, and returns the rows to keep.
             By default all rows are kept.
 
     Returns:
-        A pair of the table and a number of bytes. The table is None if it has no rows. The number counts the bytes of
-        an incompletely written batch at the end of the file.
+        A pair of the table and a number of bytes. The table is None if it has no rows. The file may end with an
+        incompletely written batch, and the number counts the bytes of that batch.
 
     Raises:
         RecordsError: a file is damaged before its end.
@@ -200,8 +200,8 @@ class _Reader:
     """An iterable over the rows of several files, in tables of moderate size.
 
     Attributes:
-        half: the number of bytes of an incompletely written batch at the end of the stream. It is known only after all
-            rows have been read.
+        half: the size in bytes of the stream's last batch if that batch is incomplete, and otherwise 0. The size is
+            known only after all rows have been read.
     """
 
     def __init__(self, files: Sequence[RunPath], schema: pa.Schema) -> None:
@@ -248,7 +248,7 @@ class _Reader:
 def _with_schema(table: pa.Table, schema: pa.Schema) -> pa.Table:
     """Returns the table with the columns of the schema first, followed by all other columns.
 
-    Columns of the schema that the table lacks are filled with nulls.
+    If the table lacks a column of the schema, that column is filled with nulls.
     """
     columns = {
         field.name: table[field.name].cast(field.type)

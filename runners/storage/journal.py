@@ -1,4 +1,4 @@
-"""An event log in JSON Lines format, which is bounded in size and can be read while it is written."""
+"""An event log in JSON Lines format. The log is bounded in size and can be read while it is written."""
 
 import json
 import os
@@ -36,9 +36,9 @@ class Journal:
     Each line is written immediately, so that a killed process loses no lines. Remote storage does not support
     appending, so there the whole file is rewritten for each line. By default, a remote file has at most 1 MB.
 
-    A file that reaches the size `largest` is rotated to `PATH.1`, which replaces any earlier file of that name. A
-    journal is thread-safe and can be pickled. Only one process at a time may write a file, so give each process its own
-    file.
+    When a file reaches the size `largest`, it is rotated to `PATH.1`. The rotation replaces any earlier file of that
+    name. A journal is thread-safe and can be pickled. Only one process at a time may write a file, so give each process
+    its own file.
 
     Arguments:
         path: the file, which is created with its folder at the first write. A local path is made absolute.
@@ -61,8 +61,8 @@ class Journal:
             event: a short name for the event.
             level: `debug`, `info`, `warning` or `error`.
             player: the player concerned, which is written as text, or None.
-            fields: further data of the event. Non-finite numbers become null, arrays become lists, and other values
-                that JSON cannot hold become text. If the line exceeds 100 kB, the fields are replaced by one field
+            fields: further data of the event. Non-finite numbers become null, arrays become lists, and any other value
+                becomes text if JSON cannot hold it. If the line exceeds 100 kB, the fields are replaced by one field
                 `cut` with the beginning of their text.
 
         Raises:

@@ -1,4 +1,4 @@
-"""Typesetting of the LaTeX tables that pandas writes, so that they compile with pdfLaTeX and read well in print."""
+"""Typesets the LaTeX tables from pandas, so that they compile with pdfLaTeX and read well in print."""
 
 import re
 import textwrap
@@ -42,7 +42,7 @@ def typeset(table: str, note: str = "") -> str:
 
     Arguments:
         table: the output of `DataFrame.to_latex` with `escape=True`.
-        note: a line of text, which becomes a comment above the table.
+        note: a line of text. The line becomes a comment above the table.
     """
     table = re.sub(r"(?<=\\toprule\n).*(?= \\\\\n)", lambda row: " & ".join(map(_wrapped, row[0].split(" & "))), table)
     # After the `\\` of the previous row, LaTeX would read `[` and `*` as arguments.

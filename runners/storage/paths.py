@@ -63,7 +63,7 @@ def run_path(text: str | RunPath) -> RunPath:
 
 @contextmanager
 def reaching(path: RunPath, what: str) -> Iterator[None]:
-    """Converts the errors of a remote storage, which have no common base class, to `StorageError`.
+    """Converts the errors of a remote storage to `StorageError`, because these errors have no common base class.
 
     The message reads "`path` cannot be `what`", where `what` is a participle such as `read`. Errors of a local path
     propagate unchanged.
@@ -102,7 +102,7 @@ def is_listed(file: RunPath) -> bool:
 
 
 def new_folder(parent: Path, name: str) -> Path:
-    """Creates and returns a new folder, the first of `parent/NAME`, `parent/NAME-1` and so on that does not exist.
+    """Creates and returns a new folder at the first unused path in the series `parent/NAME`, `parent/NAME-1` and so on.
 
     Raises:
         OSError: the folder cannot be created.

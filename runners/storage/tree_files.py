@@ -54,7 +54,7 @@ _Stored: TypeAlias = tuple[str, list[int]]
 
 @final
 class EncodedTree:
-    """A tree of arrays and plain values that has been validated and is ready to be written as a checkpoint.
+    """A validated tree of arrays and plain values, ready to be written as a checkpoint.
 
     It refers to the arrays of the tree, and does not copy them.
 
@@ -197,8 +197,8 @@ def _read_header(file: IO[bytes]) -> dict[str, _Span]:
 def _stored_arrays(text: bytes, spans: Mapping[str, _Span]) -> tuple[list[_Stored], set[int]]:
     """Lists the arrays to which the JSON text of a tree refers.
 
-    It returns a list with the data type and the shape of each stored array, and the set of indices of the arrays that
-    occur more than once in the tree.
+    It returns a list and a set. The list holds the data type and the shape of each stored array. The set holds an
+    array's index if the array occurs more than once in the tree.
 
     Raises:
         ValueError: the arrays do not fill the file's tensors exactly, or an array has too many references.

@@ -98,7 +98,7 @@ def assembled(where: str, parsed: FileGraph, *, directed: bool | None = None, la
 
 
 def player_names(players: Mapping[Any, Mapping[str, Any]], *, labels: bool = True) -> dict[Any, Any]:
-    """Returns a mapping from each node id in a file to the name of its player in the graph; see `assembled`."""
+    """Returns a mapping from a file's node ids to the players' names in the graph; see `assembled`."""
     return _numbered(shown_names(players) if labels else {p: str(p) for p in players})
 
 
@@ -112,7 +112,7 @@ def keeps_order(players: Sequence[Any]) -> bool:
 
 
 def _alike(names: Iterable[Any]) -> list[Any]:
-    """Returns the first group of names that differ only in case or white space, which may be typing errors."""
+    """Returns the first group of names that differ only in case or white space. These differences may be typos."""
     spellings = defaultdict(list)
     for name in names:
         spellings[plain_name(name).casefold()].append(name)
@@ -161,7 +161,7 @@ def as_number(text: str) -> float | None:
 def _merge_repeats(
     where: str, edges: Sequence[Edge], *, two_way: bool, from_both_ends: bool
 ) -> tuple[list[Edge], list[str]]:
-    """Merges repeated edges into one, whose weight is the number of repetitions or the sum of their weights.
+    """Merges repeated edges into one edge. Its weight is the number of repetitions or the sum of their weights.
 
     Returns the merged edges, and a list of notes for the user about the merging.
     """

@@ -12,7 +12,9 @@ _SAMPLE = 200
 """The number of rows that are inspected to determine the kind of a column."""
 
 _FEWEST_ROWS = 5
-"""The fewest rows that a table of three unnamed columns of small numbers needs to be read as a contact list.
+"""The minimum number of rows for reading a table as a contact list.
+
+The minimum applies if the table has three unnamed columns of small numbers.
 
 A shorter table is always read as an edge list with weights.
 """
@@ -42,8 +44,8 @@ def named_time_columns(
     Arguments:
         names: the words of each column name, in lower case.
         rows: the cells below the header.
-        name_players: a function that takes column positions, and returns whether the names of two of these columns mark
-            them as player columns.
+        name_players: a function that takes column positions, and returns whether two of these columns are named like
+            player columns.
     """
     columns = _columns(rows[:_SAMPLE], len(names))
     timed = [k for k, cells in enumerate(columns) if _mostly(is_time, cells)]

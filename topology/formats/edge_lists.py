@@ -104,7 +104,7 @@ _COMMENT = re.compile(r"\s#(?=\s+[^\s\d])")
 
 
 def _lines(where: str, text: str) -> list[tuple[int, str]]:
-    """Returns the line number and the text of each line that is neither empty nor a comment."""
+    """Returns the line number and the text of each line, except for empty lines and comments."""
     text = text.replace("\0", "")  # fixed-width exports leave NUL characters
     lines: list[tuple[int, str]] = []
     in_quotes, written = False, re.split(r"\r\n|\r|\n", text.rstrip("\r\n"))

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class Traits:
-    """The properties of a configured engine on which monitoring and recording depend.
+    """The properties that determine how a run of a configured engine is monitored and recorded.
 
     Arguments:
         name: the name of the engine in experiment files and in outcomes.
@@ -131,7 +131,7 @@ class BaseEngine(ABC):
         return self if self.traits.graphs is None else self.with_options(graphs=None)
 
     def phases(self, game: Game) -> Phases | None:
-        """Returns the phases of a game in which players join or leave, or None if no player joins or leaves.
+        """Returns the phases of a game, or None if no player joins or leaves.
 
         A phase is a period with a fixed set of players. Each phase has its own theoretical prediction.
         """

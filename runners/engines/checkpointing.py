@@ -14,7 +14,7 @@ from .base import BaseEngine, BuiltInEngine
 from .loop import Simulation
 
 _REST = 10.0
-"""The minimum pause after an upload or a slow checkpoint, as a multiple of the time that it took.
+"""The minimum pause after an upload or a slow checkpoint, as a multiple of that step's duration.
 
 Both the duration of a run and the time to save it grow with the number of players. At a fixed interval, the total time
 spent on saving would grow quadratically.
@@ -39,7 +39,7 @@ class Interrupted(Exception):
 
 @dataclass(frozen=True, kw_only=True)
 class RunStorage:
-    """The settings and storage locations of a run that checkpointing needs.
+    """The settings and storage locations that are needed to checkpoint a run.
 
     Arguments:
         name: the name of the experiment.
@@ -112,7 +112,7 @@ class LocalCheckpointing:
     def restore(self, say: Callable[[str], None]) -> dict[str, Any] | None:
         """Finds the newest intact checkpoint, as `Checkpointing.restore` specifies.
 
-        It raises `CheckpointError` if the time of the checkpoint is at or beyond the end of the run.
+        It raises `CheckpointError` if the simulation in the checkpoint is at or beyond the end of the run.
         """
         self._saved = newest_intact(self._store, say)
         if self._saved is None:

@@ -129,7 +129,7 @@ class Timeline:
 
 
 def shared_axis(clocks: Collection[Clock], axis: str | None = None) -> str:
-    """Chooses an axis on which several runs can be compared, because it has the same meaning for all their clocks.
+    """Chooses an axis that has the same meaning for the clocks of several runs, so that the runs can be compared.
 
     Arguments:
         clocks: the clocks of the runs that one figure shows.
@@ -163,7 +163,7 @@ def shared_axis(clocks: Collection[Clock], axis: str | None = None) -> str:
 def mixed_clocks_note(clocks: Collection[Clock]) -> str:
     """Returns a warning for a plot of runs with different time units, or "" if the runs share a time axis.
 
-    Such runs are plotted against the number of moves, which does not show which run is faster.
+    Runs with different units are plotted against the number of moves. Such a plot does not show which run is faster.
     """
     if shared_axis(clocks) != "moves":
         return ""

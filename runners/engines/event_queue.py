@@ -7,8 +7,8 @@ from typing import Any, final
 CHANGE, MOVE, OBSERVE, REQUEST, DELIVER, TRANSMIT, BEGIN = range(7)
 """The priorities of simultaneous events, in the order in which they are processed.
 
-All moves that end at one time are processed before their messages are delivered. Moves that begin at that time come
-after the deliveries. `TRANSMIT` is the end of a transfer on a shared link.
+If several moves end at the same time, all of them are processed before their messages are delivered. Moves that begin
+at that time come after the deliveries. `TRANSMIT` is the end of a transfer on a shared link.
 """
 
 
@@ -21,7 +21,7 @@ class EventQueue:
 
     Attributes:
         time: the present time.
-        moments: a heap of the pairs of time and priority that have events.
+        moments: a heap of (time, priority) pairs. A pair is in the heap if it has events.
     """
 
     def __init__(self) -> None:

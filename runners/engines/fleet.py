@@ -66,7 +66,7 @@ def fleet(
         seed: the seed of all random streams. The result does not depend on the number of threads.
         moves: the number of rounds, or the mean number of moves per player.
         every: the number of rounds or moves per player between observations. On Poisson clocks, an observation is made
-            at the end of a time slice, which lasts a quarter of a move, or less if the delay requires it.
+            at the end of a time slice. A slice lasts a quarter of a move, or less if the delay requires it.
         measurements: the measurement settings, of which only `rows` is used. If the game is a `Game` with at most 1,000
             players, each player generates that many rows at the first and the last observation.
         keep_states: must be False, because there are no player objects.
@@ -256,7 +256,7 @@ class Rounds:
 
     @property
     def staleness(self) -> float:
-        """The mean age of the stored messages, in moves. It is 1 after the first round."""
+        """The mean age of the stored messages, in moves. The age is 1 after the first round."""
         return float(min(self.time, 1))
 
     def _open(self, number: int, rows: slice) -> None:
@@ -289,8 +289,8 @@ class Rounds:
     def _step(self, rows: slice, response: NDArray[Any], mean: NDArray[Any]) -> None:
         """Moves the mean parameters μ of a block of players towards their best response m, in place.
 
-        The update is μ ← (1 − η)μ + ηm, where η is the step size. `rows` selects the players, and `response` holds the
-        weighted sum of the messages of each of these players.
+        The update is μ ← (1 − η)μ + ηm, where η is the step size. `rows` selects the players, and `response` holds each
+        selected player's weighted sum of messages.
         """
         response += self._anchored[rows]
         eta = np.asarray(self._game.step(self.time, rows), self._dtype)
@@ -322,7 +322,7 @@ depend on each other.
 
 @dataclass(frozen=True, eq=False)
 class Deliveries:
-    """The messages of one time slice that are not lost, in the order of publication.
+    """The messages of one time slice, in the order of publication. Lost messages are left out.
 
     A channel is the slot from which a receiver reads the newest message of a neighbour. If all receivers of a sender
     get the same messages, there is one channel per sender. Otherwise there is one channel per edge. In the shapes
@@ -331,7 +331,8 @@ class Deliveries:
     Arguments:
         channel: `[D]`, the channel of each delivery.
         moment: `[D]`, the time since the start of the slice, in ascending order.
-        move: `[D]`, the index within the slice of the move that published the message, in ascending order.
+        move: `[D]`, the move that published the message, as an index within the slice. The indices are in ascending
+            order.
         row: `[D]`, the row of `values` that holds the sample mean.
         values: `[rows, d]`, the sample means, which are filled in as players move.
     """
@@ -391,11 +392,11 @@ class Clocks:
       therefore be sampled before any is made.
     - A receiver uses only the mean of φ over the rows of a message. The distribution of this mean given the sender's μ
       is known (`law_of`), so one sample of it replaces a message of any size.
-    - Which message a move reads depends only on event times, not on the content of messages. The dependencies between
-      moves are therefore known in advance, and independent moves are made together as array operations.
+    - Event times alone determine which message a move reads. The content of messages plays no part. The dependencies
+      between moves are therefore known in advance, and independent moves are made together as array operations.
 
     The length of a slice is not a discretisation step: every length simulates the same process. The length is chosen so
-    that the constant delay is a whole number of slices. A message that is published at some offset within a slice
+    that the constant delay is a whole number of slices. If a message is published at some offset within a slice, it
     therefore arrives at the same offset within a later slice.
 
     Arguments:
@@ -590,7 +591,7 @@ class Clocks:
     def _publish(self, published: Deliveries, moves: Ints, players: Ints, mean: NDArray[Any]) -> None:
         """Samples the mean statistics of the batches that these moves publish, and stores them in `published`.
 
-        `mean` holds the mean parameters of the player of each move, and has the shape `[moves, d]`.
+        For each move, `mean` holds the mean parameters of the moving player. It has the shape `[moves, d]`.
         """
         where, source = moves, np.arange(len(moves))
         if self._schedule.fresh:  # a row for each delivery instead of one for each move

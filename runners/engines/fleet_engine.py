@@ -19,13 +19,14 @@ from .published import PublishedBatches
 @final
 @dataclass(frozen=True)
 class Fleet(BuiltInEngine):
-    """A vectorised engine for players of one exponential family, which uses arrays in place of player objects.
+    """A vectorised engine for players of one exponential family. The engine uses arrays in place of player objects.
 
     Arguments:
         schedule: rounds or Poisson clocks, with delay, loss and fan-out. The default is rounds.
         every: the number of moves per player between observations.
         precision: the floating-point type of the mean parameters and of the random draws.
-        threads: the number of threads, which does not change the results. The default is one for each available CPU.
+        threads: the number of threads. This number does not change the results. The default is one for each available
+            CPU.
 
     >>> Fleet(precision="float64")
     Fleet(schedule=None, every=1.0, precision='float64', threads=None)

@@ -18,5 +18,5 @@ def _ray(game: Game, **options: Any) -> Iterator[Observation]:
 ENGINES: dict[str, Engine] = {"fleet": fleet, "ray": _ray, "rounds": rounds, "virtual": virtual}
 """The functions that implement the engines, by engine name.
 
-The built-in engine objects call these functions. An entry that a user adds can also be selected by name in `play`.
+The built-in engine objects call these functions. If a user adds an entry, `play` can also select that entry by name.
 """

@@ -52,8 +52,8 @@ class Simulation:
         seed: the seed of all random streams.
         network: compute times, latencies and failures.
         graphs: a sequence of graphs that replace each other, or None.
-        each: a function like `map` that applies a function to all players that move at one moment. The `map` of a
-            thread pool runs them in parallel.
+        each: a function like `map`. It applies a function to all players that move at one moment. The `map` of a thread
+            pool runs these calls in parallel.
         alone: whether players train on their private rows only.
         timed: whether observations report the simulated time.
         mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
@@ -257,7 +257,7 @@ class Simulation:
     ) -> Observation:
         """Returns an observation of all players, with a measurement of the present players if `measurements` is given.
 
-        `began` is the wall-clock time of the start.
+        `began` is the wall-clock time at which play started.
         """
         absent = frozenset[Hashable]() if self._graphs is None else self._graphs.absent_at(self._world.graph_at)
         here = {name: p for name, p in self.players.items() if name not in absent}
@@ -355,8 +355,8 @@ def virtual(
 ) -> Iterator[Observation]:
     """Plays a game as a discrete-event simulation. `Virtual` calls this function, and documents the modes.
 
-    Calls to models are deferred until their rows are needed, and at most until the next observation. The deferred calls
-    of neural networks with the same shape are computed in one batch. Changing `every` can change these batches, and
+    Calls to models are deferred until their rows are needed, and at most until the next observation. If neural networks
+    have the same shape, their deferred calls are computed in one batch. Changing `every` can change these batches, and
     therefore the last digits of the results.
 
     Arguments:

@@ -140,8 +140,8 @@ class Network:
             equally. It is one number for all players, or a mapping from players to bandwidths. The default is no limit.
         downlink: the download bandwidth of a player, in the same form as `uplink`. All transfers to the player share it
             equally.
-        message_size: the size in bytes that is assumed for every message, in place of its real size. A small model can
-            thereby simulate the traffic of a large model.
+        message_size: the size in bytes that is assumed for every message, in place of its actual size. A small model
+            can thereby simulate the traffic of a large model.
         read_at: when a move reads its mailbox in asynchronous play. With `end`, the compute time is a pause before an
             instantaneous move, as with a Poisson clock. With `start`, messages that arrive during a move are left for
             the next move, as on real machines. A player that waits for a round always reads at the start.

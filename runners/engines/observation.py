@@ -41,7 +41,7 @@ class Observation:
         scores: each player's scores on the test rows.
         states: the `Player.state()` of each player. Only the last observation has them, and only with `keep_states`.
         mean_parameters: the mean parameters of all players, `[N, size]`, if the engine holds them in one array.
-        aside: the reason for the failure of each player that was dropped from the run.
+        aside: for each player that was dropped from the run, the reason for its failure.
         baselines: for each player, the comparison of its model with a model trained on its private rows alone. Only the
             last observation has these comparisons.
         simulated_time: the time on the simulated clock, in the network's unit of time, or None if the engine has no
@@ -85,7 +85,7 @@ class Observation:
 
 
 Engine: TypeAlias = Callable[..., Iterator[Observation]]
-"""The type of an engine, which is a function or a callable object that plays a game.
+"""The type of an engine. An engine is a function or a callable object that plays a game.
 
 An engine is called with a game and the keyword arguments `seed`, `moves`, `measurements` and `keep_states`. An engine
 function may take further options. The engine plays until every player has made `moves` moves. In asynchronous play,
@@ -235,8 +235,8 @@ class Measurements:
     Arguments:
         rows: the number of rows that each player generates for a measurement. It may be 0.
         count: the number of measurements. They are evenly spaced, from before the first move to the end.
-        regret_steps: the number of extra `learn` calls that are made on a clone of each player to estimate the player's
-            regret. No regret is estimated if this number is 0, or before the first move.
+        regret_steps: the number of extra `learn` calls for estimating a player's regret. The calls are made on a clone
+            of the player. No regret is estimated if this number is 0, or before the first move.
         test: the test rows, or None. They are one batch for all players, or a mapping from each player to its test
             rows. Rows that lack some variables are given in separate batches.
         label: the variable of `test` that holds the class. Test rows that hold text need no label.

@@ -1,4 +1,4 @@
-"""The engine of a pilot run, which estimates the long-run behaviour on a time-varying graph."""
+"""The engine of a pilot run. A pilot run estimates the long-run behaviour on a time-varying graph."""
 
 from dataclasses import replace
 
@@ -8,7 +8,7 @@ from .local import Virtual
 
 
 def pilot_of(stand_in: StandIn, graphs: GraphSequence) -> StandIn | None:
-    """Returns the substitute engine for a pilot run, which estimates the long-run behaviour on changing graphs.
+    """Returns the substitute engine for a pilot run. That run estimates the long-run behaviour on changing graphs.
 
     The result is a copy of `stand_in` that plays on `graphs`. The one-time events and the partitions of its network are
     removed. The result is None if the engine of `stand_in` is not `Virtual`.

@@ -18,8 +18,7 @@ class PublicNetwork(NamedTuple):
         url: the URL of the folder from which the file is downloaded.
         unit: the unit of time if the file is a matrix of round-trip times, or None if it is a graph with distances.
         sites: the number of sites in the network.
-        extent: the side length, in km, of the square in which the sites of the network's generated substitute are
-            placed.
+        extent: the side length of a square, in km. The network's generated substitute places its sites in this square.
     """
 
     folder: str
@@ -64,7 +63,7 @@ _SHA256 = {
 
 
 def public_file(name: str) -> Path:
-    """Returns the file of a public network, which is downloaded if necessary; see `games.data.downloads.locate`."""
+    """Returns the file of a public network, after downloading it if necessary; see `games.data.downloads.locate`."""
     from ...games.data.downloads import locate
 
     network, remedy = PUBLIC_NETWORKS[name], f"use {GENERATED}{name} instead, "

@@ -93,7 +93,7 @@ class PublishedBatches:
     def batches(self) -> list[PublishedBatch]:
         """The stored batches, ordered by sender and sequence number.
 
-        Batches that a model failed to generate are left out.
+        A batch is left out if its model failed to generate it.
         """
         return [
             PublishedBatch(sender, number, tuple(sorted(listeners, key=self._order.__getitem__)), batch)

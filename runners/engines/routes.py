@@ -80,9 +80,9 @@ class Routes:
         """Reads a physical network, and places players on its sites.
 
         Arguments:
-            source: the description of the network, in one of four forms. It may be a table file with a latency matrix,
-                whose rows are the senders. It may be a graph file whose edges have a `distance` in km. It may be the
-                name of a public network, such as `planetlab`. Finally, it may be a nested mapping in which
+            source: the description of the network, in one of four forms. It may be a table file with a latency matrix.
+                The rows of the matrix are the senders. It may be a graph file whose edges have a `distance` in km. It
+                may be the name of a public network, such as `planetlab`. Finally, it may be a nested mapping in which
                 `source[a][b]` is the latency from region a to region b. One direction of each pair of regions is
                 enough.
             players: the players of the game.
@@ -93,11 +93,12 @@ class Routes:
                 player has the name of a site. Otherwise `auto` means `order` if there are as many players as sites.
             seed: the random seed for the assignment `sample`.
             unit: the unit of the bare numbers in a matrix, such as `ms`. The default is the network's unit of time.
-            round_trip: whether the latencies are round-trip times, which are halved.
-            fill_zeros: whether a zero off the diagonal of a file means "not measured". It is then replaced by the
+            round_trip: whether the latencies are round-trip times. If so, they are halved.
+            fill_zeros: whether an off-diagonal zero in a file means "not measured". Such a zero is then replaced by the
                 latency of the opposite direction, or else by the latency of the shortest path through other sites.
             within: the one-way latency between players on the same site. The default is the diagonal of the matrix.
-            per_km: the latency per km of the shortest path in a graph file. The default is 8.5 µs.
+            per_km: the latency per km, for a graph file. Distances are measured along the shortest path. The default is
+                8.5 µs.
             capacity: the bandwidth of the links in a graph file. A transfer over h links achieves capacity / h.
 
         Raises:

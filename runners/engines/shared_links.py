@@ -1,4 +1,4 @@
-"""The uplinks and downlinks that a player's transfers share."""
+"""The uplinks and downlinks of players. All transfers of a player share these links."""
 
 import heapq
 import math
@@ -24,7 +24,7 @@ class _SharedLink:
         rate: the bandwidth of the link, in bytes per mean compute time.
         updated: the time at which `served` was last updated.
         ends: the time at which the next transfer ends, unless another transfer starts first.
-        event: the time of the link's next event, which is never after `ends`.
+        event: the time of the link's next event. This time is never after `ends`.
         active: a heap with one entry for each active transfer. An entry holds the value of `served` at which the
             transfer ends, the position of the sender, and the position of the receiver.
     """
@@ -79,8 +79,8 @@ class SharedLinks:
     served it.
 
     Arguments:
-        queue: the event queue. A `TRANSMIT` event with the number of a link is scheduled for each time at which a
-            transfer may end on that link.
+        queue: the event queue. Whenever a transfer may end on a link, a `TRANSMIT` event is scheduled for that time.
+            The event holds the number of the link.
         order: a mapping from each player to its index.
         uplink: the upload bandwidth of each player that has a limit, in bytes per mean compute time.
         downlink: the download bandwidth of each player that has a limit, in the same unit.

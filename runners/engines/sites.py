@@ -124,7 +124,7 @@ def _of_table(source: str, table: "LatencyTable", options: SiteOptions) -> Sites
 
 
 def _fill_zeros(latency: NDArray[np.float64], source: str, names: tuple[str, ...] | None) -> list[str]:
-    """Replaces unmeasured latencies, which are the zeros off the diagonal, with estimates in place.
+    """Estimates the unmeasured latencies, which are the off-diagonal zeros, and overwrites them in place.
 
     It returns a list with a note for the user, or an empty list if there are no such zeros.
     """

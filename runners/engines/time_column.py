@@ -72,7 +72,7 @@ def parse_times(
 
 
 def unit_in_name(name: str) -> float | None:
-    """Returns the length in seconds of the unit in a column name, or None if the name has no unit of time.
+    """Converts the unit of time in a column name to seconds, or returns None if the name has no such unit.
 
     For example, the result is 0.001 for `time (ms)`, and 1 for `latency_s`.
     """

@@ -14,7 +14,7 @@ class Transfer:
 
     Arguments:
         message: the message. It is None for a request, and for a transfer that is lost.
-        sent: the number of moves for which the receiver had already read its mailbox when the transfer was sent.
+        sent: the receiver's number of moves when the transfer was sent. A move counts once it has read the mailbox.
         round: the round that the transfer belongs to, if players wait for rounds.
         lost: whether the transfer is lost. Its arrival event then delivers nothing, and only stops a player from
             waiting for the transfer.

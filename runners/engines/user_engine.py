@@ -18,7 +18,7 @@ from .published import PublishedBatches
 @final
 @dataclass(frozen=True)
 class UserEngine(BaseEngine):
-    """An engine that plays a game by calling a user's function, which must follow the contract of `Engine`.
+    """An engine that plays a game by calling a user's function. The function must follow the contract of `Engine`.
 
     The object also holds the options that are passed to the function.
 

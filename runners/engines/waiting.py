@@ -49,8 +49,8 @@ class Waiting:
     Attributes:
         computing: the players that are in the middle of a move.
         completed: the number of rounds that are over.
-        round_of: a mapping from each player to the last round that it began. The messages that the player sends belong
-            to that round.
+        round_of: a mapping from each player to the last round that it began. The player's outgoing messages belong to
+            that round.
     """
 
     has_rounds = False
@@ -72,7 +72,7 @@ class Waiting:
         return self.has_rounds and self._deadline is None
 
     def open(self) -> None:
-        """Starts the run, after the players that are present have joined."""
+        """Starts the run, after all present players have joined."""
 
     def join(self, player: Hashable) -> None:
         """Records that a player has come online."""
@@ -193,7 +193,7 @@ class GlobalBarrier(Waiting):
         self._pending += round_ == self.round
 
     def settle(self, player: Hashable, round_: int) -> None:
-        """Records that a transfer or a move that the round was waiting for has ended.
+        """Records the end of a transfer or a move that the round was waiting for.
 
         If the round waits for nothing else, the next round may begin.
         """
@@ -273,7 +273,7 @@ class NeighbourBarrier(Waiting):
         self._ends: dict[Hashable, float] = {}
 
     def open(self) -> None:
-        """Starts counting the completed rounds, after the players that are present have joined."""
+        """Starts counting the completed rounds, after all present players have joined."""
         self._count_rounds()
 
     def join(self, player: Hashable) -> None:
@@ -307,7 +307,8 @@ class NeighbourBarrier(Waiting):
     def settle(self, player: Hashable, round_: int) -> None:
         """Records that a transfer announced by `expect` has arrived, or never will.
 
-        If the player waits for no other transfer of that round, it is checked for whether it may begin its next move.
+        If the player waits for no other transfer of that round, the barrier checks whether the player may begin its
+        next move.
         """
         pending = self._pending[player]
         pending[round_] -= 1

@@ -24,13 +24,13 @@ Event: TypeAlias = tuple[str, Any]
 For the kinds `open` (first publication) and `move`, the data is a list of players. For `request`, the data is a list of
 pairs of the requesting player and its neighbour. For `deliver`, the data is a list of tuples. Each tuple holds the
 sender, the receiver, the message, and the number of moves that the receiver has made since the message was sent. The
-kind `graph` has no data, and means that the graph at time `World.graph_at` now applies.
+kind `graph` has no data, and means that the graph has changed. The new graph is the graph at time `World.graph_at`.
 """
 
 _KINDS = {MOVE: "move", REQUEST: "request", DELIVER: "deliver", TRANSMIT: "transmit", BEGIN: "begin"}
 
 _PLAYERS_IN = {"move": 1, "event": 1, "link": 2, "churn": 1, "graph": 0}
-"""For each kind of event, the number of fields at the start of its data that name players.
+"""For each kind of event, how many leading fields of its data are names of players.
 
 A checkpoint stores these players by their indices.
 """

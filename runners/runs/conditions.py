@@ -57,7 +57,7 @@ def rows_given(model: GenerativeModel, values: Mapping[str, Any], n: int, rng: n
     """Samples n rows in which some variables have the given values.
 
     If the model has the method `generate_given`, that method is used. Otherwise, rejection sampling is used if all the
-    given variables are discrete, and the model's method `complete` is used if any of them is real-valued.
+    given variables are discrete, and the model's method `complete` is used if any given variable is real-valued.
 
     Raises:
         ValueError: the model cannot generate such rows; the message is a clause that gives the reason.

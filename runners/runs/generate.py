@@ -45,7 +45,7 @@ _AT_ONCE = 10_000
 """The number of rows that a model generates in one call."""
 
 _MANY_TOO_LOW = 0.01
-"""The fraction of a column's generated values that may be clipped at its lower bound without a note to the user."""
+"""The user gets a note if more than this fraction of a column's generated values is clipped at its lower bound."""
 
 _MOST_ROWS, _MOST_VALUES = 100_000_000, 10_000_000_000
 """The maximum numbers of rows and of values that one call of `generate` may request, summed over all players."""
@@ -61,7 +61,7 @@ If the output is streamed, this sample is used to estimate how many generated va
 
 
 def keep_columns(run: RunPath, game: Game | FleetGame) -> None:
-    """Writes the descriptions of the columns of a user's table to `columns.json`, without any rows.
+    """Writes the column descriptions of a user's table to `columns.json`. No rows are written.
 
     Nothing is written if the data do not come from such a table.
     """
@@ -123,7 +123,7 @@ def generate(
         rows: the number of rows per player.
         seed: the random seed. The same seed gives a player the same rows, whichever other players are selected.
         given: the cells that every row must have, by column, such as `{"diagnosis": "flu"}`. A cell value of None
-            requests a missing value. Players whose models cannot generate such rows are left out with a note.
+            requests a missing value. If a player's model cannot generate such rows, the player is left out with a note.
         fill_gaps: whether missing values are filled in. Censored values such as `<5` are kept.
 
     Raises:
@@ -194,7 +194,7 @@ def _conditioned(
 ) -> list["_Player"]:
     """Returns the players that can generate rows with the given cells, each with its `condition` set.
 
-    A note that names the other players is appended to `notes`.
+    The function appends a note to `notes`. The note names the other players.
     """
     condition = condition_of(given, columns, [one.published() for one in players])
     able, reasons = [], {}

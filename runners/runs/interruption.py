@@ -11,7 +11,7 @@ STOPPING = tuple(getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP
 """The signals that stop a run: Ctrl-C, the end of a job's time limit, and the closing of the terminal."""
 
 PATIENCE_S = 8.0
-"""The time in seconds that a run may take after a stop signal to reach a point at which it can be saved.
+"""After a stop signal, a run has this many seconds to reach a point at which it can be saved.
 
 The value is below the 10 s after which `docker stop` kills a process.
 """
@@ -20,7 +20,7 @@ _SAY_S = 1.0
 """The delay in seconds after a stop signal before the run reports what it is waiting for."""
 
 _UNHEARD_S = 2.0
-"""The seconds after which a main thread that has not handled a signal is assumed to be blocked in native code."""
+"""If the main thread does not handle a signal within this many seconds, it is assumed to be stuck in native code."""
 
 
 @contextlib.contextmanager

@@ -1,4 +1,4 @@
-"""A temporary copy of a folder that is removed when it is no longer referenced."""
+"""A temporary copy of a folder. The copy is removed when it is no longer referenced."""
 
 import os
 import shutil

@@ -23,7 +23,7 @@ _SECONDS = 10.0
 """The seconds between progress lines when no progress bar can be drawn."""
 
 _QUIET_S = 3.0
-"""The time in seconds without a new record after which the display shows the training progress of the models."""
+"""If no record arrives for this many seconds, the display shows the training progress of the models."""
 
 _LONG_S = 60.0
 """The estimated total training time, in seconds, above which the estimate is printed."""

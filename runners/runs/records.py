@@ -27,13 +27,13 @@ from ..storage.paths import RunPath, listing, run_path
 _BAND = ("rms", "low", "high")
 
 RECEIVED = ("accepted", "duplicate", "outdated", "replaced")
-"""The columns of the table `players` that count a player's received messages, one for each message status."""
+"""The columns for received messages in the table `players`. Each counts a player's messages of one status."""
 
 SCORES = tuple(field.name for field in fields(Scores) if field.compare)
-"""The columns of the table `measurements` that hold the test scores, which are the fields of `Scores`."""
+"""The columns for the test scores in the table `measurements`. They are the fields of `Scores`."""
 
 VARIETY = tuple(field.name for field in fields(Variety))
-"""The columns of the table `measurements` that hold the diversity metrics, which are the fields of `Variety`."""
+"""The columns for the diversity metrics in the table `measurements`. They are the fields of `Variety`."""
 
 FIGURES = tuple(measure.name for measure in MEASURES)
 """The columns of the table `measurements` that hold the built-in player metrics; see `agents.measures`."""
@@ -96,8 +96,9 @@ defence are included.
 MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))])
 """The schema of the table `moves`, which logs the messages that each move used.
 
-The table has one row per record, which covers the moves since the previous record. The column `heard` concatenates the
-logs of all players into one list. Each player's log begins with its number of moves and the length of one log entry.
+The table has one row per record. Each row covers the moves since the previous record. The column `heard` concatenates
+the logs of all players into one list. Each player's log begins with its number of moves and the length of one log
+entry.
 One entry per move follows, in the format of `agents.views.take_moves`. The column is null if the engine does not report
 these logs.
 """
@@ -308,7 +309,7 @@ class RecordWriter:
 
 
 def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
-    """Packs the players' logs of the messages that their moves used into one array; see `MOVE_SCHEMA`.
+    """Packs the players' logs into one array; see `MOVE_SCHEMA`. A log lists the messages that each move used.
 
     The result is None if a player has no such log.
     """
@@ -334,7 +335,7 @@ def _unpack_means(mean: pa.ListScalar | None, players: int) -> NDArray[np.float6
 
 
 def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int]:
-    """Counts the rows that belong to complete records, which a resumed run keeps.
+    """Counts the rows that belong to complete records. A resumed run keeps these rows.
 
     It returns a mapping from each table to its number of rows to keep, and the number of rows of `players` that follow
     the last complete record.
@@ -416,7 +417,7 @@ class WholeRows(NamedTuple):
 def read_whole_rows(directory: RunPath, most: int | None) -> WholeRows:
     """Reads the complete records in a folder.
 
-    The rows of individual players are read for at most `most` records, which are evenly spaced.
+    The rows of individual players are read for at most `most` evenly spaced records.
     """
     run, half = read_table(directory, "run", RUN_SCHEMA)  # before the players, whose rows are written first
     run = RUN_SCHEMA.empty_table() if run is None else run
@@ -578,7 +579,7 @@ def _by_record(parts: Iterable[pa.Table], names: Sequence[str] | None) -> Iterat
 
 
 def _names_of_record(rows: pa.Table) -> list[str]:
-    """Returns the names of the players in the first record of a table of player rows.
+    """Takes a table of player rows, and returns the names of the players in its first record.
 
     The first record ends where the name of the first player occurs again.
     """

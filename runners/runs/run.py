@@ -65,7 +65,7 @@ _OF_EVERY_END = ("summary.json", "diagnosis.json", "players.json")
 """The files that every finished run has."""
 
 _IGNORED = "ignored_settings"
-"""The optional key of `about.json` that holds the warnings about settings without effect."""
+"""An optional key of `about.json`. It holds the warnings about settings that have no effect."""
 
 _LARGEST_LOADED = 32_000_000
 """The size on disk, in bytes, up to which `read_run` loads the player records immediately."""
@@ -301,9 +301,9 @@ class Run:
     ) -> None:
         """Writes the experiment as YAML text, the versions, the seed and the graph, before play starts.
 
-        The graph is omitted for a game of arrays with more than 10,000 players, since the experiment can regenerate it.
-        `ignored` holds the warnings about settings without effect, which `Run.notes` later returns. `clock` holds the
-        time units.
+        If a game of arrays has more than 10,000 players, the graph is omitted, since the experiment can regenerate it.
+        `ignored` holds the warnings about settings without effect. `Run.notes` later returns these warnings. `clock`
+        holds the time units.
         """
         self._write("experiment.yaml", experiment)
         self._begun = True
@@ -338,7 +338,7 @@ class Run:
             self._write(_FIRST_WORDS, paragraphs)
 
     def keep_written(self, time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> None:
-        """Appends the texts that players generate at this time as one line to `written.jsonl`."""
+        """Appends one line to `written.jsonl`, with the texts that players generate at this time."""
         if texts := written(samples, examiner):
             line = json.dumps({"time": time, "players": texts}, ensure_ascii=False)
             append_line(self.folder / _WRITTEN, f"{line}\n".encode())
@@ -535,7 +535,7 @@ class Run:
 
     @cached_property
     def resemblance(self) -> Resemblance | None:
-        """The similarity of the generated and the real table.
+        """The similarity between the generated table and the real table.
 
         It is None if the data are not a table, or if the run has not ended.
         """
@@ -674,9 +674,9 @@ def read_run(path: RunPath | str, most: int | None = None) -> Run:
 
     Arguments:
         path: the directory of a run, or its URL.
-        most: the maximum number of records, at least 2, whose player rows are read. They are evenly spaced, and include
-            the first and the last. None reads the player rows of all records, which takes about 90 bytes per player and
-            record.
+        most: the maximum number of records whose player rows are read. It must be at least 2. These records are evenly
+            spaced, and include the first and the last. None reads the player rows of all records, which takes about 90
+            bytes per player and record.
 
     Raises:
         RunDirectoryError: the path is not a run directory.
@@ -721,7 +721,7 @@ def parquet_bytes(table: pa.Table | None) -> bytes | None:
 
 
 def _without_folder(graph: "nx.DiGraph[Any]") -> "nx.DiGraph[Any]":
-    """Returns a view of a graph that does not reveal the folder of its source file.
+    """Returns a view of a graph. The view does not reveal the folder of the graph's source file.
 
     The graph's note on its source has only the file name instead of the absolute path.
     """

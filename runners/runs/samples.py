@@ -28,7 +28,7 @@ from ..storage.paths import RunPath, listing, run_path
 from .records import evenly_spaced
 
 _SHEETS, _STORY = "sheets", "story"
-"""The subfolders of a run directory that hold the grids of generated images and the animation frames."""
+"""Two subfolders of a run directory, one for the grids of generated images and one for the animation frames."""
 
 _PLAYERS_KEY = "players"
 """The key of the PNG text chunk that lists the players."""
@@ -186,7 +186,7 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
     """Returns the layout of an image grid for at most twenty players, or None if no player generates images.
 
     If players have different image variables, the grid shows the first variable with colour images. If no variable has
-    colour, it shows the first image variable. Only the players that have the chosen variable are shown.
+    colour, it shows the first image variable. A player is shown only if it has the chosen variable.
 
     If the rows have exactly one categorical variable besides the class, such as a style, each value of that variable
     gets a row of images.
@@ -211,7 +211,7 @@ def plan_sheet(samples: Mapping[Hashable, Batch | None], examiner: Examiner | No
 def image_variable(batch: Batch | None) -> str | None:
     """Returns the name of the last image variable of a batch, or None if the batch has no image variable.
 
-    An image variable is a binary or real variable of shape (rows, columns) or (3, rows, columns).
+    An image variable is a binary or real-valued variable of shape (rows, columns) or (3, rows, columns).
     """
     numeric = [] if batch is None else [v for v in batch.space if v.kind in ("binary", "real")]
     images = [v.name for v in numeric if len(v.shape) == 2 or (len(v.shape) == 3 and v.shape[0] == 3)]
@@ -259,7 +259,7 @@ _LARGEST = 28
 """The maximum side length of an image in a frame, in pixels."""
 
 _COARSE = 12
-"""The side length in pixels up to which an animation frame shows the mean image of each class.
+"""If images have at most this side length in pixels, an animation frame shows the mean image of each class.
 
 A single generated image of this size would be unrecognisable.
 """
@@ -383,7 +383,7 @@ _WORDS, _TEXTS = 12, 4
 
 
 def written(samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> dict[str, list[str]]:
-    """Returns a few samples of the output of each player that generates text.
+    """Returns a few text samples for each player that generates text.
 
     For a player that generates whole texts, the samples are its first four texts. For a player that generates words,
     they are its first twelve words, joined into one line.

@@ -42,7 +42,7 @@ from .trackers import Observer, PlayerMetrics, open_observers
 from .upgrade import upgrade_run
 
 _FEW = 20
-"""The largest number of players in a run on Ray for which the live page shows the expected errors.
+"""For a run on Ray, the live page shows the expected errors only if there are at most this many players.
 
 The limit exists because the expected errors are slow to compute.
 """

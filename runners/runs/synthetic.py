@@ -41,7 +41,7 @@ class Synthetic:
     """The synthetic rows that the players of a run have generated.
 
     Arguments:
-        batches: a mapping from each player's name to its generated rows, which contain the variables that the player
+        batches: a mapping from each player's name to its generated rows. The rows contain the variables that the player
             publishes. The name is the player's name in the user's table if it has one, and otherwise its name in the
             graph. If there are more than 1,000,000 values, `generate` samples the rows only when they are used.
         columns: the columns of the user's table. Variables without a column keep their own names.
@@ -57,7 +57,7 @@ class Synthetic:
     def table(self) -> Any:
         """Returns the rows as a pandas frame, with the columns, categories and units of the user's table.
 
-        The rows of several players are concatenated, and cells of variables that a player lacks are empty. If the
+        The rows of several players are concatenated, and a cell is empty if its player lacks the variable. If the
         user's table has a player column, that column names the player of each row. Otherwise a column `player` is
         added, unless there is only one player.
 
@@ -247,7 +247,7 @@ class Synthetic:
 
 @final
 class DeferredBatches(Mapping[str, Batch]):
-    """A lazy mapping from players to their rows, which are sampled on access. It is pickled as a plain dictionary.
+    """A lazy mapping that samples a player's rows on access. The mapping is pickled as a plain dictionary.
 
     Arguments:
         spaces: the variables of each player's rows.
@@ -279,7 +279,7 @@ class DeferredBatches(Mapping[str, Batch]):
 
 
 def _placeholder(space: Space) -> Batch:
-    """Returns one valid dummy row of a space, from which the names and types of the table's columns are derived."""
+    """Returns one valid dummy row of a space. The names and types of the table's columns are derived from this row."""
     rows = {v.name: np.full((1, *v.shape), np.clip(0, *v.bounds), v.dtype) for v in space}
     return space.batch(rows)
 

@@ -50,7 +50,7 @@ class Observer(Protocol):
 @compatible
 @final
 class Observers:
-    """A group of observers of one run, which can be used as a context manager.
+    """A group of observers of one run. The group can be used as a context manager.
 
     On exit it closes any observers that are still open, and passes them None as the outcome.
 
@@ -125,8 +125,8 @@ def open_observers(
         more: additional observers.
 
     Returns:
-        The observers that could be created. An observer that cannot be created, for example because its server does not
-        answer, is left out with a warning.
+        The observers that could be created. An observer is left out with a warning if it cannot be created, for example
+        because its server does not answer.
 
     Raises:
         MissingExtraError, ExperimentError: the package of a tracker is not installed, or the run directory is on remote

@@ -29,7 +29,7 @@ def upgrade_run(run: Path) -> list[str]:
     `GrowingTable` merges the record files of earlier versions when the run writes further records.
 
     Arguments:
-        run: the directory, which this process has locked for writing.
+        run: the run directory. This process must have locked it for writing.
 
     Returns:
         Sentences that describe what the earlier version did not record.

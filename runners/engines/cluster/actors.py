@@ -268,7 +268,8 @@ class ActorPool:
     def _require_storage(self, found: Mapping[int, tuple[str, bool, bool]], moves: Mapping[Hashable, int]) -> None:
         """Raises StartError if an actor cannot see the shared storage of the run.
 
-        Every actor must see the run's files. An actor whose players have already moved must also see its checkpoint.
+        Every actor must see the run's files. If an actor's players have already moved, the actor must also see its
+        checkpoint.
         Otherwise the actor would start from scratch, and save checkpoints that no other node can read.
         """
         lacking: dict[str, list[Hashable]] = {}
@@ -306,7 +307,7 @@ class ActorPool:
             each: a function that returns the arguments for an actor number, in place of `arguments`.
             kept: a function that takes an actor number, and returns how many extra values the method returns after its
                 first value. The extra values stay in Ray's object store. The result for each actor is then the list of
-                references to its extra values, which can be passed to other actors.
+                references to its extra values. These references can be passed to other actors.
             lost: a callback for each call that failed because the actor was dead or unreachable. It returns True to
                 retry the call, or False to continue without the result.
 
@@ -511,7 +512,7 @@ class FailurePolicy:
 
     @property
     def causes(self) -> dict[Hashable, str]:
-        """The cause of failure of each player that was dropped from the run."""
+        """For each player that was dropped from the run, the cause of its failure."""
         return {p: "its process died" if f is None else str(f.error) for p, f in self.aside.items()}
 
     def require_players(self, present: Sequence[Hashable]) -> None:

@@ -31,7 +31,7 @@ By default, Slurm kills a job 30 s after asking it to end.
 """
 
 _LONGEST_PARENT = 24
-"""The maximum length, in bytes, of the path of the directory in which Ray's temporary folder is created.
+"""The maximum path length, in bytes, of the directory that holds Ray's temporary folder.
 
 Ray creates its sockets in that folder, and the path of a socket is limited to 107 bytes.
 """
@@ -66,7 +66,7 @@ def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iter
 
     Arguments:
         join: the command that is run on each other node. The address of the head and the temporary folder are appended
-            to the command, which must pass them to `join_cluster`.
+            to the command. The command must pass them to `join_cluster`.
         stop_requested: a function that returns whether to stop waiting for the other nodes.
 
     Raises:
@@ -106,9 +106,8 @@ def job_cluster(join: Sequence[str], stop_requested: Callable[[], bool]) -> Iter
 def join_cluster(address: str, folder: str) -> int:
     """Runs a Ray node that joins the cluster at `address`, and returns an exit status.
 
-    The node runs until standard input is closed, which gives the status 0, or until the node exits by itself, which
-    gives the status 1. The node's remaining processes are then killed. The temporary `folder` is removed if this
-    function created it.
+    The node runs until standard input is closed (status 0), or until the node exits by itself (status 1). The node's
+    remaining processes are then killed. The temporary `folder` is removed if this function created it.
     """
     size = [f"--num-cpus={usable_cpus()}", f"--num-gpus={_gpus()}"]
     if (memory := limited_memory()) is not None:

@@ -57,7 +57,7 @@ excluding the neural networks.
 PLAYER_BYTES = 80_000
 """The estimated memory of one player in bytes, excluding its rows, its messages and its process.
 
-A Gaussian player takes 20 kB in its actor. At the peak of a run it takes 80 to 90 kB, which includes checkpoints and
+A Gaussian player takes 20 kB in its actor. At the peak of a run it takes 80 to 90 kB, including checkpoints and
 the driver's records. These values were measured with `benchmarks/scale.py ray`.
 """
 
@@ -90,8 +90,8 @@ def estimate_start(game: Game, deployment: Deployment, cpus: float, moves: int =
 def _bytes_of_rows(game: Game, player: Hashable, kept: int, moves: int) -> int:
     """Estimates the memory, in bytes, of all rows that one player holds.
 
-    These are its private rows, the messages from its neighbours, and the batches that it keeps for an audit. Messages
-    and batches that get replaced count twice, because the old and the new one briefly coexist.
+    These are its private rows, the messages from its neighbours, and the batches that it keeps for an audit. A message
+    or a batch counts twice if it gets replaced, because the old and the new one briefly coexist.
     """
     spec, heard = game.specs[player], 0
     for other in (game.specs[j] for j in game.graph.pred[player] if j != player):

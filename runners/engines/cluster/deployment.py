@@ -52,8 +52,8 @@ class Persistence:
             moves. The keys `time`, `messages`, `bytes`, `undelivered` and `seconds` hold the totals of the run. In
             synchronous play, `checkpoint` is the number of the common checkpoint. In asynchronous play, the optional
             key `heard` holds each player's message counts in the last record. The actors start from their checkpoints.
-        kept: an archive for a privacy audit. The published batches that the actors have kept are merged into it at each
-            measurement and at the end.
+        kept: an archive for a privacy audit. The actors keep published batches. These batches are merged into the
+            archive at each measurement and at the end.
         on_start: a callback that gets the estimated cost of the start, before any actor is created.
         say: a callback that receives a message about each step that takes more than a few seconds. The default prints
             to standard error.
@@ -124,7 +124,7 @@ class Deployment:
         on_failure: what happens when a model raises an exception or a process dies. `fail` ends the run. `skip`
             continues without the affected players. `restart` rolls the affected players back to their last checkpoint.
         restarts: the limit on restarts of each process, and on restarts of the models in a process.
-        storage: a folder for checkpoints and logs that all nodes can reach, or None to save nothing.
+        storage: a folder for checkpoints and logs, or None to save nothing. All nodes must be able to reach the folder.
         checkpoint_seconds: the interval between checkpoints, in seconds.
         lease: ignored. Actors end with the process that started them.
         oversubscribe: whether to start even if the estimated resources exceed those available, and to wait for more
@@ -232,7 +232,8 @@ class Deployment:
     def needed(self, players: Sequence[Hashable], absent: Collection[Hashable] = ()) -> Counter[Request]:
         """Returns the minimum resources of a run, as a mapping from each resource request to a number of processes.
 
-        If `players_per_actor` is unset, all players without their own nodes or resources count as one process.
+        If `players_per_actor` is unset, one process is counted for all players that have no nodes or resources of their
+        own.
         """
         tightest = replace(self, players_per_actor=self.players_per_actor or len(players))
         return Counter(tightest.requests(players, absent).values())

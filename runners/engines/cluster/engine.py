@@ -82,7 +82,8 @@ class Cluster(BuiltInEngine):
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that archives published batches and reports slow steps.
 
-        The batches that the actors keep are merged into `published`. The reports are passed to the callback `say`.
+        The actors keep their batches, and these batches are merged into `published`. The reports are passed to the
+        callback `say`.
         """
         before = self._deployment.persistence
         persistence = replace(before, kept=published or before.kept, say=say or before.say)

@@ -20,7 +20,7 @@ class TooLargeError(ValueError):
 
 
 class StartError(RuntimeError):
-    """The players' actors, or the tasks that read their data, timed out or died while starting.
+    """A player's actor or a data-reading task timed out or died while starting.
 
     Unlike with `ModelError`, no model has been called yet.
     """

@@ -26,7 +26,7 @@ class Layout:
     Arguments:
         seed: the seed of all random streams.
         deployment: the number of players per process, and the failure policy.
-        graphs: a sequence of graphs that replace the game's own.
+        graphs: a sequence of graphs that replace the game's own graph.
         synchronous: whether the actors play in rounds.
 
     Attributes:

@@ -20,8 +20,8 @@ class Request:
     """The resources that one process needs on a single node.
 
     Arguments:
-        cpus: the number of CPUs. The value `RESOLUTION` is a placeholder for an equal share of the cluster's CPUs,
-            which is computed later.
+        cpus: the number of CPUs. The value `RESOLUTION` is a placeholder for an equal share of the cluster's CPUs. The
+            share is computed later.
         gpus: a fraction of one GPU, or a whole number of GPUs.
         memory: the memory in bytes.
         labels: the label selectors that the node must match, as sorted pairs.

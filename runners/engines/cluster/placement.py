@@ -94,7 +94,7 @@ def describe(demand: Demand) -> str:
 
 
 def _too_many(demand: Demand, nodes: Sequence[Node]) -> tuple[str, Demand, str] | None:
-    """Finds a resource request of which too few copies fit on the nodes, or returns None.
+    """Finds a resource request for which the nodes have too little room, or returns None.
 
     For each distinct request, the function counts how many such processes fit on the nodes. It compares this count with
     the number of processes that request at least as much of every resource. The result holds the name of the lacking

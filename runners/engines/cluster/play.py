@@ -185,7 +185,7 @@ def _asynchronously(
 
 
 def _in_rounds(supervisor: "Supervisor", deployment: Deployment, moves: int, every: int) -> Iterator[Observation]:
-    """Plays rounds with periodic common checkpoints, to which all actors roll back when a process dies.
+    """Plays rounds and periodically saves a common checkpoint. When a process dies, all actors roll back to it.
 
     The variable `done` is the number of rounds played. `saved` is the round of the last checkpoint, and `shown` is the
     round of the last observation that was yielded. Rounds that are replayed after a rollback give identical results, so
@@ -294,7 +294,7 @@ class Supervisor:
     # --- the start and the end ------------------------------------------------------------------------------------
 
     def start(self) -> None:
-        """Starts the actors of the present players, which make their first publications or resume from checkpoints.
+        """Starts the present players' actors. Each actor makes its first publications or resumes from a checkpoint.
 
         Raises:
             StartError: the actors did not start in time, or died while starting.
@@ -349,7 +349,7 @@ class Supervisor:
     def save_and_stop(self) -> None:
         """Stops every actor, and saves a checkpoint of each actor that halts within a few seconds.
 
-        An actor whose process is dead, or whose model is still training, will resume from its previous checkpoint.
+        An actor will resume from its previous checkpoint if its process is dead or its model is still training.
         """
         resting = list(self._pool.handles)
 
@@ -438,8 +438,8 @@ class Supervisor:
     def _beat(self, method: str, done: int) -> None:
         """Runs one phase of a round by calling `method` on every actor.
 
-        Each actor receives the messages that were sent to it in the previous phase. Ray references to the messages that
-        each actor sends are kept for the next phase.
+        Each actor receives the messages that were sent to it in the previous phase. The method keeps Ray references to
+        each actor's outgoing messages for the next phase.
         """
         listening = self._layout.listening[self.graph_index]
         homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
@@ -524,7 +524,7 @@ class Supervisor:
 
         Arguments:
             rounds: the number of rounds played so far. If it is None, the time advances by the mean number of new moves
-                of the present players.
+                per present player.
             thorough: whether to wait for every actor.
 
         Raises:
@@ -560,7 +560,7 @@ class Supervisor:
     def _await_reports(self, seconds: float, *, thorough: bool = False) -> None:
         """Collects the requested reports that arrive within `seconds`.
 
-        The method waits for actors that are being restarted only if `thorough` is set.
+        Unless `thorough` is set, the method does not wait for actors that are being restarted.
         """
         calls = {call: index for index, call in self._pending.items() if index in self._pool.handles}
         waited = [call for call, index in calls.items() if thorough or index not in self._policy.away]
@@ -741,7 +741,7 @@ class Counts:
         return max(0, count - before)
 
     def mark(self) -> None:
-        """Marks a change of the graph. Afterwards, only the moves of the players that are present advance the time."""
+        """Marks a change of the graph. Afterwards, a move advances the time only if its player is present."""
         self._marked = (self.time, self.moves.copy())
 
     def tick(self, present: Sequence[Hashable]) -> None:

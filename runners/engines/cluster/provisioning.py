@@ -27,7 +27,7 @@ _NOTICE_S, _REMINDER_S = 3.0, 60.0
 """The delay before a wait is first reported, and the interval at which the report is repeated, in seconds."""
 
 QUIET_S = 12.0
-"""The time in seconds without a new node after which the cluster is assumed to have stopped growing.
+"""If no node is added for this many seconds, the cluster is assumed to have stopped growing.
 
 For comparison, an autoscaler makes a decision every 5 s.
 """
@@ -57,7 +57,7 @@ def provide(needed: Demand, wanted: Demand, deployment: Deployment, *, private: 
 
     The cluster must provide `needed`, and should provide as much of `wanted` as it can. Resources count here even if
     other runs use them. A cluster without an autoscaler is expected to grow only if it has no CPU yet, or if
-    `deployment.oversubscribe` is set. A `private` cluster, which this process started, never grows.
+    `deployment.oversubscribe` is set. A cluster is `private` if this process started it. Such a cluster never grows.
 
     Raises:
         ShortageError: the cluster cannot provide what is `needed`.
@@ -128,7 +128,7 @@ def turn_to_start(demand: Demand, deployment: Deployment) -> Iterator[None]:
 
 
 def _caller_holds_resources() -> bool:
-    """Returns whether the caller runs in a Ray task or actor that holds resources which the new actors may need.
+    """Returns whether the caller runs in a Ray task or actor, and holds resources that the new actors may need.
 
     Ray counts the caller's resources as used. However, Ray lends out the CPUs of a caller that waits for a result, and
     it may place the actors in the caller's placement group. The caller must therefore not wait for these resources to

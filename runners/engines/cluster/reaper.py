@@ -21,7 +21,8 @@ def reap(session: str, driver: str = "", since: str = "", folder: str = "") -> N
     """Kills every process that was started with this session's ID in its environment.
 
     Ray's agents overwrite part of their environment with their process title, so they are identified by their open log
-    files instead. The name of the log folder contains the start time and the ID of the process that started Ray.
+    files instead. The name of the log folder contains the time at which Ray started, and the ID of the process that
+    started Ray.
 
     Arguments:
         session: the value of `VARIABLE` in the environment of the processes.

@@ -95,7 +95,7 @@ def nodes_to_start(deployment: Deployment) -> list[Node]:
 
 
 FEW_S = 3.0
-"""The time in seconds after which a step that is still running is reported in a progress message."""
+"""If a step runs for more than this many seconds, it is reported in a progress message."""
 
 
 @contextlib.contextmanager
@@ -425,8 +425,8 @@ def call_where_players_live(
 def _require_nodes(labels: Mapping[Hashable, Mapping[str, str]], deployment: Deployment) -> None:
     """Checks that each player has an available node, by running an empty Ray task on such a node.
 
-    It raises StartError if a task does not finish in time. The check is needed because the tasks of
-    `call_where_players_live`, which run afterwards, have no timeout.
+    It raises StartError if a task does not finish in time. The check is needed because `call_where_players_live` then
+    runs its own tasks without a timeout.
     """
     import ray
 

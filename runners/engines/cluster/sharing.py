@@ -1,4 +1,4 @@
-"""The share of a cluster that each of several concurrent runs uses."""
+"""The division of a cluster among several concurrent runs."""
 
 import math
 from collections import Counter

@@ -7,7 +7,10 @@ from numpy.typing import NDArray
 from scipy.special import bdtrc, ndtri
 
 _NEIGHBOURS = 3
-"""The number of nearest real rows of a class that are averaged to give the distance to that class."""
+"""The number of nearest neighbours that define the distance from a row to a class.
+
+That distance is the mean distance to this many of the class's nearest real rows.
+"""
 
 _MOST_ROWS, _LEAST_PER_CLASS = 2000, 20
 """The total number of real rows that the test keeps, and the lower limit on the number allowed for each class.
@@ -16,7 +19,7 @@ The total is divided equally among the classes.
 """
 
 _LEAST_SHARE = 0.0025
-"""The minimum share of generated rows that must be typical of a class for the class to count as present.
+"""A class counts as present only if at least this share of the generated rows is typical of the class.
 
 `ClassPresence` defines "typical" so that half of the real rows of a class are typical. This threshold therefore
 corresponds to a class share of 0.5 %.
@@ -32,15 +35,15 @@ _CHUNK = 1000
 class ClassPresence:
     """A test of which classes occur among generated rows, in the feature space of an evaluation classifier.
 
-    A classifier assigns a class to every row, even to noise, so its class shares overstate what a model generates.
-    This test counts typical rows only. With d_c the mean distance of a row to its three nearest real rows of class c,
-    the row is typical of c if d_c / (d_c + min_{j≠c} d_j) is at most the median of that ratio over the real rows of c.
-    The ratio is near 1/2 both for rows between two classes and for rows far from all of them.
+    A classifier assigns a class to every row, even to noise, so its class shares overstate what a model generates. This
+    test counts typical rows only. Let d_c be a row's mean distance to the three nearest real rows of class c. The row
+    is typical of c if d_c / (d_c + min_{j≠c} d_j) is at most the median of that ratio over the real rows of c. The
+    ratio is near 1/2 both for rows between two classes and for rows far from all of them.
 
     A class is present if two conditions hold. First, at least 0.25 % of the rows are typical of the class. Second, this
     count is larger than confusion with other classes explains, by a one-sided binomial test at the 1 % level. The
-    confusion rate is how often a row of one class is typical of another class. It is measured on the real rows by
-    leave-one-out, and its upper 99 % confidence limit is used. The test is conservative: it misses classes that are
+    confusion rate is how often a row of one class is typical of another class. This rate is measured on the real rows
+    by leave-one-out, and its upper 99 % confidence limit is used. The test is conservative: it misses classes that are
     rare and poorly generated, that overlap with another class, or that have fewer than four real rows.
 
     Arguments:

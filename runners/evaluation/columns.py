@@ -64,7 +64,7 @@ def player_columns(players: Sequence["PlayerOutcome"]) -> list["Column[PlayerOut
 def outcome_rows(players: Sequence["PlayerOutcome"]) -> list[dict[str, Any]]:
     """Returns the rows of `players.json`, one for each player.
 
-    A column that holds the names of owners or classes is omitted if it is empty for every player.
+    Some columns hold the names of owners or classes. Such a column is omitted if it is empty for every player.
     """
     columns = [column for column in player_columns(players) if column.written]
     rows = [{column.name: column.read(player) for column in columns} for player in players]
@@ -245,7 +245,7 @@ def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column["Outcome"
 def _over_players(name: str, meaning: str) -> Iterator[Column["Outcome"]]:
     """Yields two run columns: the maximum and the mean of the player attribute `name` over all players.
 
-    Players for which the attribute is None are left out.
+    A player is left out if its attribute is None.
     """
 
     def read(combine: Callable[[list[float]], Any], outcome: "Outcome") -> Number:
@@ -259,7 +259,7 @@ def _over_players(name: str, meaning: str) -> Iterator[Column["Outcome"]]:
 def _metric_means(outcome: "Outcome") -> dict[str, Number] | None:
     """Returns the mean over players of each user-defined metric, or None if there are no such metrics.
 
-    Players that have no value for a metric are left out of its mean.
+    If a player has no value for a metric, the player is left out of that metric's mean.
     """
     figures = [player.figures for player in examined_players(outcome)]
     known = {name: [value for one in figures if (value := one.get(name)) is not None] for name in own_metrics(figures)}

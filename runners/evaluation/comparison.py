@@ -195,7 +195,7 @@ def measured_slope(
     *,
     before: float = 0.0,
 ) -> Slope | None:
-    """Measures the convergence rate as the least-squares slope of the log-amplitude of a mode over time.
+    """Measures the convergence rate as the least-squares slope of a mode's log-amplitude against time.
 
     The fit starts at the time `mode.after`, and ends when the amplitude falls to the noise level.
 
@@ -203,9 +203,9 @@ def measured_slope(
 
     In rounds without message loss, the noise along a left eigenvector with eigenvalue λ = e^rate is an autoregressive
     process that starts at 0: Cov(n_s, n_t) = σ² λ^|s−t| (1 − λ^(2 min(s, t))). The standard error of the slope follows
-    from this covariance to first order. It uses the σ of all statistics together, which is an upper bound. The standard
-    error is scaled up if the residuals are larger than expected (Birge, *The calculation of errors by the method of
-    least squares*, 1932).
+    from this covariance to first order. The computation uses the σ of all statistics together. That σ is an upper
+    bound. The standard error is scaled up if the residuals are larger than expected (Birge, *The calculation of errors
+    by the method of least squares*, 1932).
 
     Arguments:
         times: the time of each record, in increasing order.
@@ -240,7 +240,7 @@ def _measurable(times: Sequence[float], amplitudes: Sequence[float | None], mode
 
 
 def _line(t: Array, a: Array) -> Array:
-    """Returns the matrix of a weighted least-squares fit of a line to log `a` over the times `t`, `[2, T]`.
+    """Returns the matrix, `[2, T]`, that fits a line to the points (`t`, log `a`) by weighted least squares.
 
     Multiplying the matrix by log `a` gives the intercept and the slope. Residuals are weighted by the amplitudes `a`.
     """
@@ -364,7 +364,7 @@ It corresponds to a likelihood ratio of 100.
 """
 
 _REST = 0.2
-"""The fraction of the largest bias score that a second or later sender must reach to be flagged as biased.
+"""A second or later sender is flagged as biased only if its bias score reaches this fraction of the largest.
 
 A smaller score may be an artefact of subtracting the first sender's effect, because that effect is known exactly only
 in the long run.
@@ -373,7 +373,9 @@ in the long run.
 
 @final
 class RunningMean:
-    """A running average of the mean parameters over the later part of a run of unknown length.
+    """A running average of the mean parameters over the later part of a run.
+
+    The length of the run need not be known.
 
     A new running sum starts at each of the records 0, 1, 3, 7, …. The average is computed from the second newest sum,
     which covers between half and three quarters of the records so far.
@@ -418,8 +420,9 @@ class SenderScores:
         scores: for each player, the estimated squared bias of its messages divided by the value expected by chance,
             `[N]`. The scores are 1 on average if all players are honest.
         accused: the groups of senders that are flagged as biased, as player indices, with the most significant group
-            first. A sender is flagged if its score occurs in fewer than 1 of 100 honest runs. Senders that explain the
-            deviation about equally well form one group, and the test cannot tell which member is biased.
+            first. A sender is flagged if its score occurs in fewer than 1 of 100 honest runs. If several senders
+            explain the deviation about equally well, they form one group, and the test cannot tell which member is
+            biased.
     """
 
     scores: Array
@@ -432,12 +435,12 @@ def score_senders(
     """Tests for players whose messages are not samples of their models.
 
     If the messages of player j have the bias b_j, the mean parameters of all players shift by H_·j b_j in the long run,
-    where H = (I − W)⁻¹ W. The replay provides the expected mean parameters and the covariance Σ of their noise over
-    players. The bias b_j is estimated by generalised least squares from the difference between the measured and the
-    expected mean parameters. The squared estimate divided by its variance approximately follows an F distribution. The
-    two degrees of freedom are the number of independent statistics, and the number of sample paths from which Σ was
-    estimated. The effect of the most significant sender is then subtracted, and the test is repeated on the residual.
-    Each statistic is scaled by its noise.
+    where H = (I − W)⁻¹ W. The replay provides the expected mean parameters. It also provides Σ, the covariance of the
+    noise between players. The bias b_j is estimated by generalised least squares from the difference between the
+    measured and the expected mean parameters. The squared estimate divided by its variance approximately follows an F
+    distribution. The two degrees of freedom are the number of independent statistics, and the number of sample paths
+    from which Σ was estimated. The effect of the most significant sender is then subtracted, and the test is repeated
+    on the residual. Each statistic is scaled by its noise.
 
     Arguments:
         replay: the replay of the run, with `level` and `covariance`.

@@ -31,8 +31,7 @@ _ONE, _ALL = 3.0, 1.6
 
 The first factor applies to a single player, and the second factor to all players together.
 
-The second factor is larger than √(1.2² + 1), which is the largest factor that the test against a known noise floor
-accepts.
+The test against a known noise floor accepts a factor of at most √(1.2² + 1), and the second factor is larger than that.
 """
 
 _REGRET = 4.0
@@ -46,7 +45,7 @@ It is a fraction of the distance between the equilibrium and the model that a pl
 
 
 def refusals(run: Evidence) -> tuple[str, ...]:
-    """Returns an objection to convergence if a player rejected all messages that it received in the run's last half."""
+    """Returns an objection to convergence if, in the run's last half, a player rejected every message it received."""
     if run.counts is None:
         return ()
     first, last = run.counts[run.half][0], run.counts[-1]
@@ -167,7 +166,7 @@ def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tup
 
 
 def _least_passed(run: Evidence) -> float:
-    """Returns the smallest share of received rows that any verifier accepted, or 1 without verifiers."""
+    """Returns the lowest acceptance rate of any verifier, as a share of its received rows, or 1 without verifiers."""
     received = {} if run.counts is None else run.counts[-1].received
     if "passed" not in received:
         return 1.0

@@ -33,7 +33,10 @@ The test needs at least `_FEWEST` held-out rows. With fewer than `_ENOUGH`, a le
 """
 
 _MOST_RELAYED = 20_000
-"""The maximum total number of other players' generated rows that are searched for one player's private rows."""
+"""The limit on how many rows from other players are searched for copies of one player's private rows.
+
+The limit applies to the generated rows of all other players together.
+"""
 
 _Cells = NDArray[np.float64]
 
@@ -64,8 +67,8 @@ class Copying:
 
     Arguments:
         flagged: the evidence for each player whose rows are copied, taken from the player's most significant test.
-        unchecked: the players with private rows that could not be checked, because these rows are not in this process
-            or are too few, or because the player generated nothing.
+        unchecked: the players that have private rows but could not be checked. A player cannot be checked if its
+            private rows are not in this process or are too few, or if it generated nothing.
     """
 
     flagged: tuple[Copied, ...]
@@ -205,10 +208,10 @@ def _tests(
 
 
 def _repeats_few_rows(game: Game, player: Hashable, columns: Sequence[Column], first: _Cells | None) -> Copied | None:
-    """Checks for copying of the rows of a player that has too few rows for a statistical test.
+    """Checks whether a player's rows are copied, if the player has too few rows for a statistical test.
 
-    Returns a `Copied` if more than half of the rows that the player generated before its first move equal one of its
-    training rows. Otherwise the result is None.
+    The check uses the rows that the player generated before its first move. It returns a `Copied` if more than half of
+    these rows equal one of the player's training rows. Otherwise the result is None.
     """
     training = _cells(columns, game.specs[player].parts)
     if first is None or (repeated := float(equal_to_any(first, training).mean())) <= 0.5:
@@ -228,10 +231,10 @@ def _tests_without_holdout(
 
     Like `_tests`, it yields the p-value, the copied share, the baseline share and a description for each test.
 
-    The share of rows that have a duplicate estimates how often a new real row equals a training row. This needs rows
-    with the same columns, so only the most frequent pattern of missing values is used. The test is conservative: it
-    takes at most as many generated rows as training rows, counts repeated copies once, and halves all counts, because
-    duplicates come in pairs.
+    The share of duplicated rows is an estimate of how often a new real row equals a training row. The estimate needs
+    rows with the same columns, so only the most frequent pattern of missing values is used. The test is conservative:
+    it takes at most as many generated rows as training rows, counts repeated copies once, and halves all counts,
+    because duplicates come in pairs.
     """
     held, group = max(_patterns(training), key=lambda pattern: len(pattern[1]), default=(None, np.arange(0)))
     if held is None or len(group) < _ENOUGH:

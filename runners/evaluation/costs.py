@@ -85,7 +85,7 @@ def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[s
         square error of the worst honest player, and `rms` is the same error over all honest players.
         `predicted_shift_rms` is the root mean square of μ − μ* according to `predict_poisoned`, using the weights that
         defences chose in the last quarter. `predicted_rms` combines this shift with the noise floor of the honest game.
-        For that floor, a message that consists of copies of one row counts as a single row.
+        For that floor, a message counts as a single row if it consists of copies of one row.
     """
     if monitor.honest is None:
         return None
@@ -154,7 +154,7 @@ _PRIVACY_FIGURES = (
 
 
 _FAR_BELOW = 2 / 3
-"""The threshold on the ratio of measured to predicted privacy cost below which the report adds an explanation.
+"""The report adds an explanation if the measured privacy cost is below this fraction of the predicted cost.
 
 The explanation is that theory ignores the projection of noisy statistics onto the valid mean parameters.
 """
@@ -177,9 +177,9 @@ def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, chan
     Returns:
         A dictionary. `budgets` is the number of players with a budget. `epsilon_max` and `delta_max` are the largest
         amounts spent. `exhausted` is the number of players whose budget is used up, and `exhausted_networks` counts the
-        exhausted players whose model would otherwise keep training. `predicted_cost_rms` and `measured_cost_rms` are
-        the predicted and the measured root mean square shift of the equilibrium μ* that privacy noise causes; see
-        `games.theory.predict_privacy`.
+        exhausted players whose model would otherwise keep training. Privacy noise shifts the equilibrium μ*.
+        `predicted_cost_rms` and `measured_cost_rms` are the predicted and the measured root mean square of that shift;
+        see `games.theory.predict_privacy`.
     """
     if not isinstance(game, Game) or not has_private(game):
         return dict.fromkeys(_PRIVACY_FIGURES)

@@ -309,9 +309,9 @@ def _stalled(run: Evidence, significance: float) -> str | None:
 
     A player has stalled if it was inactive for the last quarter of the run, and the pause is too long to be chance. The
     pause must have a probability below `significance`, given the player's earlier rate of moves or messages. At a
-    Poisson rate r, a pause of length t has probability e^(−rt). A player that never moved is assumed to make one move
-    per unit of time. A player that never received anything is assumed to receive at the rate of the slowest other
-    player, or at rate 1 if that is lower.
+    Poisson rate r, a pause of length t has probability e^(−rt). If a player never moved, it is assumed to make one move
+    per unit of time. If a player never received anything, its assumed rate of messages is the smaller of 1 and the rate
+    of the slowest other player.
     """
     texts = []
     for counts, verb in ((run.moves, "moved"), (run.heard, "received a message")):
@@ -382,13 +382,14 @@ _FINER = 8
 def _oscillating(run: Evidence, significance: float, tolerance: float) -> str | None:
     """Tests whether the models oscillate, and returns a description of the oscillation, or None if there is none.
 
-    The test uses the last half of the run. The periodogram of the first principal component of μ must have a peak that
-    is significant by Fisher's test and spans at least four periods. Two conditions distinguish an oscillation from
-    noise that alternates because W has a negative eigenvalue. First, a sinusoid fitted to the first half of the tested
-    records must predict more than half of the variance in the second half. Second, the amplitude of the sinusoid must
-    neither fall by more than 30 % nor decay at half the predicted rate. The second condition excludes a slow mode with
-    a negative eigenvalue, which oscillates for a long time before it dies out. If the noise floor is known, the
-    oscillation must exceed it. A period of 2 is detected only if every move is recorded.
+    The test uses the last half of the run. It computes the periodogram of μ's first principal component. This
+    periodogram must have a peak that is significant by Fisher's test and spans at least four periods. Two conditions
+    distinguish an oscillation from noise that alternates because W has a negative eigenvalue. First, a sinusoid fitted
+    to the first half of the tested records must predict more than half of the variance in the second half. Second, the
+    amplitude of the sinusoid must neither fall by more than 30 % nor decay at half the predicted rate. The second
+    condition excludes a slow mode with a negative eigenvalue. Such a mode oscillates for a long time before it dies
+    out. If the noise floor is known, the oscillation must exceed it. A period of 2 is detected only if every move is
+    recorded.
 
     Arguments:
         significance: the probability that white noise passes Fisher's test.

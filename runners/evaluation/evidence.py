@@ -23,7 +23,7 @@ _MOST_VALUES = 20_000_000
 """The limit on the size of a trace, counted as records × players × statistics. A larger trace is subsampled."""
 
 _ZERO = 1e-7
-"""The largest error of a probability that counts as zero. It allows for rounding in single precision."""
+"""An error in a probability counts as zero up to this size, to allow for rounding in single precision."""
 
 _MOST_PLAYERS = 20_000
 """The largest number of players for which `Evidence` includes each player's counts and mean parameters."""
@@ -48,8 +48,8 @@ class Evidence:
         moves: the number of moves so far, T arrays `[N]`.
         heard: the number of messages received so far, T arrays `[N]`. Rejected and outdated messages count, but
             duplicates do not.
-        sent: a matrix, `[N, N]`, whose entry (i, j) is the expected number of messages sent to player i per move of
-            player j. It ignores message loss.
+        sent: a matrix, `[N, N]`, whose entry (i, j) is the number of messages that player i is expected to be sent each
+            time player j moves. The matrix ignores message loss.
         staleness: the mean age of the messages that each player holds, T arrays `[N]`.
         means: the mean parameters, T arrays `[N, d]`.
         closed_form: the closed form of the game. A black-box model that declares a family is compared with that family.
@@ -112,8 +112,8 @@ class Evidence:
     def loss_and_delay(self) -> tuple[float, float] | None:
         """Estimates of the fraction of messages that were lost, and of the delay of delivered messages in moves.
 
-        Both come from a linear fit of the number of received messages to the number of sent messages. The value is None
-        if there are too few counts for a fit.
+        Both estimates come from a linear fit of the received message count against the sent message count. The value is
+        None if there are too few counts for a fit.
         """
         if self.heard is None or self.sent is None or self.moves is None:
             return None

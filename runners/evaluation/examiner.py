@@ -46,7 +46,7 @@ class Variety:
         lost: the number of classes whose share of the generated rows is below a tenth of their share of the real rows,
             or None if there are no classes. Errors of an evaluation classifier can hide a lost class.
         distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
-        copied: for texts, the share of six-word passages that also occur in a private text.
+        copied: for texts, the share of generated six-word passages that also occur in a private text.
         unknown: for texts, the share that the evaluation classifier assigns to none of the classes.
     """
 
@@ -221,14 +221,14 @@ class Examiner:
 
     Generated rows are classified by `references`. If there are no references, the label in each generated row is used.
 
-    Players may have different variables. No class metrics are computed for a player that lacks the label, or the
-    evaluation classifier's input variable.
+    Players may have different variables. If a player lacks the label or the evaluation classifier's input variable, no
+    class metrics are computed for that player.
 
     Arguments:
         references: the classifier of generated rows: `References`, or a `LanguageIdentifier` for words.
         label: the variable that holds the class. By default it is the players' only categorical variable, provided that
             this variable is the same for all players.
-        alphabets: the alphabet of each variable that holds words, which is used to display them as text.
+        alphabets: the alphabet of each variable that holds words. The alphabet is used to display the words as text.
     """
 
     game: Game
@@ -278,7 +278,8 @@ class Examiner:
     def real(self) -> "RealRows | None":
         """The pooled private rows against which diversity is measured, or None for more than 200 players.
 
-        With an evaluation classifier, these are real rows of the whole data set, represented by its features.
+        With an evaluation classifier, these are real rows of the whole data set, represented by the classifier's
+        features.
         """
         if len(self.game.players) > _MOST_COMPARED:
             return None
@@ -435,7 +436,7 @@ _ROWS = 300
 """The number of real rows that are sampled to measure diversity, and the maximum number of generated rows used."""
 
 _MOST_FEATURES = 5000
-"""The maximum number of raw features per row for which diversity is measured without an evaluation classifier."""
+"""Without an evaluation classifier, diversity is measured only if a row has at most this many raw features."""
 
 _LOST = 0.1
 """A class counts as lost if its share of the generated rows is below this fraction of its share of the real rows."""
@@ -443,7 +444,7 @@ _LOST = 0.1
 
 @final
 class RealRows:
-    """A pooled sample of the private rows of all players, against which the diversity of generated rows is measured.
+    """A pooled sample of all players' private rows, used as the reference for the diversity of generated rows.
 
     Only the driver has access to the rows of all players.
 
@@ -507,12 +508,12 @@ def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
 
 
 _PASSAGE = 6
-"""The number of consecutive words in a passage, which is the unit in which copied text is detected."""
+"""The number of consecutive words in a passage. Copied text is detected passage by passage."""
 
 
 @final
 class PrivateTexts:
-    """The word passages that occur in the private texts of all players, which are used to detect copied text.
+    """The word passages that occur in any player's private texts. The passages are used to detect copied text.
 
     Only the driver has access to the texts of all players.
 
@@ -560,7 +561,7 @@ class Resemblance:
     the total variation distance. A pair of numeric columns without gaps scores 1 − |r − r'| / 2, where r is Pearson's
     correlation. Any other pair scores 1 minus the total variation distance of the joint categories, with numbers
     divided into ten bins. A gap (missing value) is treated as larger than all other values. The scores are not
-    comparable with those of the quality report of SDMetrics, which treats gaps, dates and weakly related pairs
+    comparable with those of the quality report of SDMetrics. That report treats gaps, dates and weakly related pairs
     differently.
 
     Arguments:
@@ -610,7 +611,7 @@ class Resemblance:
 
 
 def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Resemblance | None:
-    """Compares the rows that all players generated at the end of a run with all real rows, including held-out ones.
+    """Compares the players' final generated rows with all real rows, including held-out rows.
 
     Each player is weighted by its number of real rows. The result is None if the data is not a table, or if real or
     generated rows are missing.
@@ -656,10 +657,10 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
 
 
 def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
-    """Encodes the real and the synthetic values of a column as integer codes from 0, and returns the two arrays.
+    """Encodes one column of the real and the synthetic table as integer codes from 0, and returns the two arrays.
 
-    Each distinct value gets its own code. With `cut`, the range of the real values is divided into bins, and each bin
-    gets one code.
+    Each distinct value gets its own code. With `cut`, the column's range in the real table is divided into bins, and
+    each bin gets one code.
     """
     filled, both = real[np.isfinite(real)], np.concatenate([real, synthetic])
     if cut and len(filled):

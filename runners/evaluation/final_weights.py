@@ -16,8 +16,8 @@ from .monitor import Monitor
 def final_graph(game: Game, monitor: Monitor) -> "nx.DiGraph[Any] | None":
     """Returns the graph with the last recorded aggregation weights as its α.
 
-    Edges of weight 0 are removed, but a player that would become isolated keeps one edge. The result is None if the
-    graph changes during the run, or if `learned` is not the only weighting rule in the game.
+    Edges of weight 0 are removed, but a player keeps one edge if it would otherwise become isolated. The result is None
+    if the graph changes during the run, or if `learned` is not the only weighting rule in the game.
     """
     rules = [spec.weighting for spec in game.specs.values() if spec.weighting is not None]
     if monitor.changing or not rules or not all(isinstance(rule, LearnedWeights) for rule in rules):

@@ -23,8 +23,8 @@ The main gain of a run is measured on the first of these kinds that the run has.
 METRICS: Final[Mapping[Metric, str]] = {"log_likelihood": "log-likelihood", "auc": "AUC", "accuracy": "accuracy"}
 """The metrics in which gains are measured, with their display names.
 
-The metric that is available for the most players decides which players gained or lost. In a tie, the metric that is
-listed first decides.
+One metric decides which players gained or lost. It is the metric that is available for the most players or, in a tie,
+the metric that is listed first.
 """
 
 GAIN_HEADS: Final = ("metric", "alone", "played", "mean gain", "worst (player)", "gained", "lost")
@@ -36,7 +36,7 @@ _MOST_NAMED = 5
 
 
 def summarise_gains(players: Sequence["PlayerOutcome"]) -> dict[str, Any]:
-    """Returns the section `gain` of a summary, which covers the honest players that are present at the end.
+    """Returns the section `gain` of a summary. The section covers the honest players that are present at the end.
 
     docs/runs.md lists its keys.
     """

@@ -44,7 +44,7 @@ _TIME_CONSTANTS, _DECAY = 3, 24
 """The burn-in of a pilot run in time constants, and the number of moves used to measure the convergence rate."""
 
 _LEFT = 0.02
-"""The fraction of the initial error at which a pilot run stops fitting the convergence rate.
+"""A pilot run stops fitting the convergence rate when the error falls to this fraction of its initial value.
 
 Below this level, the remaining error is dominated by individual moves.
 """

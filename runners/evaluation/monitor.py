@@ -294,7 +294,7 @@ WINDOW = 0.25
 """The final fraction of a run or phase, over which stationary metrics are averaged."""
 
 _FLEET_FIGURES = 5_000_000
-"""The limit on records × players for which the trace of a `FleetGame` keeps the metrics of single players."""
+"""The trace of a `FleetGame` keeps per-player metrics only up to this value of records × players."""
 
 
 @compatible
@@ -310,10 +310,10 @@ class Monitor:
             graph at that time, unless the graphs recur.
         unit: the duration of one unit of `Record.time`, in the time units of `graphs`.
         examiner: the `Examiner` that evaluates measurements. If it is None, no measurements are kept.
-        phases: the phases of the run between joins and departures of players, each with its prediction. By default they
-            are derived from `graphs` and `schedule`. Absent players are left out of the metrics. The attribute
-            `prediction` then holds the prediction for the last phase, with NaN as the noise floor of each absent
-            player.
+        phases: the phases of the run, each with its prediction. A new phase begins when a player joins or leaves. By
+            default they are derived from `graphs` and `schedule`. Absent players are left out of the metrics. The
+            attribute `prediction` then holds the prediction for the last phase, with NaN as the noise floor of each
+            absent player.
         known: the prediction for the game and the schedule, if the caller already has it.
         long_run: the predicted long-run mean, from which errors are measured if the graphs recur. If it is None, the
             records of such a run have no errors and no regrets.
@@ -484,7 +484,8 @@ class Monitor:
     def rate(self) -> float | None:
         """Returns the measured convergence rate, or None if it cannot be measured.
 
-        The rate is the slope over time of the logarithm of the error's component along the predicted mode.
+        The error has a component along the predicted mode. The rate is the slope of that component's logarithm against
+        time.
         """
         mode = self.prediction.mode
         return None if mode is None else self._slope([record.amplitude for record in self.trace.together], mode)
@@ -501,9 +502,9 @@ class Monitor:
 
         The result includes the replay, and has the noise floors and the convergence rate of that actual schedule.
 
-        In synchronous rounds in which every message arrives, the noise floors predicted before the run are exact. These
-        floors are kept, unless the game was too large to compute them. The prediction is returned unchanged if the
-        moves are unknown or the theory does not cover them.
+        If the rounds are synchronous and every message arrives, the noise floors predicted before the run are exact.
+        These floors are then kept, unless the game was too large to compute them. The prediction is returned unchanged
+        if the moves are unknown or the theory does not cover them.
         """
         prediction, mode, times = self.prediction, self.prediction.mode, self._times
         try:

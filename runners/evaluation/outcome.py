@@ -67,7 +67,7 @@ class PlayerOutcome:
         conduct: the name of its attack in experiment files, such as `poisoner`, or None for an honest player.
         variety: the diversity of its generated rows relative to real rows.
         verified: the share of received rows that its verifier accepted, or None if it has no verifier.
-        owner: the name of the data owner in the user's table whose rows the player holds. It is None if the owner is
+        owner: the data owner whose rows the player holds, as named in the user's table. It is None if the owner is
             unknown or has the same name as the player.
         class_names: the names of the classes in the user's table, by class number; empty if they have no names.
         classes_present: the classes that occur in its generated rows more often than classification errors explain; see
@@ -242,7 +242,7 @@ class Outcome:
 
     @property
     def time_per_round(self) -> float | None:
-        """The mean simulated time of a round over the second half of the run, or None unless rounds are timed."""
+        """The mean simulated duration of a round in the run's second half, or None unless rounds are timed."""
         last = self.last
         earlier = [record for record in aggregates_of(self.trace) if record.time <= last.time / 2]
         if self.clock.time_unit != ROUNDS or not earlier or last.time == 0:
@@ -343,8 +343,8 @@ class Outcome:
         Arguments:
             name: the table to return, `outcome` or `weights`. The table `outcome` has one row per player and the
                 columns of `players.json`, with empty columns last. The table `weights` holds the aggregation weights of
-                the players with a weighting rule, in the columns `time`, `player`, `source` and `weight`. For a long
-                run it holds only the newest 200,000 weights, whereas a run directory stores all of them.
+                the players that have a weighting rule. Its columns are `time`, `player`, `source` and `weight`. For a
+                long run this table holds only the newest 200,000 weights, whereas a run directory stores all of them.
 
         Raises:
             UnknownNameError: no table has this name.

@@ -95,7 +95,7 @@ def series_style(number: int) -> dict[str, Any]:
 
 
 def curve_style(number: int, points: int) -> dict[str, Any]:
-    """Returns the plot style of a line through many points, which is its `series_style` with only a few markers.
+    """Returns the plot style of a line through many points. The style is `series_style` with only a few markers.
 
     Each series places its markers at different positions along the line.
     """

@@ -22,8 +22,8 @@ def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) ->
     """Returns each player's gains over training alone, extended by its gains on the held-out rows of all players.
 
     The driver rebuilds each player's final model and its baseline model from their states, so no real row reaches
-    another player. A player that has a test set is not evaluated in this way, because that set is already common to the
-    players.
+    another player. If a player has a test set, the player is not evaluated in this way, because that set is already
+    common to the players.
     """
     pool, gains = _pooled_rows(game) if results else [], {}
     for player, result in results.items():

@@ -72,7 +72,7 @@ The limit is exceeded if it would allow fewer than `_FEWEST` moves per player.
 _FEWEST = 60
 
 _VANISHED = 1e-6
-"""The fraction of the initial error below which floating-point rounding prevents measuring the convergence rate."""
+"""Below this fraction of the initial error, floating-point rounding prevents measuring the convergence rate."""
 
 
 def simulate_run(
@@ -86,7 +86,7 @@ def simulate_run(
     """Predicts a run on any schedule, by simulating its timing with stub models and replaying the moves.
 
     Arguments:
-        runner: the engine or its name. An engine that runs in real time is replaced by a simulation of it.
+        runner: the engine or its name. If the engine runs in real time, a simulation replaces it.
         options: the options of an engine that is given by name.
         moves: the moves per player. Fewer are simulated if there are many players.
         known: the prediction from formulas, if the caller already has it.

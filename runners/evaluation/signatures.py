@@ -87,13 +87,13 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
 
     Let b_i be the time average of μ_i minus its best response m_i, plus the change of μ_i per move. Apart from noise, b
     is 0 if every player plays its best response and sends samples of its model. There are two candidate explanations
-    for each player j. If the rows that j sends have the bias δ, then b = W_·j δ. If j does not fit its training data,
-    then b = e_j δ.
+    for each player j. If j sends rows with the bias δ, then b = W_·j δ. If j does not fit its training data, then b =
+    e_j δ.
 
-    The candidate that explains most of b is tested on block means over the last half of the run, with a correction for
-    the number of candidates. The candidate is reported if it shifts some receiver by more than twice the receiver's
-    noise floor, where the shift is (I − W)⁻¹ b. It is not reported if delayed messages from models that are still
-    changing explain b.
+    The best candidate is the one that explains most of b. The test of that candidate uses block means from the run's
+    last half, and corrects for the number of candidates. The candidate is reported if it shifts some receiver by more
+    than twice the receiver's noise floor, where the shift is (I − W)⁻¹ b. The candidate is not reported if b can be
+    explained by delayed messages from models that are still changing.
     """
     means, half, names = run.means, run.half, run.game.players
     if means is None or run.floors is None or len(names) > _MOST or (biases := _biases(run)) is None:
@@ -145,7 +145,7 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
 
 
 _MESSAGES = 3.0
-"""The minimum number of messages per neighbour that each time block must span in the test for biased senders.
+"""In the test for biased senders, each time block must span at least this many messages per neighbour.
 
 Shorter blocks would be correlated, because they would share the noise of the same message.
 """
@@ -274,9 +274,9 @@ def _cause(run: Evidence, player: int) -> tuple[str, str] | None:
 
 
 _SLOWER = 0.5
-"""The threshold on the convergence rate below which communication counts as a bottleneck.
+"""Communication counts as a bottleneck if the convergence rate is below this threshold.
 
-It is a fraction of the convergence rate without message loss and delay.
+The threshold is a fraction of the convergence rate without message loss and delay.
 """
 
 

@@ -1,4 +1,7 @@
-"""Collapse tests for games with stratified messages and no real data, whose total variance hardly changes."""
+"""Collapse tests for games with stratified messages and no real data.
+
+In such games the total variance hardly changes.
+"""
 
 import numpy as np
 
@@ -16,7 +19,7 @@ _TOLERANCE = 1e-9
 def hidden_collapse(run: Evidence, tolerance: float) -> str | None:
     """Detects a collapse that stratified messages hide, and returns a sentence that describes it, or else None.
 
-    Only the players that no real data reaches are tested.
+    A player is tested only if no real data reaches it.
 
     Stratification preserves the variance of each common value, but it preserves neither rare values nor correlations.
     The run counts as collapsing if more than the fraction `tolerance` of the statistics no longer vary in any of these
@@ -48,7 +51,8 @@ def hidden_collapse(run: Evidence, tolerance: float) -> str | None:
 def frozen(run: Evidence) -> str | None:
     """Returns a description if all models have stopped changing because their messages have no noise, or else None.
 
-    This happens when all probabilities are multiples of 1/n, which n stratified rows reproduce exactly.
+    This happens when all probabilities are multiples of 1/n, because n stratified rows reproduce such probabilities
+    exactly.
     """
     if run.means is None or len(run.means) < 3 or not _stratifies(run):
         return None

@@ -30,7 +30,7 @@ def stub_game(game: Game, stand_in: StandIn) -> Game:
 
 
 def _with_stub_rows(spec: PlayerSpec) -> PlayerSpec:
-    """Returns a player's spec with one sampled placeholder row, if its private rows are in another process.
+    """If a player's private rows are in another process, returns the player's spec with one sampled placeholder row.
 
     The placeholder allows the player to be built in this process. Any other spec is returned unchanged.
     """

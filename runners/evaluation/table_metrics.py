@@ -79,9 +79,9 @@ def nearest_is_training(fields: Sequence[Field], training: Sample, held_out: Sam
     the share that is expected by chance.
 
     The distance is Gower's, and ties are split evenly. Suppose that the model does not depend on which rows were held
-    out. The nearest real row is then a training row with a probability equal to the training share of the player that
-    owns the row. The reference is computed from these probabilities, so it remains valid if players hold different
-    populations or hold out different shares.
+    out. The probability that the nearest real row is a training row then depends on the player that owns the row. It
+    equals the share of that player's rows that are training rows. The reference is computed from these probabilities,
+    so it remains valid if players hold different populations or hold out different shares.
     """
     values, states = (np.concatenate(pair) for pair in zip(training.cells, held_out.cells, strict=True))
     distances = np.zeros((len(generated.values), len(values)), np.float32)

@@ -1,4 +1,4 @@
-"""The quality report of a run on a table, which docs/table-quality.md explains."""
+"""The quality report of a run on a table. The page docs/table-quality.md explains the report."""
 
 from collections.abc import Hashable, Iterator, Mapping
 from contextlib import suppress
@@ -26,7 +26,7 @@ only if it has `_FEWEST_OF_CLASS` held-out rows.
 """
 
 _FEW = 500
-"""The number of rows below which the report warns that the detector of generated rows finds only large differences."""
+"""With fewer rows than this, the report warns that the detector of generated rows finds only large differences."""
 
 _MOST_CLASSIFIED, _MOST_SEARCHED, _MOST_CLASSES, _MOST_PLAYERS = 2_000, 500, 10, 1_000
 
@@ -49,7 +49,7 @@ class BrokenRule(NamedTuple):
 
 @dataclass(frozen=True)
 class TableQuality:
-    """The quality of the rows that all players generated at the end of a run on a table.
+    """The quality of the table rows that the players generated at the end of a run.
 
     Arguments:
         metrics: the metrics that could be measured, out of `detector`, `tstr`, `rules` and `closeness`. Each metric has

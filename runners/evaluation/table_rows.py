@@ -1,4 +1,4 @@
-"""Bounded samples of the real and the generated rows of a run on a table, rounded as in an exported table."""
+"""Bounded samples of a run's real and generated table rows, rounded as in an exported table."""
 
 from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -49,7 +49,7 @@ class TableRows:
         columns: the columns of the user's table that are compared. A missing-value indicator belongs to its column, and
             is not listed separately.
         fields: the same columns, in the form that `games.rules` expects.
-        players: the players that have real rows in this process and generated rows.
+        players: the players that have generated rows and whose real rows are in this process.
         training: rows that the players learned from.
         held_out: rows that they did not learn from.
         generated: rows that they generated.
@@ -152,7 +152,7 @@ def _as_written(cells: Cells, columns: Sequence[Column], fields: Sequence[Field]
 
 
 def _mark_gaps(real: Sequence[Sample], k: int, owners: Sequence[int]) -> None:
-    """Marks the unknown cells of column k as empty in the real rows of `owners`, in place.
+    """Marks the unknown cells of column k as empty, in place. Only the real rows of `owners` are changed.
 
     `owners` are the players without a missing-value indicator for the column. If a player has no value at all in the
     column, the player is taken not to have that column, and its cells stay unknown.

@@ -79,7 +79,7 @@ def unused_edges(
 
 
 def _newest(rows: NDArray[np.int32], senders: dict[int, Senders], window: int | None) -> dict[Hashable, int]:
-    """Returns, for each sender, the highest sequence number among its messages that a receiver used.
+    """Returns the highest sequence number of any message that a receiver used, separately for each sender.
 
     `rows` is the part of the log that holds the receiver's moves.
     """

@@ -114,10 +114,10 @@ def _of_one_graph(
 
 
 _CLASSIFIED = 1 / 3
-"""The extra error of class shares that is tolerated in addition to noise, if an evaluation classifier is used.
+"""If an evaluation classifier is used, class shares may have this much error in addition to noise.
 
-It is a fraction of the distance between the predicted class shares and the shares in a player's private rows. It is
-larger than `APPROXIMATE`, which applies otherwise, because misclassifications add bias.
+The value is a fraction of the distance between the predicted class shares and the shares in a player's private rows.
+The value is larger than `APPROXIMATE`, which applies otherwise, because misclassifications add bias.
 """
 
 
@@ -166,8 +166,8 @@ def _of_last_graph(final: Game, monitor: Monitor, prediction: Prediction, since:
     """Diagnoses a run whose graph changed. Only the records from the time `since` on can show convergence.
 
     The noise floor of the whole run includes the players' lag behind a moving equilibrium. This floor is used to
-    compare theory with measurement. It is not used to test convergence, because players that lag as predicted have
-    still not converged.
+    compare theory with measurement. It is not used to test convergence, because a lagging player has not converged,
+    even if its lag is as predicted.
     """
     whole = diagnose(final, monitor.trace, prediction)
     if whole.outcome not in ("converged", "budget reached") or prediction.noise_floor_rms == 0:

@@ -69,7 +69,7 @@ def private_learning(
 def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
     """Returns the player specifications with a new seed for their differential privacy noise.
 
-    The specification of a player without a privacy budget is unchanged.
+    If a player has no privacy budget, its specification is unchanged.
     """
     renewed = dict(specs)
     for k, (player, spec) in enumerate(specs.items()):

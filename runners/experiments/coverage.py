@@ -17,7 +17,7 @@ def review_times(experiment: Experiment, timeline: Timeline) -> dict[str, str | 
     are checked, because they are timed in rounds.
 
     Raises:
-        ExperimentError: the events of a file with dates or units all lie after the end of the run.
+        ExperimentError: a file uses dates or units, and all of its events lie after the end of the run.
     """
     network, changes, until = experiment.network, experiment.changes, nominal_length(experiment)
     waits, warnings = experiment.play.mode != "asynchronous", dict[str, str | None]()
@@ -72,7 +72,7 @@ def event_notes(experiment: Experiment, timeline: Timeline) -> list[str]:
 
 
 def _network_timetables(experiment: Experiment, timeline: Timeline) -> dict[str, list[tuple[float, str, str]]]:
-    """Returns the network events and partitions of an experiment, which are scheduled in simulated time.
+    """Returns the network events and partitions of an experiment. Both are scheduled in simulated time.
 
     The result maps each experiment key to a list of (time, player, event) entries.
     """

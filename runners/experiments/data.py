@@ -116,7 +116,7 @@ class Part:
 def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, Part]:
     """Loads the data of the players at the positions `wanted`, and returns each player's `Part`, keyed by position.
 
-    Players with the same data options split one data set among them.
+    If players have the same data options, one data set is split among them.
     """
     section = experiment.data
     groups = groups_of(experiment, players)
@@ -246,7 +246,7 @@ def _has_schema(experiment: Experiment) -> bool:
 
 
 def _unstratified(experiment: Experiment, dataset: Dataset) -> Dataset:
-    """Returns the data set without its label if the experiment has a schema, so that the holdout is not stratified.
+    """If the experiment has a schema, returns the data set without its label, so that the holdout is not stratified.
 
     The class of one row then cannot affect which other rows are held out.
     """
@@ -272,7 +272,7 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
 
 
 def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) -> Dataset:
-    """Adds independent Gaussian noise to the real variables and removes their bounds, so that they have a density.
+    """Adds independent Gaussian noise to real-valued variables and removes their bounds, so that they have a density.
 
     Rows that are loaded with different `options`, such as the test rows or the rows of one player, get different noise.
     """
@@ -290,7 +290,10 @@ def _noisy(experiment: Experiment, dataset: Dataset, options: dict[str, Any]) ->
 
 
 def unbounded(space: Space) -> Space:
-    """Returns the space without the bounds of its real variables, which is the form that black-box models use."""
+    """Returns the space without the bounds of its real-valued variables.
+
+    Black-box models use this form of the space.
+    """
     return Space(tuple(replace(v, low=None, high=None) if v.kind == "real" else v for v in space))
 
 
@@ -304,15 +307,15 @@ def lexicon_of(experiment: Experiment) -> Lexicon:
 
 
 def rows_to_deal(experiment: Experiment) -> Dataset:
-    """Returns the rows that are split among the players, which are the data set without its test rows."""
+    """Returns the rows that are split among the players. These rows are the data set without its test rows."""
     return _split_off_tests(experiment, load_data(experiment))[0]
 
 
 def load_tests(experiment: Experiment, players: Sequence[Hashable]) -> list[Dataset] | None:
     """Returns the test set of each player, or None if the experiment has no test rows.
 
-    Players that use the same data set share one test set object. The test rows depend only on the data settings and the
-    seed, so all methods are evaluated on the same rows.
+    If players use the same data set, they share one test set object. The test rows depend only on the data settings and
+    the seed, so all methods are evaluated on the same rows.
     """
     section = experiment.data
     if section.test is None and section.test_share == 0:

@@ -42,7 +42,7 @@ class DataView:
         notes: sentences on what the loader omitted, guessed or decided. They do not repeat the description of each
             column in `Dataset.columns`.
         rows: the number of rows of each player, including held-out rows.
-        unplayed: the number of rows of each data owner that is not assigned to any player.
+        unplayed: for each data owner that is not assigned to any player, the number of its rows.
         spare: the number of rows that are test rows, or that the split assigns to no player.
         source: the value of `data.source`.
     """

@@ -1,4 +1,4 @@
-"""Checks the compute devices (CPU or GPU) that the models of an experiment request against the available ones."""
+"""Checks whether the compute devices (CPU or GPU) requested by an experiment's models are available."""
 
 from collections.abc import Iterable, Mapping
 from importlib.util import find_spec
@@ -29,7 +29,7 @@ def devices_of(experiment: Experiment) -> set[str]:
 
 
 def on_present_devices(experiment: Experiment) -> tuple[Experiment, list[str]]:
-    """Replaces the accelerators that are not available on this machine by the CPU.
+    """Substitutes the CPU for each accelerator that is not available on this machine.
 
     Returns the changed experiment and a list of notes. The list has one note if a device was replaced, and is otherwise
     empty.

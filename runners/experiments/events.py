@@ -25,8 +25,8 @@ def membership_events(
 ) -> list[Event]:
     """Returns the events of `changes.events` and `changes.events_file` that happen before the time `until`.
 
-    The event file may also contain events after the end of the run. A player that first joins after the run is absent
-    from the start.
+    The event file may also contain events after the end of the run. If a player first joins after the run has ended,
+    the player is absent from the start.
 
     Raises:
         ExperimentError: an event of `changes.events`, or every event of the file, is after the end of the run.

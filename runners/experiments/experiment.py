@@ -71,8 +71,8 @@ class AlphaSection(Section):
     """The section `alpha` of an experiment, which defines the aggregation weights α by a scheme and a self-weight.
 
     `self_weight` is one number for all players, or a mapping by player in which `default` covers the players that are
-    not named. If no `scheme` is given, the α from the graph file or from `edges` are used. If there are none, the edge
-    weights of the graph are used, which may be uniform.
+    not named. If no `scheme` is given, the α from the graph file or from `edges` are used. If there are none, the
+    graph's edge weights are used. These weights may be uniform.
 
     `anchored: false` allows games in which real data does not reach every player. Such games drift and collapse. `rule`
     is a weighting rule that changes the weights during play: `learned`, `screen`, `trust` or `my_module:Name`.
@@ -158,13 +158,13 @@ class DataSection(_WithSchema):
     held out too.
 
     Several keys are meant for black-box models. `noise` is the standard deviation of Gaussian noise that is added once
-    to real values. With `judge`, the driver trains an evaluation classifier on all rows to classify generated rows.
-    `test` holds the options that load the test set (`part: test`); alternatively, the fraction `test_share` of the rows
-    is set aside before the rest is partitioned. `test_groups` names a variable by whose values accuracy is broken down.
-    `distil` extends each player's data with copies of its rows, which are labelled by classifiers trained on the other
-    players' rows. `pool` extends each player's data with the other players' real rows. `observed` names the variables
-    that each player's rows contain. `missing` gives the share of each player's rows that lack a variable. In both
-    mappings, the entry `default` covers the players that are not named.
+    to real-valued variables. With `judge`, the driver trains an evaluation classifier on all rows to classify generated
+    rows. `test` holds the options that load the test set (`part: test`); alternatively, the fraction `test_share` of
+    the rows is set aside before the rest is partitioned. `test_groups` names a variable by whose values accuracy is
+    broken down. `distil` extends each player's data with copies of its rows. The copies are labelled by classifiers
+    trained on the other players' rows. `pool` extends each player's data with the other players' real rows. `observed`
+    names the variables that each player's rows contain. `missing` gives the share of each player's rows that lack a
+    variable. In both mappings, the entry `default` covers the players that are not named.
 
     `players` gives individual players (or `default`) their own data set options; players with the same options split
     one data set. `where` chooses whether the driver or the players' own processes read the rows. With a `stream`, each
@@ -382,9 +382,9 @@ class ChangesSection(Section):
 
     The graph can change by `rewiring`, by `failing-edges`, by a sequence of graph files, or by `membership`.
 
-    `files` lists pairs of a time and the graph file that applies from then on. `membership` takes
-    `events` of the form (time, player, join or leave) or an `events_file`, and the `rule` by which the other players
-    adjust their weights. `contacts` plays the contact list in `topology.file`, in windows of length `every`.
+    `files` lists pairs of a start time and the graph file that applies from then on. `membership` takes `events` of the
+    form (time, player, join or leave) or an `events_file`, and the `rule` by which the other players adjust their
+    weights. `contacts` plays the contact list in `topology.file`, in windows of length `every`.
 
     The kinds in `RECURRING_KINDS` replace the edges of the topology, and keep each graph for `moves_per_graph` moves. A
     `cycle` repeats its `graphs`, and random graphs have a `degree`.
@@ -563,7 +563,7 @@ class ClusterSection(Section):
 
 
 class _ObserverSection(Section):
-    """The base class of the sections that configure experiment trackers, with the keys that all trackers share.
+    """The base class of the sections that configure experiment trackers. It has the keys that all trackers share.
 
     The whole section can be written as `true` or `false`. Setting any key of the section enables the tracker.
     """
@@ -654,7 +654,7 @@ class Experiment(Section):
     @model_validator(mode="before")
     @classmethod
     def _model_of_tables(cls, value: Any) -> Any:
-        """Chooses the model of an experiment on a table if the experiment names no model.
+        """Chooses a default model if the data is a table and the experiment names no model.
 
         The default is `trees`. If the players average parameters, it is `naive-bayes`, because trees have no parameters
         to average.

@@ -28,10 +28,10 @@ _Edges: TypeAlias = tuple[tuple[tuple[int, int], float], ...]
 def file_graphs(experiment: Experiment, game: Game) -> GraphSequence:
     """Returns the sequence of graphs in `changes.files`.
 
-    The game's own graph applies until the time of the first file.
+    The game's own graph applies until the start time that is listed for the first file.
 
-    The α in a file are used unchanged. A file without α gets its weights from the section `alpha`, and the players that
-    the file does not name learn alone.
+    The α in a file are used unchanged. A file without α gets its weights from the section `alpha`. If a file does not
+    name a player, that player learns alone.
     """
     pieces: list[tuple[float, AnyGraph]] = []
     for time, file in experiment.changes.files:
@@ -124,7 +124,7 @@ def _windows(
 ) -> Iterator[tuple[int, _Edges]]:
     """Yields the index and the weighted edges of the time windows of a contact list.
 
-    After the first window, only the windows in which the set of active contacts changes are yielded.
+    After the first window, a window is yielded only if the set of active contacts changes in it.
     """
     every, directed = experiment.changes.every, experiment.topology.directed
     names, position = player_names(contacts.content.players), {player: k for k, player in enumerate(players)}

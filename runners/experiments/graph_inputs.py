@@ -36,7 +36,7 @@ def class_shares(specs: Specs) -> Array:
 
 
 def feature_means(specs: Specs) -> Array:
-    """Returns each player's feature means, `[N, d]`, in units of their standard deviation under the pooled data.
+    """Returns each player's feature means, `[N, d]`, in units of each feature's standard deviation in the pooled data.
 
     For an exponential family, the features are its sufficient statistics. If a player has a privacy budget, its noisy
     released statistics are used. For other models, the features are the values of the variables that all players have,

@@ -1,6 +1,6 @@
 """The table of settings that are accepted, but have no effect in combination with others.
 
-Such settings cause a warning. Combinations that raise an error are listed in `needs`.
+Such settings cause a warning. The module `needs` lists the combinations that raise an error.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -42,7 +42,7 @@ It maps the dotted key of each checked non-default setting to a warning, or to N
 EXECUTION_KEYS = ("cluster", "play.rate", "play.patience", "play.workers", "play.checkpoint_seconds", "play.precision")
 """The keys of `USED_BY` that control only how a run is executed.
 
-Setting such a key for an engine that does not use it causes a warning instead of an error.
+If the engine does not use such a key, setting the key causes a warning instead of an error.
 """
 
 
@@ -442,7 +442,7 @@ _RULES = (
     _only_if_enabled(MlflowSection),
     _only_if_enabled(WandbSection),
 )
-"""The rules for settings without effect that can be checked from the experiment alone.
+"""The rules that detect settings without effect from the experiment alone.
 
 If several rules apply to a key, the first one gives the warning.
 """
@@ -476,4 +476,4 @@ _GAME_RULES = (
     _replaced_for_all("verifier", "kind options keep least"),
     _replaced_for_all("privacy", "epsilon delta clip noise"),
 )
-"""The rules for settings without effect that can be checked only after the game has been built."""
+"""The rules that need the built game to detect settings without effect."""

@@ -1,8 +1,8 @@
 """The file `inputs.json`, which lets a run or a study find its input files again and detect changes to them.
 
 The file contains checksums and relative folders, but no data and no absolute paths. The absolute paths of the folders
-are kept in the user's cache. A run or study that is moved without its input files can therefore still find them on the
-same machine.
+are kept in the user's cache. If a run or study is moved without its input files, it can therefore still find them on
+the same machine.
 """
 
 import hashlib

@@ -45,7 +45,7 @@ _KEYS: dict[Role, tuple[str, ...]] = {
 """The experiment keys whose values are input paths, by `Role`. A star stands for every item of a list or a mapping."""
 
 _OUTPUTS = ("graph.graphml", "words.txt", "written.jsonl")
-"""The output files of a run that could be mistaken for an input of the same name."""
+"""The output files that a run writes and that could be mistaken for an input of the same name."""
 
 
 @dataclass(frozen=True)
@@ -143,7 +143,7 @@ def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inp
 
     Returns the mapping with the resolved paths, and an `Inputs` object that records where each input was found.
 
-    A path that exists in the working directory, or that is not found anywhere, is left unchanged.
+    A path is left unchanged if it exists in the working directory, or if it is not found anywhere.
     """
     entries = []
 

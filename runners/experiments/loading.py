@@ -45,9 +45,10 @@ def load_experiment(source: str | RunPath, settings: list[str] | None = None, *,
     Arguments:
         source: a name from `experiment_names()`, or the path or URL of a YAML file.
         settings: overrides of the form `key=value`; see `override`.
-        to_play: whether the experiment will be played. If so, a Ray cluster that the file names must also be named in
-            `settings`, because the owner of a cluster can run code on the machines that join it. Remote trackers in
-            `observe` must be named in `settings` too, except when resuming a run that was already allowed to use them.
+        to_play: whether the experiment will be played. If so, and if the file names a Ray cluster, `settings` must name
+            that cluster too, because the owner of a cluster can run code on the machines that join it. Remote trackers
+            in `observe` must be named in `settings` too, except when resuming a run that was already allowed to use
+            them.
 
     Raises:
         UnknownNameError: there is neither a built-in experiment nor a file of this name.
@@ -202,7 +203,7 @@ def as_written(experiment: Experiment) -> Experiment:
 
 
 def file_name(where: RunPath) -> str:
-    """Returns the default name of an experiment, which is derived from the name of its file."""
+    """Derives the default name of an experiment from the name of its file."""
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
 
 
@@ -212,7 +213,7 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     The added settings make the experiment hold out the same rows, and parse tables in the same way, as when it was
     stored.
 
-    Runs that were stored without the key `data.holdout_gaps` held out only complete rows, and parsed tables with
+    If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
     `rules_version` 1.
     """
     data = content.get("data")

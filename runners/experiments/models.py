@@ -35,7 +35,7 @@ def black_box(
     """Returns the factory of a player's black-box model, for `PlayerSpec.model`.
 
     Arguments:
-        kind: one of `BLACK_BOXES`, or `my_module:Model` from a trusted module (see `topology.named`), which is called
+        kind: one of `BLACK_BOXES`, or `my_module:Model` from a trusted module (see `topology.named`). `Model` is called
             with the space and the options.
         options: keyword arguments of the model. Besides the arguments of `HVAE`, `hvae` takes `latents` (the number of
             bits by name), `architecture` (a name in `agents.models.neural.ARCHITECTURES`), `networks` (arguments of the
@@ -183,8 +183,8 @@ class _Kind:
     """A kind of black-box model that an experiment can name.
 
     Arguments:
-        load: a function that returns the model class, whose parameters are the options. It is called only if a game
-            uses this kind.
+        load: a function that returns the model class. The parameters of that class are the options. The function is
+            called only if a game uses this kind.
         make: a function that builds the model from its space and options, or None to call the class itself. The
             keyword-only parameters of this function are options too.
         whole: whether all parameters of the class are options, and not only the keyword-only ones.
@@ -193,8 +193,8 @@ class _Kind:
         switched: whether the option `label` determines if the model includes the class label.
         private: whether the model can be trained with a privacy budget.
         gaps: whether the model includes the variables that indicate missing values.
-        name: the class name of the model, which is given only for a large model that cannot fill in missing values. If
-            it is set, the model's traits are known without building the model.
+        name: the class name of the model. The name is given only for a large model that cannot fill in missing values.
+            If the name is set, the model's traits are known without building the model.
     """
 
     load: Callable[[], Any]

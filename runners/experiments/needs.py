@@ -1,4 +1,4 @@
-"""The table of settings that cannot be combined. Settings that only cause a warning are listed in `ignored`.
+"""The table of settings that cannot be combined. The module `ignored` lists the settings that only cause a warning.
 
 A conflict that depends on the data, the graph or a single player is checked elsewhere, with `require_unused`.
 """
@@ -125,7 +125,7 @@ def _ignored(beside: str, name: str = "{name}") -> str:
 
 
 def _arrays_need(key: str, expected: str) -> str:
-    """Returns the error message for a key that has only one valid value if the graph is generated as arrays."""
+    """Returns the error message for a key that is restricted to one value because the graph is generated as arrays."""
     return (
         f"{key} is {{e.{key}!r}}, but generator {{e.topology.generator!r}} makes arrays, for which it must be "
         f"{expected!r}; use a generator of networkx for anything else"

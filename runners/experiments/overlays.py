@@ -51,7 +51,7 @@ class _Inputs:
 
     @cached_property
     def delays(self) -> Array:
-        """The delivery time of a message between each pair of players on otherwise idle links, `[N, N]`."""
+        """The time to deliver a message between each pair of players, `[N, N]`, if the links are otherwise idle."""
         alone = np.ones(len(self._players))
         return self._delays(alone, alone)
 

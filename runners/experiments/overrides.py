@@ -15,7 +15,7 @@ from .old_keys import renewed_settings
 from .plain_yaml import YamlError, read_yaml
 
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics"}
-"""Maps abbreviated keys that have become ambiguous to the full keys that they meant in a released version."""
+"""Maps each abbreviated key that is now ambiguous to the full key that it meant in a released version."""
 
 _REFERENCES = ("rule", "order", "latency", "compute")
 """The keys for which a plain value `NAME` is short for `{kind: NAME}`.

@@ -60,9 +60,7 @@ def specs_and_parts(
     """Builds the player specifications as `player_specs` does, and also returns the data that was loaded for them.
 
     The result is a pair of mappings. The first maps each player to its specification. The second maps each player's
-    position to its part of the data set, and is empty for synthetic data, which is sampled and not loaded.
-
-    There are no parts for synthetic data, which is drawn and not loaded.
+    position to its part of the data set, and is empty for synthetic data, because such data is sampled and not loaded.
     """
     budgets = budgets_of(experiment, players)
     drawn = experiment.model.family is not None and experiment.data.source == "synthetic"
@@ -112,7 +110,7 @@ def model_factories(
     private: Mapping[int, Mapping[str, Any]] | None = None,
     **changes: Any,
 ) -> list[ModelFactory]:
-    """Returns a model factory for each player in `datasets`, which is keyed by position.
+    """Returns a model factory for each player in `datasets`. The mapping `datasets` is keyed by position.
 
     Each model has its own initial weights. The players in `private` train with a privacy budget.
     """

@@ -166,7 +166,7 @@ def reading(plan: Experiment) -> Iterator[SpecReader | None]:
     """Yields the `SpecReader` for `prepare`, or None if the data is read in this process.
 
     A reader stays connected to a Ray cluster until the `with` block ends, so the run should be played inside the block.
-    A data set that several players share is read by a single task. A player's own data set is read on a node where the
+    If several players share a data set, a single task reads it. A player's own data set is read on a node where the
     player's actor may run.
 
     Raises:

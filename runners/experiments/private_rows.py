@@ -92,10 +92,11 @@ def private_rows(
     """Returns each player's training rows and held-out rows.
 
     The rows contain the variables that are in both the player's model and the data set. If `data.observed` is set, they
-    are further restricted to the variables that the player observes. `data.missing` removes a variable from round(share
-    · n) of the n training rows, which are drawn at random for each player and variable. Rows without any value are
-    dropped. Rows with the same variables form one batch, and the complete rows come first. Only complete held-out rows
-    are returned. Use `holdouts_with_gaps` to get the incomplete ones as well.
+    are further restricted to the variables that the player observes. `data.missing` removes a variable from
+    round(share · n) of the n training rows. The affected rows are drawn at random for each player and variable.
+
+    Rows without any value are dropped. Rows with the same variables form one batch, and the complete rows come first.
+    Only complete held-out rows are returned. Use `holdouts_with_gaps` to get the incomplete ones as well.
 
     `spaces` lists the variables of each player's model. Both `spaces` and the result are in the order of `parts`.
     """
@@ -217,8 +218,8 @@ def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tu
 
     Each player's pool is restricted to the variables of its model.
 
-    A player's own rows come first, and all rows have equal weight. Missing values stay missing, and rows that share no
-    variable with the model are dropped. In the game, real rows never leave a player; pooling is a baseline that shows
+    A player's own rows come first, and all rows have equal weight. Missing values stay missing, and a row is dropped if
+    it shares no variable with the model. In the game, real rows never leave a player; pooling is a baseline that shows
     how much can be gained.
 
     >>> from nashgossip.games import Variable

@@ -42,7 +42,7 @@ def build_recurring(experiment: Experiment, game: Game, until: float, unit: floa
 
 
 def on_mean_graph(game: Game | FleetGame, graphs: GraphSequence | None) -> Game | FleetGame:
-    """Returns the game on the time-averaged graph if its graphs recur, and otherwise the game unchanged.
+    """If the game's graphs recur, returns the game on the time-averaged graph, and otherwise the game unchanged.
 
     With more than `_MOST_AVERAGED` players, the first graph replaces the time-averaged one.
     """
@@ -54,7 +54,7 @@ def on_mean_graph(game: Game | FleetGame, graphs: GraphSequence | None) -> Game 
 
 
 def shown_graph(players: int) -> str:
-    """Returns a sentence that states which graph represents the time-varying graphs of a run in its reports."""
+    """Returns a sentence that states which graph a run's reports show in place of its time-varying graphs."""
     which = "the mean of the graphs over time" if players <= _MOST_AVERAGED else "the first graph"
     return f"edges, influence and predicted class shares are those of {which}"
 

@@ -35,7 +35,7 @@ _READING = Lock()
 
 @compatible
 def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
-    """Builds the game of an experiment with `data.where: players`, from summary statistics instead of rows.
+    """Builds a game from summary statistics instead of rows, for an experiment that sets `data.where: players`.
 
     Arguments:
         read: a function that reads the data in other processes. If `data.players` defines several data sets, the
@@ -116,8 +116,8 @@ def spec_here(experiment_yaml: str, player: Hashable) -> PlayerSpec:
     """Returns the specification of one player with its rows. The result is identical in every process.
 
     Only the player's own data set is opened. If other players share this data set, the rows of all these players are
-    cached in this process. Call `forget_specs` to clear the cache after all players have been built. A data set that
-    belongs to one player is not cached.
+    cached in this process. Call `forget_specs` to clear the cache after all players have been built. A data set is not
+    cached if it belongs to only one player.
 
     Arguments:
         experiment_yaml: the experiment as `dump_experiment` writes it. Its paths, including that of a graph file, refer

@@ -66,7 +66,10 @@ def read_timeline(experiment: Experiment) -> Timeline:
 
 
 def nominal_length(experiment: Experiment) -> float:
-    """Returns the number of moves times the mean compute time, which is when an asynchronous run ends."""
+    """Returns the number of moves multiplied by the mean compute time.
+
+    An asynchronous run ends at the resulting time.
+    """
     return experiment.play.moves * experiment.network.compute.average
 
 
@@ -128,7 +131,10 @@ def _contact_times(file: Path, content: FileGraph) -> TimeColumn:
 
 
 def _origins(columns: dict[str, TimeColumn], given: str | None) -> dict[str, float]:
-    """Returns the time origin of each timetable file, which is the time in the file that becomes simulated time 0."""
+    """Returns the time origin of each timetable file.
+
+    The origin is the file's time value that maps to simulated time 0.
+    """
     dated = [key for key, column in columns.items() if column.kind == "dates"]
     others = [key for key in columns if key not in dated]
     origins = dict.fromkeys(others, float(columns[CONTACTS].values.min()) if others == [CONTACTS] else 0.0)

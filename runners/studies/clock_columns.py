@@ -22,7 +22,7 @@ The second column is comparable across all engines.
 def clocks_of(rows: Sequence[Mapping[str, Any]]) -> set[Clock]:
     """Returns the set of clocks (units of time) that the trials in these rows of a study's table use.
 
-    A trial that was stored without a time unit takes the unit of other trials on the same engine.
+    If a trial was stored without a time unit, it takes the unit of other trials on the same engine.
     """
     units = {row["runner"]: row["time_unit"] for row in rows if row.get("time_unit")}
     return {Clock.stored_in({**row, "time_unit": row.get("time_unit") or units.get(row.get("runner"))}) for row in rows}

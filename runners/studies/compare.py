@@ -44,7 +44,7 @@ def compare(
 ) -> Study:
     """Builds a study whose trials are finished runs.
 
-    Runs that differ only in their seed are treated as replicates of the same setting (point).
+    If runs differ only in their seed, they are treated as replicates of the same setting (point).
 
     Arguments:
         runs: at least two runs, as directories, URLs or `Run` objects.

@@ -13,7 +13,7 @@ CURVE_POINTS = 100
 """The largest number of records in the curve of a trial."""
 
 RECORDED_CURVES = ("time", "messages", "bytes", "nash_gap", "error_rms", "amplitude", "simulated_time", "moves")
-"""The columns of a trial's curve that are copied from the records of its run."""
+"""The curve columns that are copied from the records of a trial's run."""
 
 PREDICTED_CURVES = ("predicted_error_rms", "predicted_error_low", "predicted_error_high")
 """The three curve columns of the predicted error.

@@ -27,7 +27,7 @@ def draw_study(found: Study, names: Sequence[str] | None = None) -> list[RunPath
         names: the names of the figures to draw. The default is all of them.
 
     Returns:
-        The files that were written. A figure for which no trial has values is skipped.
+        The files that were written. A figure is skipped if no trial has values for it.
 
     Raises:
         StudyError: a figure names a column that does not exist.

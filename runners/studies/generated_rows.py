@@ -10,7 +10,7 @@ from ...games import Batch, Game, Space
 from .curves import mean_or_none
 
 _TAIL = 0.005
-"""The fraction of generated values in each tail that is excluded from their range."""
+"""The range of the generated values excludes this fraction of the values in each tail."""
 
 _MOST_FEATURES = 2000
 """The largest number of features whose correlations are compared."""
@@ -21,10 +21,10 @@ def compare_rows(game: Game, generated: Mapping[Hashable, Batch | None]) -> tupl
 
     Both values are averaged over the players.
 
-    The coverage is the share of the real values of numeric variables that lie in the central 99 % of the generated
-    values. The correlation error is the root mean square difference between the generated and the real correlations of
-    all pairs of features. A constant feature counts as having the correlation 0. Only variables that all private rows
-    have are compared. A result is None if there is nothing to compare.
+    The coverage uses only the numeric variables. It is the share of private values that lie in the central 99 % of the
+    generated values. The correlation error is the root mean square difference between the generated and the real
+    correlations of all pairs of features. A constant feature counts as having the correlation 0. A variable is compared
+    only if all private rows have it. A result is None if there is nothing to compare.
     """
     parts = [part for spec in game.specs.values() for part in spec.parts]
     coverages, errors = list[float](), list[float]()

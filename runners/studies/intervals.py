@@ -50,8 +50,8 @@ def intervals_of(samples: Sequence[Sample], *, comparable: bool = True, referenc
     If all samples have the same seeds, each interval is computed from the seed-by-seed differences between the sample
     and a reference sample. Otherwise each interval is computed for the sample's own mean.
 
-    The effect that a seed has on all settings cancels in a difference. An interval that is drawn around a sample's mean
-    then excludes the mean of the reference if and only if a paired t-test is significant at the 5 % level.
+    A seed's common effect on all settings cancels in a difference. When drawn around a sample's mean, the interval then
+    excludes the mean of the reference if and only if a paired t-test is significant at the 5 % level.
 
     Arguments:
         samples: the samples that a figure compares.

@@ -128,7 +128,7 @@ _SECTIONS = {
     "conduct": "attack",
     "play": "",
 }
-"""Maps a key prefix to the words that replace it in the label of a key that is not listed in `_LABELS`."""
+"""Maps a key prefix to the words that replace it in a label. It applies only to keys that `_LABELS` does not list."""
 
 
 def key_label(key: str, time_unit: str | None = None) -> str:

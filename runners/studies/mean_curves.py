@@ -24,9 +24,9 @@ class Curve(NamedTuple):
 def trial_curves(table: pa.Table, x: str, columns: Sequence[str], *, log_x: bool, log_y: bool) -> dict[int, Curve]:
     """Returns the curve of each trial, keyed by trial number.
 
-    Points that the axes cannot show are dropped, and trials with fewer than two remaining points are left out.
+    A point is dropped if the axes cannot show it, and a trial is left out if fewer than two points remain.
 
-    With `log_y`, only points at which the first column is positive are kept. The values are not transformed.
+    With `log_y`, a point is kept only if its value in the first column is positive. The values are not transformed.
     """
     trials = table.column("trial").to_numpy()
     points = np.array([table.column(name).to_pylist() for name in (x, *columns)], float)

@@ -1,7 +1,7 @@
 """The built-in measures of a study.
 
-Each measure is a function decorated with `@_measure(...)`, which names its columns. Measures that compare a trial with
-theory receive a `Played` object, because an `Outcome` holds neither the game nor the mean parameters from the last
+Each measure is a function decorated with `@_measure(...)`, which names its columns. If a measure compares a trial with
+theory, it receives a `Played` object, because an `Outcome` holds neither the game nor the mean parameters from the last
 quarter of the run.
 """
 
@@ -50,10 +50,10 @@ PLAYER_NUMBERS: dict[str, Callable[[PlayerOutcome], float | None]] = {
 class Played:
     """A finished trial, together with its experiment and its game.
 
-    A property that does not apply to the trial's models raises `NoClosedFormError`.
+    A property raises `NoClosedFormError` if it does not apply to the trial's models.
 
     Arguments:
-        late: the mean parameters of all players at the records of the last quarter, `[K, N, d]`, or None.
+        late: all players' mean parameters at each record in the run's last quarter, `[K, N, d]`, or None.
         published: the newest `KEPT_MESSAGES` messages of each player, if the measure `membership` needs them.
     """
 
@@ -227,7 +227,8 @@ def _reading(outcome: Outcome) -> Sequence[Any]:
     The stages are before any training, after training on the private texts, and at the end. `bits_together` is the
     final value for the ensemble of all players.
 
-    `held_out` is the mean log-density of the players' held-out rows, which is suitable for choosing settings.
+    `held_out` is the mean log-density of the players' held-out rows. This log-density is suitable for choosing
+    settings.
     """
     first, last = outcome.measurements[0], outcome.measurements[-1]
     untouched = mean_or_none(s.untouched for s in first.scores if s is not None)
@@ -375,7 +376,7 @@ def _collapse(played: Played) -> Sequence[Any]:
 
 @_measure("volume_left", "volume_left_predicted")
 def _volume(played: Played) -> Sequence[Any]:
-    """Computes the measured and the predicted fraction of their initial volume that Gaussian models keep.
+    """Computes how much of their initial volume Gaussian models keep, as a measured and a predicted fraction.
 
     The volume of a model is the geometric mean of its variances along its principal axes.
     """
@@ -390,7 +391,7 @@ def _volume(played: Played) -> Sequence[Any]:
 
 @_measure("values_covered", "correlation_error")
 def _coverage(played: Played) -> Sequence[Any]:
-    """Computes the share of real values that lie within the range of generated values, and the correlation error.
+    """Computes the share of private values that lie within the range of generated values, and the correlation error.
 
     The correlation error compares the correlations of generated rows with those of real rows; see `compare_rows`.
     """
@@ -401,8 +402,8 @@ def _coverage(played: Played) -> Sequence[Any]:
 def _noise(played: Played) -> Sequence[Any]:
     """Computes the final mean square of μ − E μ (the noise in the mean parameters), averaged over players.
 
-    The result is given in units of the variance of the mean of one message with independent rows. This unit is the same
-    for every sampling method.
+    The unit of the result is the variance of one message's mean, assuming that the message has independent rows. This
+    unit is the same for every sampling method.
     """
     game = played.require_players()
     predicted = predict_collapse(game, played.plan.play.moves)
@@ -444,7 +445,7 @@ def _fates(played: Played) -> Sequence[Any]:
 
 @_measure("events_left")
 def _events(played: Played) -> Sequence[Any]:
-    """Computes the share of the discrete values in the private data that players can still generate at the end.
+    """Computes the share of the private data's discrete values that players can still generate at the end.
 
     The discrete values are words, bits and counts.
     """
@@ -459,7 +460,7 @@ def _events(played: Played) -> Sequence[Any]:
 def _survival(played: Played) -> Sequence[Any]:
     """Predicts the long-run limit of `events_left`.
 
-    That metric is the share of the discrete values in the private data that players can still generate.
+    That metric is the share of the private data's discrete values that players can still generate.
 
     The prediction applies to stratified binary and categorical variables in a game without real data.
     """
@@ -527,7 +528,7 @@ def _letters(outcome: Outcome) -> Sequence[Any]:
 
 @_measure("cost_predicted", "cost_measured", "cost_nats")
 def _privacy(played: Played) -> Sequence[Any]:
-    """Computes the predicted and the measured RMS shift of the equilibrium that privacy noise causes.
+    """Computes how far privacy noise shifts the equilibrium, as a predicted and a measured root mean square.
 
     Both shifts are 0 if no player has a privacy budget.
 

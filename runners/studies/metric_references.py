@@ -50,7 +50,7 @@ def stored_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def reference_of(name: str, entry: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Returns the reference to the metric of a stored entry of `StudyFile.measure`.
+    """Takes a stored entry of `StudyFile.measure`, and returns the reference to its metric.
 
     The reference has the form `{kind, options}`, or the form `{object}` if the metric cannot be imported.
     """

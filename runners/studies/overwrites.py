@@ -143,7 +143,7 @@ def _expanded(key: str, value: Any, inner: str) -> str | None:
 
 
 def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str) -> bool:
-    """Returns whether `key` gets different values from the choices of a variant that the study plays."""
+    """Returns whether a variant's choices give `key` different values. A choice counts only if the study plays it."""
     names = [str(name) for name in varied] if isinstance(varied, list) else list(choices)
     values = set()
     for name in names:
@@ -158,7 +158,7 @@ def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str
 def _changes_nothing(name: str, points: Sequence[Mapping[str, Any]], results: Sequence[Mapping[str, Any]]) -> bool:
     """Returns whether the varied key `name` has no effect.
 
-    The key has no effect if points that differ only in this key end up with the same experiment settings.
+    The key has no effect if changing only this key between points leaves the experiment settings the same.
     """
     groups = defaultdict[str, dict[str, str]](dict)
     for point, result in zip(points, results, strict=True):

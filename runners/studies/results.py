@@ -66,7 +66,7 @@ The distance to the equilibrium would be a poor default, because isolated player
 _FINAL_VALUES = {"error_rms": "equilibrium_error_rms", "nash_gap": "nash_gap_max"}
 """Maps the name of a curve to the table column that holds the curve's final value.
 
-Only the curves whose column is not called `NAME`, `NAME_mean` or `mean_NAME` are listed.
+A curve is listed only if its column is not called `NAME`, `NAME_mean` or `mean_NAME`.
 """
 
 _PLAIN = ("trial", "point", "replicate", "seed")
@@ -98,7 +98,7 @@ class Study:
 
     Arguments:
         path: its directory.
-        file: the definition of the study, which contains the complete experiment.
+        file: the definition of the study. The definition contains the complete experiment.
         planned: the total number of trials.
         table: a row for each finished trial, with `trial`, `point`, `replicate`, the varied keys, `seed`, `outcome`
             (that of the run, or `failed`), the metrics, the wall-clock `seconds` and `error`.
@@ -219,7 +219,7 @@ class Study:
         A row holds the varied keys, the number of successful `trials`, and the mean of each metric.
 
         Each mean is taken over the trials that have a value for the metric. `NAME_count` is the number of these trials,
-        and `NAME_error` is the standard error of the mean, which is null for a single trial.
+        and `NAME_error` is the standard error of the mean. The standard error is null for a single trial.
         """
         return _table([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
 
@@ -417,9 +417,9 @@ def mean_words(row: Mapping[str, Any], name: str, *, digits: int = 2) -> str:
 
 
 def read_study(path: RunPath | str) -> Study:
-    """Reads the finished trials from the directory of a study, which may be complete, running or killed.
+    """Reads the finished trials from the directory of a study. The study may be complete, running or killed.
 
-    A trial whose file cannot be read counts as not played. This is logged and listed in `Study.notes`.
+    If a trial's file cannot be read, the trial counts as not played. The problem is logged and listed in `Study.notes`.
 
     Arguments:
         path: the directory, or its URL.
@@ -444,7 +444,7 @@ def read_study(path: RunPath | str) -> Study:
 
 
 def is_mislabelled(result: Result, study: StudyFile) -> bool:
-    """Returns whether a trial's row shows a value of a varied key that the trial was not actually played with.
+    """Returns whether a trial's row shows one value of a varied key although the trial was played with another.
 
     This is caused by a bug in an earlier version, in which a varied section could overwrite a varied key inside it.
     """
@@ -457,7 +457,7 @@ def is_mislabelled(result: Result, study: StudyFile) -> bool:
 
 
 def write_warnings(where: RunPath, messages: Sequence[str]) -> None:
-    """Stores the warnings about settings without effect, which become `Study.notes`."""
+    """Stores the warnings about settings without effect. These warnings become `Study.notes`."""
     if messages:
         _write(where / _WARNINGS, _json(messages))
 

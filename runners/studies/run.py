@@ -59,7 +59,7 @@ _SECONDS = 5.0
 """The interval, in seconds, at which the tables are rewritten during play."""
 
 _REVIEW = "review"
-"""The optional key of a trial's result that holds a `Review` of its settings.
+"""The optional key under which a trial's result holds a `Review` of the trial's settings.
 
 This review covers the settings whose effect is known only after the trial has been played.
 """
@@ -88,8 +88,8 @@ def study(
 ) -> Study:
     """Plays the unfinished trials of a study in parallel, and returns the results.
 
-    Failed trials are played again when a study is resumed. A setting that has no effect in any trial, or that another
-    setting overwrites, causes one `IgnoredSettingWarning`. The warning is also kept in `Study.notes`.
+    Failed trials are played again when a study is resumed. A setting causes one `IgnoredSettingWarning` if it has no
+    effect in any trial, or if another setting overwrites it. The warning is also kept in `Study.notes`.
 
     Arguments:
         source: the name of a built-in study, a YAML file, a mapping with the same keys, or the directory of a study
@@ -98,8 +98,8 @@ def study(
             default is `source` if that is a directory, and else a new directory in `runs`.
         settings: strings `key=value`; see `load_study`.
         measure: additional study metrics, given as a single metric, a list, or a dictionary by column name. Each metric
-            is a callable that takes the `Outcome` of a trial, or a name as in a study file. A metric that cannot be
-            imported, such as a lambda or a function of the main script, must be passed again to resume the study.
+            is a callable that takes the `Outcome` of a trial, or a name as in a study file. Some metrics cannot be
+            imported, such as a lambda or a function of the main script. To resume the study, pass such a metric again.
         objective: `max:COLUMN` or `min:COLUMN`. It overrides the objective of the study file. Changing the objective
             does not cause any trial to be played again.
         seed: the seed of the study. It overrides the seed of the study file.
@@ -245,7 +245,7 @@ def _stored_rows(out: RunPath | str | None, file: StudyFile) -> list[dict[str, A
 
 
 _LATE = 0.75
-"""The fraction of a run after which mean parameters are kept for the built-in measures."""
+"""Once this fraction of a run has passed, mean parameters are kept for the built-in measures."""
 
 _MOST_LATE, _MOST_NUMBERS = 50, 5_000_000
 """The limits on the mean parameters that a trial keeps from the last quarter of its run.

@@ -154,8 +154,8 @@ def _needs_of(
 ) -> tuple[dict[int, Needs], Sequence[Node]]:
     """Computes the cluster resources of the trials whose players run in Ray actors.
 
-    Returns a pair. The first element maps each point of the study that has actors to its `Needs`. The second element
-    lists the nodes of the cluster after it has grown to meet these needs.
+    Returns a pair. The first element maps each point with actors to the `Needs` of that point. The second element lists
+    the nodes of the cluster after it has grown to meet these needs.
 
     A trial gets `play.workers` CPUs if that is set, and otherwise the CPUs are divided equally among the `jobs`. If
     neither is set, a trial gets one CPU for every five players, or more if the cluster would otherwise stay partly

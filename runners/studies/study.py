@@ -59,8 +59,8 @@ class FigureSection(Section):
     equals `level`.
 
     `where` maps columns to the values that a trial must have to be shown. `best` maps a varied key to a column. For
-    each combination of the other varied keys, it keeps only the value of this key that has the largest mean in the
-    column. `labels` maps columns to the texts that replace their default names on axes and in legends.
+    each combination of the other varied keys, `best` keeps only one value of this key: the value with the largest mean
+    in the column. `labels` maps columns to the texts that replace their default names on axes and in legends.
     """
 
     kind: Literal["lines", "scatter", "dots", "curves", "map"] = "lines"
@@ -196,7 +196,7 @@ class StudyFile(Section):
 
     @property
     def replicates(self) -> int:
-        """The number of trials per setting, which is the number of seeds."""
+        """The number of trials per setting. This number equals the number of seeds."""
         return self.seeds if isinstance(self.seeds, int) else len(self.seeds)
 
     @property
@@ -359,7 +359,7 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
 def _apply_setting(tree: dict[str, Any], setting: str) -> None:
     """Applies one setting `key=value` to the mapping of a study, in place.
 
-    A key that belongs to the experiment is stored in the study's section `set`.
+    If the key belongs to the experiment, it is stored in the study's section `set`.
     """
     key, equals, text = setting.partition("=")
     if not equals:

@@ -44,7 +44,7 @@ class Trial:
         number: the index of the trial, from 0.
         point: the index of its setting, from 0.
         replicate: the index of its seed at this point, from 0.
-        seed: the seed of the run, which is derived from the seed of the study.
+        seed: the seed of the run. This seed is derived from the seed of the study.
         values: the value of each varied key.
         settings: the strings `key=value` that are applied to the experiment, including the seed.
     """

@@ -99,8 +99,8 @@ class _Series(NamedTuple):
     Arguments:
         label: the legend entry, which is empty if the figure has a single series.
         style: the colour and the marker.
-        groups: for each mean, the positions `[n, 2]` of the trials that it averages. The position of a trial that
-            cannot be shown is NaN.
+        groups: for each mean, the positions `[n, 2]` of the trials that it averages. If a trial cannot be shown, its
+            position is NaN.
     """
 
     label: str

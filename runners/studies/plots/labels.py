@@ -84,7 +84,7 @@ class Labels:
 
 
 def split_unit(label: str) -> tuple[str, str]:
-    """Splits a label into the name and the unit in parentheses at its end, which is empty if there is none.
+    """Splits a label into the name and the final unit in parentheses. The unit is empty if the label has none.
 
     >>> split_unit("latency (s)"), split_unit("accuracy")
     (('latency', 's'), ('accuracy', ''))
@@ -105,7 +105,7 @@ def value_text(value: Any) -> str:
 
 
 def _full_keys(study: Study) -> dict[str, str]:
-    """Maps each varied key of a study, which may be abbreviated, to its full dotted key. Variants are skipped."""
+    """Maps each varied key, abbreviated or not, to its full dotted key. Variants are skipped."""
     experiment, keys = study.file.experiment, {}
     variants = [*study.file.variants, *((experiment.get("variants") or ()) if isinstance(experiment, dict) else ())]
     for key in study.varied:

@@ -24,7 +24,7 @@ _LEGEND_TITLE = 24
 """The number of characters after which the title of a legend is wrapped."""
 
 _PRINTED_LABEL = 34
-"""The number of characters after which the label of a y-axis is wrapped in a figure for print."""
+"""In a figure for print, the y-axis label is wrapped after this many characters."""
 
 
 def new_panel(section: FigureSection, size: tuple[float, float] = (6.4, 4.4)) -> tuple[Picture, Axes]:
@@ -84,7 +84,7 @@ def describe(figure: Picture, shows: str, notes: Sequence[str] = ()) -> None:
 
 
 def add_note(figure: Picture, note: str) -> None:
-    """Adds a line to the notes below the axes of a figure, which its caption repeats."""
+    """Adds a line to the notes below a figure's axes. The caption of the figure repeats these notes."""
     notes = [*figure.get_supxlabel().splitlines(), note]
     figure.supxlabel("\n".join(notes), fontsize=8, color="0.35", wrap=True)
     figure.set_label("; ".join(notes))

@@ -122,7 +122,7 @@ class _Means(NamedTuple):
     Arguments:
         lines: the points (x, mean, low, high) of each series.
         samples: the trials that are averaged, with one `Sample` for each point.
-        note: the description of the intervals, which is empty if there are none.
+        note: the description of the intervals. It is empty if there are no intervals.
         reference: the series index, the x position and the mean of the reference point for paired differences. It is
             None if there is no reference point.
     """

@@ -14,7 +14,10 @@ from .layout import describe
 from .trials import omitted_series, require_numbers, series_of, shown_trials
 
 _GRID = 300
-"""The number of points along each axis of a map at which the prediction is interpolated for the contour line."""
+"""The number of grid points along each axis of a map.
+
+The prediction is interpolated on this grid to draw the contour line.
+"""
 
 
 @plain_texts

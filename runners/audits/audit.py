@@ -582,8 +582,8 @@ class RowEncoder:
     Arguments:
         space: the variables that the attacker receives.
         scale: the rows from which standard deviations are computed. The attacker is assumed to know these scales.
-        family: the exponential family of the player's model, or None if the model has no such family. The attacks use
-            the sufficient statistics of the family.
+        family: the exponential family of the player's model, or None if the model has no such family. The method
+            `statistics` uses the sufficient statistics of the family if the family's space equals `space`.
     """
 
     def __init__(self, space: Space, scale: Batch, family: ExponentialFamily | None = None) -> None:

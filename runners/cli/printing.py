@@ -184,7 +184,7 @@ The terminal table of players shows as many of these metrics as fit its width.
 """
 
 _LEFT = 17
-"""The minimum width, in characters, that the terminal table of players reserves for the metrics.
+"""The width, in characters, that must remain for the metrics if the terminal table of players shows class names.
 
 If class names as column headings would leave less space, the classes are shown by number.
 """

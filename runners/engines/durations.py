@@ -52,8 +52,7 @@ class Duration:
         shape: the tail exponent for `pareto`, which must exceed 1. A smaller exponent gives a heavier tail.
         trace: the times to cycle through, for `trace`.
         file: a table file from which the trace is read if `trace` is not given. The file may hold at most 100,000
-            times.
-            Times with a unit are converted to seconds.
+            times. Times with a unit are converted to seconds.
         options: keyword arguments of your own function or class.
 
     Raises:

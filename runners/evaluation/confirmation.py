@@ -166,7 +166,10 @@ def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tup
 
 
 def _least_passed(run: Evidence) -> float:
-    """Returns the lowest acceptance rate of any verifier, as a share of its received rows, or 1 without verifiers."""
+    """Returns the lowest acceptance rate of any verifier, as a share of its received rows.
+
+    Verifiers that accepted no rows are left out. The result is 1 if no verifier remains.
+    """
     received = {} if run.counts is None else run.counts[-1].received
     if "passed" not in received:
         return 1.0

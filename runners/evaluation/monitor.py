@@ -294,7 +294,10 @@ WINDOW = 0.25
 """The final fraction of a run or phase, over which stationary metrics are averaged."""
 
 _FLEET_FIGURES = 5_000_000
-"""The trace of a `FleetGame` keeps per-player metrics only up to this value of records × players."""
+"""The limit on records × players for the per-player metrics in the trace of a `FleetGame`.
+
+Beyond the limit, only the newest records keep their per-player metrics.
+"""
 
 
 @compatible

@@ -87,8 +87,8 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
 
     Let b_i be the time average of μ_i minus its best response m_i, plus the change of μ_i per move. Apart from noise, b
     is 0 if every player plays its best response and sends samples of its model. There are two candidate explanations
-    for each player j. If j sends rows with the bias δ, then b = W_·j δ. If j does not fit its training data, then b =
-    e_j δ.
+    for each player j. If j sends rows with the bias δ, then b = W_·j δ. If j does not fit its training data, then
+    b = e_j δ.
 
     The best candidate is the one that explains most of b. The test of that candidate uses block means from the run's
     last half, and corrects for the number of candidates. The candidate is reported if it shifts some receiver by more
@@ -274,7 +274,7 @@ def _cause(run: Evidence, player: int) -> tuple[str, str] | None:
 
 
 _SLOWER = 0.5
-"""Communication counts as a bottleneck if the convergence rate is below this threshold.
+"""Communication counts as a bottleneck only if the convergence rate is below this threshold.
 
 The threshold is a fraction of the convergence rate without message loss and delay.
 """

@@ -194,7 +194,7 @@ def _conditioned(
 ) -> list["_Player"]:
     """Returns the players that can generate rows with the given cells, each with its `condition` set.
 
-    The function appends a note to `notes`. The note names the other players.
+    If some players are left out, the function appends a note to `notes`. The note names up to ten of them.
     """
     condition = condition_of(given, columns, [one.published() for one in players])
     able, reasons = [], {}

@@ -98,9 +98,8 @@ MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))
 
 The table has one row per record. Each row covers the moves since the previous record. The column `heard` concatenates
 the logs of all players into one list. Each player's log begins with its number of moves and the length of one log
-entry.
-One entry per move follows, in the format of `agents.views.take_moves`. The column is null if the engine does not report
-these logs.
+entry. One entry per move follows, in the format of `agents.views.take_moves`. The column is null if the engine does not
+report these logs.
 """
 
 MEAN_SCHEMA = pa.schema([("time", pa.float64()), ("mean", pa.list_(pa.float64()))])

@@ -53,7 +53,7 @@ class Played:
     A property raises `NoClosedFormError` if it does not apply to the trial's models.
 
     Arguments:
-        late: all players' mean parameters at each record in the run's last quarter, `[K, N, d]`, or None.
+        late: all players' mean parameters at the newest K records of the run's last quarter, `[K, N, d]`, or None.
         published: the newest `KEPT_MESSAGES` messages of each player, if the measure `membership` needs them.
     """
 

@@ -269,8 +269,7 @@ class ActorPool:
         """Raises StartError if an actor cannot see the shared storage of the run.
 
         Every actor must see the run's files. If an actor's players have already moved, the actor must also see its
-        checkpoint.
-        Otherwise the actor would start from scratch, and save checkpoints that no other node can read.
+        checkpoint. Otherwise the actor would start from scratch, and save checkpoints that no other node can read.
         """
         lacking: dict[str, list[Hashable]] = {}
         for index, (node, shared, saved) in found.items():

@@ -27,7 +27,7 @@ _REFITTED = (TreeModel, NgramModel)
 """The models that each call of `learn` refits from scratch. They use the previous fit only to impute missing values."""
 
 _REFITS = 10
-"""The number of times that a tree or n-gram baseline is fitted if the private rows have missing values."""
+"""The maximum number of times that a tree or n-gram baseline is fitted if the private rows have missing values."""
 
 _SETTLED = 1e-13
 """The tolerance at which the baseline of an exponential family counts as converged.

@@ -81,8 +81,8 @@ class Poisoner:
         how: the way in which rows are altered. `shift` adds `by` to continuous values and counts, within their bounds.
             `shift` also overwrites a fraction `min(|by|, 1)` of the binary and categorical values. These values become
             1 or the first category if `by` is positive, and 0 or the last category if `by` is negative. `flip` changes
-            each label c, a scalar categorical variable with k categories, to (c + by) mod k. `collapse` generates one
-            new row for each message, and sends copies of that row.
+            each label c, a scalar categorical variable with k categories, to (c + by) mod k. `collapse` picks one of
+            the generated rows at random for each message, and sends copies of that row.
         by: the size of the shift, or the integer offset of the flip.
     """
 
@@ -127,8 +127,8 @@ class FreeRider:
 
     Arguments:
         how: with `constant`, the player repeats its first batch with new sequence numbers. With `copy`, the player
-            chooses a random neighbour for each message, and forwards that neighbour's newest batch. The player sends
-            nothing until it has received a batch.
+            chooses a random neighbour for each message, and forwards that neighbour's newest batch. A copying player
+            sends nothing until it has received a batch.
     """
 
     how: str = "constant"

@@ -20,7 +20,8 @@ class PeerContext:
         move: the number of moves that the player has made; 0 for its first message.
         action: `send` if the peers will get a message (push), or `ask` if they will be asked for one (pull).
         peers: the names of the candidates, in the order of the graph. There is at least one.
-        count: the largest number of peers that may be chosen. If there is a fan-out, this number equals the fan-out.
+        count: the largest number of peers that may be chosen. It is the number of candidates, or the fan-out if that is
+            smaller.
         turn: a position in `peers`, for round-robin schemes. The position advances by `count` after each choice.
         rng: the player's random generator for this purpose. Its state is checkpointed.
     """

@@ -83,8 +83,8 @@ class AsynchronousPlay:
     def _moves(self, seconds: float) -> list[Envelope]:
         """Moves the players that are due, for about `seconds`. Returns their envelopes for other processes.
 
-        This method normally runs in the worker thread, so that the event loop is not blocked while models train. If a
-        move is faster than the hand-over to the thread, it runs in the event loop.
+        This method normally runs in the worker thread, so that the event loop is not blocked while models train. If the
+        previous moves were faster than the hand-over to the thread and the thread is idle, it runs in the event loop.
         """
         envelopes: list[Envelope] = []
         began, turns = time.monotonic(), 0

@@ -83,8 +83,8 @@ class HostPlan:
         blueprints_by_graph: the blueprints of the actor's players, for each graph of the run. Absent players are
             included.
         absent: the absent players, for each graph.
-        homes: maps a player to the index of the actor that hosts it. A player is included if it exchanges messages with
-            this actor's players.
+        homes: maps a player to the index of the actor that hosts it. It covers this actor's players, and every player
+            that exchanges messages with them.
         positions: each player's position in the graph's order. It covers every player in `homes` and in the blueprints.
         find: a function that returns the handle of the actor with a given index. It is called in a thread.
         put: a function that stores a large payload once for all its receivers, and returns a reference to the payload.

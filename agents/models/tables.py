@@ -343,8 +343,8 @@ class ConditionalGaussianModel(ExponentialFamilyModel):
         SpaceError: the space has variables of other kinds.
         ValueError: `covariance` is unknown, `smoothing` is negative, or `components` is not below the number of values.
 
-    Without smoothing, `learn` raises `BoundaryError` if a class never occurs or a covariance is singular. If the given
-    rows have a variable that the model lacks, every method raises `SpaceError`.
+    Without smoothing, `learn` raises `BoundaryError` if a class never occurs or a covariance is singular. A method that
+    takes rows raises `SpaceError` if the rows have a variable that the model lacks.
 
     Source: Tipping & Bishop, *Probabilistic Principal Component Analysis*, 1999, for `components`.
 

@@ -370,7 +370,10 @@ def are_codes(texts: Iterable[str]) -> bool:
 # --- columns of numbers -----------------------------------------------------------------------------------------------
 
 _NEARLY_ALL = 0.9
-"""A column is read as numbers, or as dates, only if at least this fraction of its cells are numbers, or dates."""
+"""The fraction of a column's cells that must be numbers for the column to be read as numbers.
+
+The threshold does not apply if the user requests a numeric kind. `dates.py` has its own threshold for dates.
+"""
 
 _SAMPLE = 200  # the number of texts that are sampled before all are parsed
 _FEW = 10  # up to this many distinct texts, numbers in several units may be categories

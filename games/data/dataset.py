@@ -317,7 +317,7 @@ _FEW = 10
 """The largest number of distinct integers for which a column is read as categorical."""
 
 _STEADY = 2.0
-"""An integer column is read as counts only if its variance and its mean differ by at most this factor.
+"""An integer column is inferred to hold counts only if its variance and its mean differ by at most this factor.
 
 For a Poisson distribution, the variance equals the mean.
 """

@@ -61,7 +61,7 @@ def date_text(days: float, form: str) -> str:
 
 
 def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
-    """Returns the date format in which a time field becomes a constant if it is zero in all rows.
+    """Returns the date format, with the seconds or the whole time of day made constant if they are zero in all rows.
 
     If all times are midnight, the whole time of day becomes constant. If they are whole minutes, only the seconds
     become constant.

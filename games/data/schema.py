@@ -52,7 +52,7 @@ class DeclaredColumn:
         Returns:
             A tuple of three elements. The first is the values of the variable, `[n]`, with 0 in place of missing
             values. The second is the mask of missing values, `[n]`. The third is a note that tells the table's owner
-            which cells were changed. The note is empty if no cell was changed.
+            how many cells were changed, and how. The note is empty if no cell was changed.
         """
         column, read = self.column, _reader(self.column, decimal)
         filled = cells.notna().to_numpy()

@@ -61,9 +61,9 @@ class Collapse:
             only some players do.
         well_mixed: the value that `factor` would have if all players had the same model at all times. It is 1 − p Σ_j
             π_j²/n_j, where p is the period of W.
-        exact: whether the moments are exact. If False, the messages are stratified and have binary or categorical
-            variables, and their variance was estimated by simulation. The averages of `drift` and `error` over the
-            statistics then have an error of a few percent.
+        exact: whether the moments are exact. If False, some players send stratified messages of binary or categorical
+            variables, and the message variances were estimated by simulation. The averages of `drift` and `error` over
+            the statistics then have an error of a few percent.
         survival: the probability that a player's model never loses a given category, or the value 1 of a given binary
             variable, `[N, k]`. The probability is exact if all players start at the same point. It is None unless
             `factor` is 1 and the graph is connected.

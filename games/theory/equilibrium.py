@@ -41,8 +41,8 @@ After this many rounds the players agree, up to an error that they have in commo
 class NoClosedFormError(ValueError):
     """The equilibrium of a game has no closed form; `ClosedForm.of` lists the causes.
 
-    It differs from `GameError`, as such a game can be played. A metric is missing (null) only if it needs the closed
-    form.
+    It differs from `GameError`, as such a game can be played. The metrics that need the closed form are then missing
+    (null), and the other metrics are unaffected.
     """
 
 

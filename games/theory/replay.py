@@ -51,7 +51,7 @@ _NEGLIGIBLE = 1e-12
 """The fraction of the variance below which a squared bias counts as 0."""
 
 _SHARED_SEED = 7
-"""If all players share their resampled private rows, this seed is used for the noise of these rows."""
+"""The seed for the noise of resampled private rows, which is common to all players with a shared stream of rows."""
 
 
 class ReplayError(ValueError):

@@ -105,8 +105,9 @@ class TorchModel(ABC, Generic[Net]):
             no effect without `warmup` and `decay`.
         anew: whether each call of `learn` retrains from the initial weights, like the first call. It cannot be combined
             with a privacy budget.
-        epochs: the number of epochs per call of `learn`. An epoch is one pass over the rows of the sources. If given,
-            it replaces `steps` and `warmup`. This option cannot be combined with a privacy budget.
+        epochs: the number of epochs per call of `learn`. An epoch samples as many rows as the sources have in
+            total, from each source in proportion to its weight. If given, this option replaces `steps` and `warmup`. It
+            cannot be combined with a privacy budget.
         chunk: the number of rows per forward pass. The gradients of a minibatch are accumulated over such chunks, so
             that on a CPU the activations stay in the cache.
         seed: the seed of the initial weights.

@@ -37,7 +37,7 @@ The gap between the value and its nearest neighbour must exceed this multiple of
 _HOLE = 0.25
 """The threshold for a wide gap between data values, as a fraction of the column's range.
 
-No values are sampled from a gap that is wider than the threshold.
+If the column has more than 8 distinct values, no values are sampled from a gap that is wider than the threshold.
 """
 
 

@@ -118,7 +118,7 @@ class TreeModel:
         """Draws n rows that agree with a condition, which is one row over some of the variables.
 
         Raises:
-            ValueError: no training row satisfied the condition, or such rows are too rare to sample.
+            ValueError: under the fitted model, rows that satisfy the condition are impossible or too rare to sample.
         """
         return self._batch(inference.sample_given(self._fitted, self._grid.cells([condition]), n, rng))
 

@@ -28,11 +28,11 @@ _EXAMPLE = 'METHOD = {"alpha.rule": my_rule}'
 
 @dataclass(frozen=True)
 class Entry:
-    """A user's method.
+    """A method that a user submits to the benchmark as a Python file.
 
     Arguments:
-        name: the name of its file without `.py`.
-        settings: its `METHOD`, with functions and classes replaced by their names.
+        name: the name of the file without `.py`.
+        settings: the file's dictionary `METHOD`, with functions and classes replaced by their names.
         checksum: one SHA-256 checksum that covers the file and the modules that the file imports from its own folder.
     """
 
@@ -43,7 +43,7 @@ class Entry:
     def on(self, task: LoadedTask) -> Settings:
         """Returns the method's settings for a task.
 
-        A user's model replaces the models of all players, and gets all variables of the data.
+        If the method names a model, every player uses that model. By default it models all variables of the data.
 
         Raises:
             BenchmarkError: the method uses the verifier `judge`, which is trained on the held-out rows too.
@@ -73,8 +73,9 @@ def entered(file: Path) -> Iterator[Entry]:
     """Imports a method file, and makes it importable by the processes that start within the block.
 
     Raises:
-        BenchmarkError: the file cannot be imported, or its `METHOD` is missing or sets a key of the task.
-        ExperimentError: a key is unknown.
+        BenchmarkError: the file cannot be imported, it does not define the dictionary `METHOD`, or `METHOD` changes a
+            setting that the benchmark's tasks fix.
+        ExperimentError: a key of `METHOD` is unknown.
     """
     if file.suffix != ".py" or not file.is_file():
         raise BenchmarkError(f"there is no Python file {file}; expected a .py file with a line such as {_EXAMPLE}")

@@ -47,7 +47,7 @@ def write_outputs(suite: Suite, results: Results, folder: Path) -> None:
 
 
 def by_task(results: Results) -> dict[str, list[Row]]:
-    """Groups the rows by task."""
+    """Groups the benchmark's results by task, and returns a mapping from each task to its result rows."""
     return {task: [row for row in results.rows if row.task == task] for task in (row.task for row in results.rows)}
 
 
@@ -58,7 +58,7 @@ def title(suite: Suite, task: str) -> str:
 
 
 def cells(row: Row) -> list[str]:
-    """Formats a row that has a result, in the order of `HEADS`.
+    """Formats the result of one method as table cells, in the order of the column headings `HEADS`.
 
     >>> cells(Row(task="a", method="b", quality=0.8123, quality_error=0.0041, bytes=2.5e6, simulated_time=21.04))
     ['b', '0.812 ± 0.004', '–', '2.5 MB', '21.0', '–']
@@ -72,7 +72,7 @@ def cells(row: Row) -> list[str]:
 
 
 def reasons(rows: list[Row]) -> list[str]:
-    """Returns a sentence for each reason why methods have no result."""
+    """Returns sentences that explain why some methods have no result, with one sentence for each distinct reason."""
     methods: dict[tuple[bool, str], list[str]] = {}
     for row in rows:
         if row.reason:
@@ -84,7 +84,7 @@ def reasons(rows: list[Row]) -> list[str]:
 
 
 def warnings_of(results: Results) -> list[str]:
-    """Returns the skipped tasks with their reasons, and the notes."""
+    """Returns the warnings of a benchmark: a sentence on why each skipped task was skipped, then `results.notes`."""
     return [*(f"The task {name} was skipped: {why}." for name, why in results.skipped.items()), *results.notes]
 
 

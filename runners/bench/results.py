@@ -72,10 +72,10 @@ class Results(Section):
 
 
 def read_results(file: Path | None, version: int) -> Results:
-    """Reads a `results.json`, or the recorded results if `file` is None.
+    """Reads a benchmark's `results.json`. If `file` is None, it reads the results that ship with the package.
 
     Raises:
-        BenchmarkError: the file holds no results, or those of another version of the suite.
+        BenchmarkError: the file holds no results, or holds the results of another version of the suite.
     """
     source: Any = resources.files(__package__).joinpath("library", "recorded.json") if file is None else file
     if source.is_dir():

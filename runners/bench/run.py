@@ -38,10 +38,10 @@ def run_benchmark(
     Arguments:
         tasks: the names of the tasks, by default all.
         method: a user's method file. It is played instead of the built-in methods, and shown beside their results.
-        against: the `results.json` to show beside `method`, by default the recorded one.
-        out: the directory. If it holds a benchmark of the same method, only the missing trials are played, and the
-            results of its other tasks are kept.
-        jobs: the most trials at a time, by default one for each CPU.
+        against: the `results.json` to show beside `method`. The default is the results that ship with the package.
+        out: the output directory. If it holds a benchmark of the same method, only the missing trials are played, and
+            the results of its other tasks are kept.
+        jobs: the maximum number of trials that run at once, by default one for each CPU.
         on_progress: a callback that receives the number of finished tasks, the total number of tasks and a description.
 
     Raises:
@@ -103,7 +103,11 @@ def run_benchmark(
 def _play(
     suite: Suite, task: LoadedTask, entry: Entry | None, out: Path, jobs: int, report: Callable[[float], None]
 ) -> tuple[dict[str, Row], list[str]]:
-    """Plays a task with the built-in methods, or with `alone` and the entry. Returns the rows and any warnings."""
+    """Plays one benchmark task, and returns the result of each method and a list of warnings.
+
+    If `entry` is None, all built-in methods are played. Otherwise `entry` is the user's method, and it is played
+    together with the baseline `alone`, in which each player trains on its own data only.
+    """
     names = list(suite.methods) if entry is None else [ALONE]
     reasons = {name: task.task.not_applicable[name] for name in names if name in task.task.not_applicable}
     methods = {name: task.built_in(name, suite.methods[name]) for name in names if name not in reasons}
@@ -130,7 +134,11 @@ def _play(
 
 
 def _comparison_notes(here: Row, recorded: Row | None) -> list[str]:
-    """Returns a warning unless training alone gives the same quality here as in the results that are compared."""
+    """Checks that this benchmark is comparable with the reference results, and returns a list of warnings.
+
+    `here` and `recorded` are the results of training alone on one task, in this benchmark and in the reference. There
+    is a warning if the two qualities differ, or if the reference lacks the task.
+    """
     if recorded is None or recorded.quality is None:
         return [f"{here.task}: the results that are compared do not have this task."]
     if here.quality is None or math.isclose(here.quality, recorded.quality, rel_tol=1e-6):

@@ -39,12 +39,13 @@ class Task(Section):
     """A task of the suite.
 
     Arguments:
-        description: one sentence for tables.
+        description: one sentence that describes the task above its table of results.
         quality: the metric; see `quality.METRICS`.
         seeds: the number of seeds, which count from 0.
-        experiment: the game with fixed weights. Each method changes this game.
-        packages: the optional packages that it needs.
-        one_move: the methods that play a single move.
+        experiment: the task's base experiment, in which players gossip with fixed weights. Each method overrides some
+            of its settings.
+        packages: the optional packages that the task needs.
+        one_move: the methods for which each player makes only one move on this task.
         settings: further settings of built-in methods, by method. These settings apply to this task only.
         not_applicable: the methods that cannot be played, each with the reason.
     """
@@ -79,7 +80,8 @@ class LoadedTask:
     """A task whose data and packages are present.
 
     Arguments:
-        content: its complete experiment as a mapping, with the quality as a player metric.
+        content: the task's complete experiment as a mapping. It includes the task's quality metric, which is computed
+            for each player.
     """
 
     name: str
@@ -89,7 +91,7 @@ class LoadedTask:
 
     @property
     def experiment(self) -> Experiment:
-        """The experiment of the game with fixed weights."""
+        """The task's base experiment, in which players gossip with fixed weights, without any method's settings."""
         return experiment_of(copy.deepcopy(self.content))
 
     def built_in(self, method: str, settings: Settings) -> Settings:
@@ -102,9 +104,10 @@ class LoadedTask:
         return settings
 
     def study(self, methods: Mapping[str, Settings]) -> dict[str, Any]:
-        """Returns the study that plays each method with the same seeds.
+        """Returns the settings of a study that plays each method on this task, with the same seeds for all methods.
 
-        The name of its experiment contains a checksum of the data, so that the study is not resumed on other rows.
+        The name of the study's experiment contains a checksum of the data, so that the study cannot be resumed with
+        different data.
         """
         rows = hashlib.sha256(b"".join(array.tobytes() for array in self.dataset.batch.arrays.values()))
         return {

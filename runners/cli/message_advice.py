@@ -20,9 +20,9 @@ _SAMPLINGS: tuple[Literal["independent", "stratified"], ...] = ("independent", "
 
 
 def require_players(ready: Prepared) -> Game:
-    """Returns the game of an experiment, unless it is a `FleetGame`.
+    """Returns the game of an experiment, which must not be a `FleetGame`.
 
-    A `FleetGame` raises `ExperimentError`, because predicting the message size for it would take too long.
+    For a `FleetGame`, the function raises `ExperimentError`, because predicting the message size would take too long.
     """
     if isinstance(ready.game, FleetGame):
         raise ExperimentError(

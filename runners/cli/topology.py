@@ -196,7 +196,8 @@ def _output_file(plan: Experiment, out: Path | None) -> Path:
 def _game_to_optimise(plan: Experiment) -> Game:
     """Builds the game whose graph is to be optimised.
 
-    Raises `ExperimentError` if the experiment could not be run with the optimised weights from a graph file.
+    The optimised graph will be saved as a graph file. This function raises `ExperimentError` if the experiment could
+    not be run with that file.
     """
     if plan.changes.kind != "none":
         raise ExperimentError(

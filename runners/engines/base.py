@@ -144,7 +144,7 @@ class BaseEngine(ABC):
         """Returns the schedule on which a `FleetGame` is played.
 
         Raises:
-            ValueError: the engine cannot play a game of arrays.
+            ValueError: the engine cannot play a `FleetGame`, whose players are stored as arrays.
         """
         traits = self.traits
         if traits.array_schedule is None:

@@ -157,7 +157,10 @@ class Duration:
         return float(np.mean(self.trace)) if self.kind == "trace" and self.trace else float(self.mean)
 
     def draw(self, rng: np.random.Generator, turn: int) -> float:
-        """Draws one time from a built-in distribution. `turn` is the position in a trace."""
+        """Draws one time from a built-in distribution.
+
+        If the distribution is a trace (a repeating list of times), `turn` is the index of the time to return.
+        """
         if self.is_custom:
             raise ValueError("a duration of your own has no distribution to draw from; call its function instead")
         if self.kind == "constant":
@@ -179,9 +182,9 @@ DurationLike: TypeAlias = Duration | float | str | Callable[..., float]
 
 
 def identity_of(duration: Duration) -> Hashable:
-    """Returns a hashable key that identifies a duration.
+    """Returns a hashable key for a `Duration` that uses a user's function.
 
-    Two durations have the same key if they have the same function or name, and the same options.
+    Two durations have the same key if their `kind` is the same function or name, and their `options` are the same.
     """
     return duration.kind if isinstance(duration.kind, str) else id(duration.kind), repr(duration.options)
 

@@ -134,8 +134,8 @@ def _measured(
 ) -> dict[str, Any]:
     """Returns the samples and metrics of the players as fields of an `Observation`.
 
-    The result is empty for a `FleetGame` and for more than `MOST_MEASURED` players. The held-out density is the only
-    metric of `agents.measures` that can be computed from the arrays.
+    The result is empty for a `FleetGame` and for more than `MOST_MEASURED` players. The only metric is the mean
+    log-density of each player's held-out rows, because the other metrics of `agents.measures` need player objects.
     """
     if isinstance(game, FleetGame) or len(game.players) > MOST_MEASURED:
         return {}
@@ -347,9 +347,11 @@ class Deliveries:
     def by_channel(self) -> tuple[Ints, Ints, Ints, Ints]:
         """The deliveries grouped by channel, as four arrays.
 
-        The first array, `[D]`, holds the indices that sort the deliveries by channel and then by time. The second holds
-        the channels that have deliveries. The third holds the position at which each of these channels starts in the
-        sorted order. The fourth holds the number of deliveries on each of these channels.
+        A channel is the slot from which a receiver reads a neighbour's newest message.
+
+        The first array holds the indices that sort the deliveries by channel and then by time. The second holds the
+        channels that have deliveries. The third holds the position at which each of these channels starts in the sorted
+        order. The fourth holds the number of deliveries on each of these channels.
         """
         order = np.argsort(self.channel, kind="stable")
         ordered = self.channel[order]

@@ -1,4 +1,4 @@
-"""The engine that plays an exponential family as arrays."""
+"""The `Fleet` engine, which simulates players of one exponential family with array operations."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

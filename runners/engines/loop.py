@@ -113,7 +113,7 @@ class Simulation:
     ) -> Iterator[Observation]:
         """Runs the simulation by calling `advance` with each observation time, and yields the observations.
 
-        If the run is resumed, the entries of `overrides` replace the entries of the saved state with the same keys.
+        If the run is resumed, the saved state is updated with the mapping `overrides` before it is loaded.
         """
         measurements = measurements or Measurements()
         if resume is None:
@@ -373,8 +373,8 @@ def virtual(
         mode, deadline: the rule by which players wait for each other, and the longest wait in a round; see `Virtual`.
         resume: a `Simulation.state()` to continue from, or a function that returns such a state. Earlier observations
             are not repeated.
-        on_observation: a callback that gets the simulation after each observation has been consumed. At that point the
-            simulation can be saved.
+        on_observation: a callback that gets the simulation after the caller has processed an observation and asks for
+            the next one. At that point the simulation can be saved.
         on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
 
     Yields:

@@ -288,7 +288,10 @@ class Measurements:
         return bool(self.regret_steps) and not first
 
     def asks_figures(self, *, first: bool, last: bool) -> bool:
-        """Returns whether a measurement computes the player metrics of `agents.measures`."""
+        """Returns whether a measurement computes each player's metrics (`agents.measures.figures`).
+
+        The last measurement of a run always does. If the run has more than two measurements, all but the first do.
+        """
         return last or (self.count > 2 and not first)
 
 

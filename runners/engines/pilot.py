@@ -8,10 +8,10 @@ from .local import Virtual
 
 
 def pilot_of(stand_in: StandIn, graphs: GraphSequence) -> StandIn | None:
-    """Returns the substitute engine for a pilot run. That run estimates the long-run behaviour on changing graphs.
+    """Returns the engine for a pilot run, which is a simulation that estimates long-run behaviour on changing graphs.
 
-    The result is a copy of `stand_in` that plays on `graphs`. The one-time events and the partitions of its network are
-    removed. The result is None if the engine of `stand_in` is not `Virtual`.
+    The result is a copy of `stand_in` that plays on `graphs`. The copy's network has no one-time events and no
+    partitions. The result is None if `stand_in.engine` is not a `Virtual` engine.
     """
     engine = stand_in.engine
     if not isinstance(engine, Virtual):

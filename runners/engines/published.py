@@ -65,7 +65,7 @@ class PublishedBatches:
         return PublishedBatches({player: game.space(player) for player in game.players}, limit, stride, keep_first)
 
     def among(self, players: Container[Hashable]) -> "Callable[[], PublishedBatches]":
-        """Returns a function that creates an empty archive for `players` only, with the same limit and stride."""
+        """Returns a function that creates an empty archive with this archive's settings, but for `players` only."""
         spaces = {player: space for player, space in self._spaces.items() if player in players}
         return partial(PublishedBatches, spaces, self.limit, self._stride, self._keep_first)
 

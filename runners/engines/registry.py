@@ -51,7 +51,7 @@ def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None
 
 @compatible
 def cluster(**options: Any) -> BaseEngine:
-    """Builds a `Cluster` engine. It also accepts the options that the function `cluster` took in released versions."""
+    """Builds a `Cluster` engine. It also accepts the deprecated keyword arguments of the function `cluster`."""
     return _build("ray", options)
 
 

@@ -17,8 +17,9 @@ _TIE = 1 + 1e-12
 class _SharedLink:
     """A link that divides its rate equally among its transfers (processor sharing).
 
-    `served` counts the bytes that each active transfer has received. A transfer ends when `served` has grown by the
-    transfer's size since its start. Starting or ending one of n transfers therefore costs O(log n).
+    All active transfers advance equally fast, so one counter, `served`, tracks the bytes transmitted per transfer. A
+    transfer ends when `served` has grown by the transfer's size since its start. Starting or ending one of n transfers
+    therefore costs O(log n).
 
     Arguments:
         rate: the bandwidth of the link, in bytes per mean compute time.
@@ -26,7 +27,7 @@ class _SharedLink:
         ends: the time at which the next transfer ends, unless another transfer starts first.
         event: the time of the link's next event. This time is never after `ends`.
         active: a heap with one entry for each active transfer. An entry holds the value of `served` at which the
-            transfer ends, the position of the sender, and the position of the receiver.
+            transfer ends, the index of the sender, and the index of the receiver.
     """
 
     rate: float
@@ -110,7 +111,7 @@ class SharedLinks:
         self._connections: dict[tuple[int, int], _Connection] = {}
 
     def limit(self, sender: Hashable, receiver: Hashable) -> bool:
-        """Returns whether a message between two players passes a shared link."""
+        """Returns whether the sender's uplink or the receiver's downlink has a bandwidth limit."""
         return 2 * self._order[sender] in self._links or 2 * self._order[receiver] + 1 in self._links
 
     def add(self, transfer: Transfer) -> Transfer | None:

@@ -80,7 +80,7 @@ def read_trace(file: Path) -> tuple[TimeColumn, tuple[str, ...]]:
 class _OtherSeparator(ValueError):
     """A table appears to have been split with the wrong separator.
 
-    This error is reported only if the attempts with all other separators raise it too.
+    Other separators are then tried. The user sees this error only if every separator causes it.
     """
 
 

@@ -14,7 +14,8 @@ class Transfer:
 
     Arguments:
         message: the message. It is None for a request, and for a transfer that is lost.
-        sent: the receiver's number of moves when the transfer was sent. A move counts once it has read the mailbox.
+        sent: the number of moves that the receiver had made when the transfer was sent. A move in progress is included
+            if it had already read the receiver's mailbox.
         round: the round that the transfer belongs to, if players wait for rounds.
         lost: whether the transfer is lost. Its arrival event then delivers nothing, and only stops a player from
             waiting for the transfer.
@@ -30,7 +31,7 @@ class Transfer:
     def state(self, order: Mapping[Hashable, int]) -> tuple[list[Any], list[Any]]:
         """Returns the transfer as two lists, for a checkpoint.
 
-        The first list holds the position of the sender, the position of the receiver, and the state of the message if
+        The first list holds the index of the sender, the index of the receiver, and the state of the message if
         there is one. The second list holds `sent`, `round` and `lost`.
         """
         content = [order[self.sender], order[self.receiver], *(() if self.message is None else self.message.state())]

@@ -100,9 +100,9 @@ class Transport:
                 self._waiting.settle(transfer.receiver, transfer.round)
 
     def _dispatch(self, transfer: Transfer, started: float) -> None:
-        """Schedules the arrival of a transfer that has passed any shared links.
+        """Schedules the arrival of a transfer, after any bandwidth-limited uplink and downlink have transmitted it.
 
-        A lost transfer does not arrive, and a duplicated transfer arrives twice. `started` is the time at which the
+        A lost transfer delivers nothing, and a duplicated transfer arrives twice. `started` is the time at which the
         transmission began.
         """
         edge = sender, receiver = transfer.sender, transfer.receiver

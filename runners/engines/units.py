@@ -9,7 +9,10 @@ Dimension: TypeAlias = Literal["time", "bandwidth", "size", "rate"]
 
 @final
 class Timed(float):
-    """A number that was written with a unit of time, and has been converted so that this unit is the second."""
+    """A number that was written with a unit involving time, and is now in seconds or per second.
+
+    For example, `25 ms` becomes 0.025 (seconds), and `10 Mbit/s` becomes 1,250,000 (bytes per second).
+    """
 
     __slots__ = ()
 
@@ -77,7 +80,7 @@ def time_text(seconds: float) -> str:
 
 
 def bandwidth_text(bytes_per_second: float) -> str:
-    """Formats a bandwidth in bits per second.
+    """Formats a bandwidth, given in bytes per second, as a text in bits per second.
 
     >>> bandwidth_text(1.25e6)
     '10 Mbit/s'

@@ -80,7 +80,7 @@ class UserEngine(BaseEngine):
     def checkpointing(self, storage: RunStorage) -> Checkpointing:
         """Returns the object that saves and restores a run.
 
-        It passes the options `on_observation` and `resume` to the user's function.
+        That object works by passing the options `on_observation` and `resume` to the user's engine function.
         """
         return LocalCheckpointing(storage, self, in_rounds=False)
 

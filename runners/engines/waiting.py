@@ -101,9 +101,9 @@ class Waiting:
         self._held[transfer.receiver].append(transfer)
 
     def begin(self, woken: Iterable[Hashable]) -> tuple[list[Hashable], list[Transfer]]:
-        """Handles the `BEGIN` events that are due now for the players in `woken`.
+        """Decides which players begin a move now. `woken` holds the players whose `BEGIN` events are due.
 
-        It returns the players that begin a move, and the held messages that are now released to these players.
+        It returns the players that begin a move, and the messages that were held back for these moves.
         """
         players = sorted(self._admit(set(woken)), key=self._order.__getitem__)
         self._ready.difference_update(players)

@@ -362,7 +362,8 @@ class World:
     def _flip_later(self, mean: float, kind: str, *players: Hashable) -> None:
         """Schedules the next failure or recovery of a player or a link, after an exponentially distributed time.
 
-        The time is drawn from the network's random stream for the first of `players`.
+        `players` holds one player, or the sender and the receiver of a link. The time is drawn from the random stream
+        that the network uses for `players[0]`.
         """
         at = self.time + mean / self._unit * self._wire(players[0]).standard_exponential()
         self._queue.at(at, CHANGE).append((kind, *players))

@@ -129,8 +129,9 @@ def _fields(part: str, *, written: bool = True, **meanings: str) -> list[Column[
 def _gain(name: str, meaning: str, metric: Metric, rows: Rows | None = None) -> list[Column["PlayerOutcome"]]:
     """Returns two columns: a player's gain over training alone, and the standard error of that gain.
 
-    The columns are written to `players.json` only if `rows` is None. The standard error has the suffix `_se`, because
-    studies use `_error` for the standard error over seeds.
+    `rows` selects the evaluation rows: `held_out`, `test` or `pooled`. The columns are written to `players.json` only
+    if `rows` is None. The name of the second column ends in `_se`, because studies use `_error` for the standard error
+    over seeds.
     """
 
     def read(field: str, player: "PlayerOutcome") -> Number:
@@ -230,9 +231,9 @@ PLAYER_COLUMNS: tuple[Column["PlayerOutcome"], ...] = (
 
 
 def _section(name: str, kind: Any, **meanings: str) -> Iterator[Column["Outcome"]]:
-    """Yields one run column for each key in `meanings`.
+    """Yields a `Column` for each key in `meanings`, which maps the keys to their descriptions.
 
-    Each column reads its key from the dictionary that an `Outcome` stores in the attribute `name`.
+    The `Outcome` of a run stores a dictionary in its attribute `name`. Each column reads one key of that dictionary.
     """
 
     def reader(key: str) -> Callable[["Outcome"], Any]:
@@ -267,7 +268,7 @@ def _metric_means(outcome: "Outcome") -> dict[str, Number] | None:
 
 
 def _gap_estimate(outcome: "Outcome") -> tuple[Number, Number, Number]:
-    """Returns the largest regret estimate, its standard error, and the mean regret estimate."""
+    """Returns the largest estimated regret of any player, its standard error, and the mean of all estimates."""
     estimates = [p.regret_estimate for p in examined_players(outcome) if p.regret_estimate is not None]
     if not estimates:
         return None, None, None

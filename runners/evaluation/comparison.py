@@ -58,7 +58,8 @@ def compare(
     Arguments:
         times: the time of each record, `[T]`.
         squares: the mean squared error over all players, `[T]`, or None if it is unknown.
-        amplitudes: the component of the error along the predicted mode at each record.
+        amplitudes: at each record, the component of the error along `prediction.mode`, which is the eigenvector on
+            which the convergence rate is measured.
         significance: the false-alarm probability of each comparison.
         before: how long the players had already played at time 0.
     """
@@ -197,6 +198,8 @@ def measured_slope(
 ) -> Slope | None:
     """Measures the convergence rate as the least-squares slope of a mode's log-amplitude against time.
 
+    A mode is a left eigenvector of the update matrix, and its amplitude is the component of the error along it.
+
     The fit starts at the time `mode.after`, and ends when the amplitude falls to the noise level.
 
     Noise of size σ changes the logarithm of an amplitude a by σ/a, so residuals are weighted by a.
@@ -226,7 +229,10 @@ def measured_slope(
 
 
 def _measurable(times: Sequence[float], amplitudes: Sequence[float | None], mode: Mode) -> list[int] | None:
-    """Returns the indices of the records on which the slope of a mode is fitted, or None if there are too few."""
+    """Returns the indices of the records from which the convergence rate is fitted, or None if there are too few.
+
+    These records start at the time `mode.after`, and end before the amplitude of the error falls to the noise level.
+    """
     least, kept = max(ABOVE_NOISE * (mode.noise or 0.0), np.finfo(float).tiny), list[int]()
     for k, (time, amplitude) in enumerate(zip(times, amplitudes, strict=True)):
         if time < mode.after:
@@ -254,7 +260,10 @@ def is_certain(schedule: Schedule) -> bool:
 
 
 def _slope_error(t: Array, a: Array, mode: Mode, before: float) -> float | None:
-    """Returns the standard error of the slope of log `a` over the times `t`; see `measured_slope`."""
+    """Returns the standard error of the fitted slope of log `a` against `t`, or None if the noise level is unknown.
+
+    `a` holds the amplitudes of the error, and `t` holds their times; see `measured_slope`.
+    """
     if mode.noise is None:
         return None
     factor = np.exp(mode.rate)
@@ -336,7 +345,7 @@ def fit(times: Array, values: Array, *, slowest: float | None = None) -> Fit:
 
 
 def critical(significance: float, freedom: float) -> float:
-    """Returns the upper `significance` quantile of Student's t with `freedom` degrees of freedom."""
+    """Returns the value that Student's t with `freedom` degrees of freedom exceeds with probability `significance`."""
     from scipy.special import stdtrit  # scipy.stats takes half a second to import
 
     return float(stdtrit(max(freedom, 1.0), 1 - significance))
@@ -373,12 +382,10 @@ in the long run.
 
 @final
 class RunningMean:
-    """A running average of the mean parameters over the later part of a run.
+    """A running average of the players' mean parameters over the later part of a run.
 
-    The length of the run need not be known.
-
-    A new running sum starts at each of the records 0, 1, 3, 7, …. The average is computed from the second newest sum,
-    which covers between half and three quarters of the records so far.
+    The length of the run need not be known. A new running sum starts at each of the records 0, 1, 3, 7, …. The average
+    is computed from the second newest sum, which covers the latest half to three quarters of the records so far.
     """
 
     def __init__(self) -> None:

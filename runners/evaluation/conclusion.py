@@ -31,7 +31,11 @@ def conclude(
     last: Observation,
     examiner: Examiner | None = None,
 ) -> Outcome:
-    """Computes the outcome of a run from its monitor, its first and last observations, and its examiner."""
+    """Computes the `Outcome` of a finished run.
+
+    `monitor` holds the records of the run, and `first` and `last` are the run's first and last observations. `examiner`
+    evaluates the rows that the players generated.
+    """
     phases = monitor.phases
     if monitor.last is None:
         raise ValueError("the monitor has received no observation, expected at least one")

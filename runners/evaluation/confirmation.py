@@ -166,7 +166,7 @@ def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tup
 
 
 def _least_passed(run: Evidence) -> float:
-    """Returns the lowest acceptance rate of any verifier, as a share of its received rows.
+    """Returns the smallest share of its received rows that any player's verifier accepted.
 
     Verifiers that accepted no rows are left out. The result is 1 if no verifier remains.
     """
@@ -208,10 +208,10 @@ def _of_arrays(run: Evidence) -> tuple[str, ...]:
 def _without_family(run: Evidence) -> tuple[str, ...]:
     """Returns objections to convergence if models without a common exponential family are far from their equilibrium.
 
-    The models must expose mean parameters, which are compared with μ* = (I − W)⁻¹ D μ̂.
-
-    That equation holds for the means of any statistics that all models fit. μ̂ is what each model learns from its
-    private rows alone, and the noise is estimated from the fluctuations during the run.
+    The models must expose mean parameters, which are compared with the equilibrium μ* = (I − W)⁻¹ D μ̂. Here W holds
+    the weights of the neighbours, D holds the self-weights, and μ̂ holds the mean parameters that each model learns
+    from its private rows alone. The equation is valid for the means of any statistics that all models fit. The noise is
+    estimated from the fluctuations during the run.
     """
     game: Game = run.game
     if run.means is None:

@@ -171,7 +171,11 @@ def _columns(game: Game) -> list[Column]:
 
 
 def _searches(player: Hashable, last: Mapping[Hashable, _Cells], early: Mapping[Hashable, _Cells]) -> dict[str, _Cells]:
-    """Returns the sets of generated rows that are searched for a player's private rows, keyed by a description."""
+    """Returns the sets of generated rows in which to look for copies of a player's private rows.
+
+    The result maps a description of each set to its rows. `early` and `last` hold the rows that each player generated
+    before the first move and at the end of the run.
+    """
     searches = {}
     if player in early:
         searches["that it generated before the first move"] = early[player]
@@ -257,7 +261,10 @@ def _tests_without_holdout(
 
 
 def _fisher_p(hits: int, m: int, chance: int, n: int) -> float:
-    """Returns the one-sided p-value of Fisher's exact test that the share `hits` / m exceeds `chance` / n."""
+    """Returns the one-sided p-value of Fisher's exact test that the share `hits` / m exceeds `chance` / n.
+
+    `hits` is the number of matches among m tested rows, and `chance` is the number of matches among n control rows.
+    """
     from scipy.stats import hypergeom  # not at import: only runs on tables need it
 
     return float(hypergeom.sf(hits - 1, m + n, hits + chance, m)) if hits else 1.0

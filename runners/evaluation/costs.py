@@ -121,9 +121,10 @@ def hostile_weight(game: Game, monitor: Monitor) -> float | None:
 
 
 def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
-    """Returns the players' noise floors, `[N]`, corrected for attackers that change the size of their messages.
+    """Returns each player's noise floor, corrected for attackers that change the effective size of their messages.
 
-    For each sender that is given a positive weight, only the independent rows of a message are counted.
+    A message that consists of copies of one row counts as one row, and a flooding attacker's message counts with all
+    its rows. An attacker is left uncorrected if no other player gives it a positive weight.
     """
     heard = np.ones(len(game.players), bool) if shares is None else (shares - np.diag(np.diag(shares)) > 0).any(axis=0)
     specs = dict(game.specs)

@@ -188,9 +188,10 @@ def _comparisons(
 def _within_limits(comparison: Comparison, game: Game, prediction: Prediction) -> Comparison:
     """Changes the verdict on a noise floor from `disagrees` to `not compared` if delays can explain the difference.
 
-    This applies only to asynchronous runs. Any other comparison is returned unchanged.
+    The predicted floor assumes that messages arrive instantly. Delays change the floor, and their exact effect is
+    unknown unless the run recorded which messages each move used.
 
-    The predicted floor assumes instant delivery, and without a replay it is unknown which messages each move used.
+    This applies only to asynchronous runs. Any other comparison is returned unchanged.
     """
     if comparison.figure != "floor" or comparison.verdict != "disagrees" or prediction.schedule.clock == "rounds":
         return comparison
@@ -344,8 +345,9 @@ _BLOCKS = 16
 def _collapsing(run: Evidence, tolerance: float) -> str | None:
     """Returns the reason why the run counts as collapsing, or None.
 
-    A run collapses if real data does not reach some players, and the variance tr V(μ) of their models falls from its
-    peak by more than the fraction `tolerance`.
+    A run collapses if real data does not reach some players, and the variance of their models falls from its peak by
+    more than the fraction `tolerance`. The variance of a model is the sum of the variances of its sufficient
+    statistics.
     """
     if not run.lost or run.means is None:
         return None

@@ -244,9 +244,10 @@ class ActorPool:
         return options
 
     def _lost_at_start(self, error: Lost) -> bool:
-        """Handles a lost call to an actor that is still starting, and returns True so that the call is retried.
+        """Handles a call that failed because a starting actor was dead or unreachable.
 
-        It raises StartError instead if the actor has died and will not be restarted.
+        It returns True, so that the call is retried. If the actor has died and will not be restarted, it raises
+        `StartError` instead.
         """
         if error.forever or (self._deployment.on_failure != "restart" and not error.lives):
             raise StartError(f"an actor died while starting: {_reason_of(error.error)}") from error.error
@@ -400,7 +401,7 @@ class ActorPool:
 
 
 def _size(plan: Any) -> int:
-    """Returns the serialised size of an actor's plan, in bytes."""
+    """Returns the serialised size, in bytes, of the `HostPlan` from which an actor is built."""
     arrays: list[PickleBuffer] = []
     dumps: Any = ray.cloudpickle.dumps
     return len(dumps(plan, protocol=5, buffer_callback=arrays.append)) + sum(array.raw().nbytes for array in arrays)
@@ -466,9 +467,7 @@ class FailurePolicy:
     def lost_at_restore(self, error: Lost) -> bool:
         """Handles a call that failed during a rollback because its actor was dead or unreachable.
 
-        It returns whether to retry the call.
-
-        It works like `lost`, but never raises `Rollback`.
+        It returns whether to retry the call. Unlike the method `lost`, it never raises `Rollback`.
         """
         players, policy = self._layout.players_of(error.index), self._deployment.on_failure
         loss = {"level": "warning", "actor": error.index, "players": [str(player) for player in players]}
@@ -542,7 +541,10 @@ class FailurePolicy:
             self.give_up(stuck)
 
     def excuse(self, seconds: float) -> None:
-        """Extends the stall timeout of all players by the `seconds` for which they were halted."""
+        """Gives every player `seconds` more time to move before the player counts as stalled.
+
+        This compensates for a period in which the players were deliberately paused.
+        """
         self._moved = {player: (moves, since + seconds) for player, (moves, since) in self._moved.items()}
 
     def give_up(self, players: Sequence[Hashable]) -> NoReturn:

@@ -57,9 +57,10 @@ class Persistence:
         on_start: a callback that gets the estimated cost of the start, before any actor is created.
         say: a callback that receives a message about each step that takes more than a few seconds. The default prints
             to standard error.
-        on_observation: a callback that is called after each observation has been consumed, and while a resumed run
-            repeats unsaved moves. Its argument is a function that makes all actors save a checkpoint. After a call of
-            that function, the run can be stopped and resumed later.
+        on_observation: a callback that is called after the caller has processed an observation and asks for the next
+            one. It is also called while a resumed run repeats the moves that were made after its checkpoint. Its
+            argument is a function that makes all actors save a checkpoint. After a call of that function, the run can
+            be stopped and resumed later.
         on_checkpoint: a callback that is called in synchronous play when all actors have saved a checkpoint. It gets
             the checkpoint's number and the progress for `resume`.
     """
@@ -241,9 +242,9 @@ class Deployment:
     def wanted(self, players: Sequence[Hashable]) -> Counter[Request]:
         """Returns the resources to ask an autoscaler for, as a mapping from each resource request to a count.
 
-        These resources suffice for `fitted` to give each player its own process. Processes without an explicit resource
-        request are converted to requests for whole CPUs. Each such process counts as 1/5 CPU per player that it hosts,
-        and at most as one CPU.
+        With these resources, the method `fitted` can give each player its own process. A process without an explicit
+        resource request counts as 1/5 CPU for each of its players, up to one CPU. These fractions are added up and
+        requested as whole CPUs.
         """
         share = min(1.0, (self.players_per_actor or 1) / _FEW_PER_CPU)
         wanted = Counter[Request]()
@@ -294,9 +295,9 @@ def as_saved(deployment: Deployment) -> Deployment:
 
 
 def packed(deployment: Deployment, game: Game, there: Sequence[Node]) -> Deployment:
-    """Decides how many players share an actor, and returns the deployment with that `players_per_actor`.
+    """Decides how many players share an actor, and returns the deployment with `players_per_actor` set to that number.
 
-    The number is also stored beside the checkpoints. `there` holds the nodes of the cluster.
+    The number is also stored beside the checkpoints. The argument `there` lists the nodes of the cluster.
     """
     storage, key = deployment.storage, "players_per_actor"
     deployment = as_saved(deployment).fitted(game.players, there)

@@ -82,8 +82,8 @@ class Cluster(BuiltInEngine):
     def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
         """Returns a copy of the engine that archives published batches and reports slow steps.
 
-        The actors keep their batches, and these batches are merged into `published`. The reports are passed to the
-        callback `say`.
+        Each actor stores the batches that its players publish, and these batches are merged into the archive
+        `published`. The callback `say` receives a progress message about each step that takes more than a few seconds.
         """
         before = self._deployment.persistence
         persistence = replace(before, kept=published or before.kept, say=say or before.say)

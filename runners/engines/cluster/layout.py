@@ -115,9 +115,10 @@ class Layout:
         return by_graph
 
     def plan(self, index: int, **services: Callable[..., Any]) -> HostPlan:
-        """Returns the `HostPlan` from which an actor is built.
+        """Returns the `HostPlan` from which the actor with this index is built.
 
-        `services` are the functions `find`, `put` and `restarted` that the plan passes to the actor.
+        `services` holds three functions that the actor calls. `find` returns the handle of another actor, `put` stores
+        a large payload, and `restarted` returns whether the actor replaces a process that died.
         """
         deployment, name = self.deployment, f"actor-{index:05d}"
         here = [[row[self._positions[p]] for p in self._members[index]] for row in self._blueprints_by_graph]

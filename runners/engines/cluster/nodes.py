@@ -34,7 +34,7 @@ class Request:
 
     @property
     def is_share(self) -> bool:
-        """Whether the process asks for no more than an equal share of the CPUs."""
+        """Whether the request names no amount of CPUs, GPUs or memory, and so gets an equal share of the CPUs."""
         return self == Request(labels=self.labels)
 
     @property

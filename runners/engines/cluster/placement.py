@@ -122,9 +122,10 @@ def _too_many(demand: Demand, nodes: Sequence[Node]) -> tuple[str, Demand, str] 
 
 
 def _too_much(demand: Demand, nodes: Sequence[Node]) -> tuple[str, Demand, str] | None:
-    """Finds a resource whose total demand exceeds the total that the nodes have, or returns None.
+    """Finds a resource of which the processes together request more than the nodes have, or returns None.
 
-    The result holds the name of the resource, the processes that request it, and an empty detail for the error message.
+    The result is a tuple of the resource's name, the part of `demand` that requests the resource, and an empty string.
+    The string takes the place of the error detail that `_too_many` returns.
     """
     for resource in RESOURCES:
         if _sum(demand, resource) > sum(getattr(node, resource) for node in nodes) + RESOLUTION / 2:

@@ -141,7 +141,10 @@ def cluster(
 def _announced(
     deployment: Deployment, game: Game, moves: int, there: Sequence[Node], more_seconds: float = 0.0
 ) -> Deployment:
-    """Returns the deployment with `players_per_actor` fitted to the nodes, and reports the estimated start cost."""
+    """Chooses `players_per_actor` to fit the nodes in `there`, and returns the deployment with that value.
+
+    It also reports the estimated memory and time that are needed to start the actors.
+    """
     if deployment.players_per_actor is None and deployment.gpus:
         single = Counter(deployment.requests(game.players).values())
         if (shortage := find_shortage(single, there)) is not None and shortage.resource == "gpus":
@@ -307,7 +310,7 @@ class Supervisor:
         self._saved = self.counts.copy()
 
     def introduce(self) -> None:
-        """Delivers the first publications, and lets every actor move."""
+        """Makes the actors deliver their players' first messages, and then lets the players start moving."""
         self.call("introduce")
         self.call("start")
 
@@ -438,8 +441,8 @@ class Supervisor:
     def _beat(self, method: str, done: int) -> None:
         """Runs one phase of a round by calling `method` on every actor.
 
-        Each actor receives the messages that were sent to it in the previous phase. The method keeps Ray references to
-        each actor's outgoing messages for the next phase.
+        Each actor receives the messages that were sent to it in the previous phase. The supervisor keeps Ray references
+        to each actor's outgoing messages for the next phase. `done` is the number of rounds played so far.
         """
         listening = self._layout.listening[self.graph_index]
         homes = {index: [home for home in listening[index] if home in self._pool.handles] for index in listening}
@@ -496,7 +499,7 @@ class Supervisor:
         return {p: answers[p] for p in self._game.players if p in answers}
 
     def warned(self, warning: str) -> None:
-        """Writes a warning from Ray to the journal, or to the logger if there is no journal."""
+        """Writes a warning from Ray to the run's event log, or to Python's `logging` if the run has no event log."""
         if self._log is None:
             logging.getLogger(__name__).info("Ray: %s", warning)
         self._tell("ray", level="warning", cause=warning)
@@ -614,7 +617,7 @@ class Supervisor:
     def _view(self, name: Hashable) -> PlayerView:
         """Returns the `PlayerView` of a player, based on its last report.
 
-        The counts in the view cover the whole run. Its log of moves covers the time since the last observation.
+        The counts in the view cover the whole run. The view's log of moves starts at the previous observation.
         """
         view, moves, heard = self._views.get(name), self.counts.moves[name], stack_moves(self._move_logs.pop(name, []))
         if view is None or name in self._layout.absent[self.graph_index]:
@@ -632,7 +635,7 @@ class Supervisor:
     def _measure(self, *, first: bool, last: bool) -> dict[str, Any]:
         """Measures the players inside their actors, and returns the results as fields of an `Observation`.
 
-        The function `measured` is called for one player at a time.
+        Each actor calls the function `measured` separately for each of its players.
         """
         without_tests = replace(self._measurements, test=None)
         states = self._layout.deployment.source is None  # a driver without rows gets only aggregates
@@ -705,7 +708,7 @@ class Counts:
         self._began = time.perf_counter()
 
     def take(self, index: int, report: Report) -> None:
-        """Adds the report of an actor to the counts."""
+        """Updates the counts of moves, messages and bytes from a progress report of the actor with this index."""
         for player in report.players:
             self.moves[player.name] += self._increase("moves", player.name, player.moves)
             for counts, reported in ((self.received, player.received), (self.rejected, player.rejected)):
@@ -741,11 +744,18 @@ class Counts:
         return max(0, count - before)
 
     def mark(self) -> None:
-        """Marks a change of the graph. Afterwards, a move advances the time only if its player is present."""
+        """Saves the current time and move counts, from which `tick` measures further progress.
+
+        It is called when the graph changes, because the time is an average over the players that are present.
+        """
         self._marked = (self.time, self.moves.copy())
 
     def tick(self, present: Sequence[Hashable]) -> None:
-        """Advances the time by the mean number of moves that the present players have made since the last `mark`."""
+        """Updates the time of the run from the moves of the players in `present`.
+
+        The new time is the time of the last call of `mark`, plus the mean number of moves that these players have made
+        since that call. The time never decreases.
+        """
         if present:
             began, moves = self._marked
             new_moves = sum(self.moves[p] - moves[p] for p in present)

@@ -145,9 +145,10 @@ def _caller_holds_resources() -> bool:
 
 
 def _require_consent(needed: Demand, wait: "_Wait") -> None:
-    """Waits until the autoscaler accepts all resources in `needed` as a single request.
+    """Asks the autoscaler for all resources in `needed` at once, and waits until it agrees to provide them.
 
-    If the autoscaler declines the request, it starts no node for it.
+    The request is all or nothing, so the autoscaler starts no node if it declines. In that case `ShortageError` is
+    raised.
     """
     # Processes that take an equal share of the CPUs can all run on one node.
     least = [request for request, n in needed.items() for _ in range(1 if request.is_share else n)]

@@ -1,4 +1,4 @@
-"""The options of `cluster` in released versions that are now fields of `Deployment`."""
+"""Converts deprecated keyword arguments of the function `cluster` to fields of a `Deployment`."""
 
 from collections.abc import Callable
 from dataclasses import replace

@@ -100,7 +100,7 @@ FEW_S = 3.0
 
 @contextlib.contextmanager
 def named_while(what: str, say: Callable[[str], None]) -> Iterator[None]:
-    """Reports the progress message `what` if the block takes more than a few seconds."""
+    """Passes the progress message `what` to `say` if the `with` block takes more than a few seconds."""
     timer = threading.Timer(FEW_S, say, [what])
     timer.daemon = True
     timer.start()

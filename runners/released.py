@@ -47,6 +47,8 @@ def play(
 ) -> Outcome:
     """Iterate over the steps of a `runners.Playthrough`.
 
+    This deprecated form of `play` plays a game, and passes its progress to callbacks.
+
     Arguments:
         call: `runners.play`, which also documents the arguments that are not listed here.
         on_look: called with each measurement.
@@ -68,12 +70,19 @@ def play(
 
 
 def played_schedule(runner: str, game: Game, options: Mapping[str, Any]) -> Schedule:
-    """Call the method `played_schedule` of an engine, such as `runners.Virtual`."""
+    """Call the method `played_schedule` of an engine, such as `runners.Virtual`.
+
+    This function is deprecated. It returns the schedule on which the engine named `runner` would play the game.
+    """
     return engine_of(runner, options).played_schedule(game)
 
 
 def phases_of(runner: str, game: Game, options: Mapping[str, Any]) -> Phases | None:
-    """Call the method `phases` of an engine, such as `runners.Virtual`."""
+    """Call the method `phases` of an engine, such as `runners.Virtual`.
+
+    This function is deprecated. It returns the phases of a game on the engine named `runner`. A new phase begins when a
+    player joins or leaves.
+    """
     return engine_of(runner, options).phases(game)
 
 
@@ -100,7 +109,10 @@ def directory_of(observer: Any) -> Path:
 
 @final
 class OldObserver:
-    """Give the observer a method `on_step`, see `runners.runs.Observer`."""
+    """Give the observer a method `on_step`, see `runners.runs.Observer`.
+
+    This class adapts an observer that has the deprecated methods `on_record` and `on_look` instead of `on_step`.
+    """
 
     def __init__(self, observer: Any) -> None:
         self._observer = observer
@@ -126,16 +138,25 @@ def look_at_present(phases: Phases, examiner: Examiner, observed: Observation) -
 
 
 class MachineWarning(UserWarning):
-    """Remove the reference to this warning, because limits that cannot be read are now ignored."""
+    """Remove the reference to this warning, because limits that cannot be read are now ignored.
+
+    This class is deprecated. Earlier versions issued the warning if a resource limit of the machine could not be read.
+    """
 
 
 def available_cpus() -> float:
-    """Call `joblib.cpu_count()` to get the number of usable CPUs."""
+    """Call `joblib.cpu_count()` to get the number of usable CPUs.
+
+    This function is deprecated. It returns that number as a float.
+    """
     return float(whole_cpus())
 
 
 def whole_cpus() -> int:
-    """Call `joblib.cpu_count()` to get the number of usable CPUs."""
+    """Call `joblib.cpu_count()` to get the number of usable CPUs.
+
+    This function is deprecated. It returns that number as an integer.
+    """
     import joblib
 
     return int(joblib.cpu_count())
@@ -144,7 +165,8 @@ def whole_cpus() -> int:
 def available_memory() -> int:
     """Call `ray.cluster_resources()["memory"]`, which determines whether a run fits into memory.
 
-    This function returns the bytes that are available on this machine within the cgroup limits of this process.
+    This function is deprecated. It returns the bytes of memory that are available on this machine within the cgroup
+    limits of this process.
     """
     lines = (line.split() for line in Path("/proc/meminfo").read_text().splitlines())
     left = [1024 * next(int(words[1]) for words in lines if words[0] == "MemAvailable:")]
@@ -161,6 +183,8 @@ def estimate_start(
     processes: int, players: int, *, bytes_per_player: float, neural: bool, cpus: float
 ) -> StartEstimate:
     """Use `runners.engines.cluster.estimate_start`, which takes a game and a deployment.
+
+    This function is deprecated. It estimates the memory and the time that are needed to start the worker processes.
 
     Arguments:
         processes: the total number of worker processes.
@@ -185,6 +209,8 @@ def estimate_start(
 def require_room(estimate: StartEstimate, memory: int, cpus: float) -> None:
     """Use `runners.engines.cluster.require_room`, which takes the resources as Ray reports them.
 
+    This function is deprecated. It checks that the estimated needs of a run fit the given memory and CPUs.
+
     Raises:
         TooLargeError: the run exceeds the resources.
     """
@@ -196,6 +222,8 @@ def require_room(estimate: StartEstimate, memory: int, cpus: float) -> None:
 
 def file_name(name: str, index: int) -> str:
     """Name files by number and store the players' names inside them, as the checkpoints of a run do.
+
+    This function is deprecated. It returns a safe file name that is made from a player's position and name.
 
     Raises:
         ValueError: the index is negative.
@@ -209,7 +237,11 @@ def file_name(name: str, index: int) -> str:
 
 
 def read_sheets(run: RunPath | str, after: float = float("-inf")) -> "list[samples.Sheet]":
-    """Use `runners.runs.read_sheets`, and filter its result by time."""
+    """Use `runners.runs.read_sheets`, and filter its result by time.
+
+    This function is deprecated. It returns the stored image grids (sheets) of a run that are later than the time
+    `after`.
+    """
     return [sheet for sheet in samples.read_sheets(run) if sheet.time > after]
 
 
@@ -217,7 +249,11 @@ def read_sheets(run: RunPath | str, after: float = float("-inf")) -> "list[sampl
 
 
 def specs_here(experiment_yaml: str) -> Mapping[Hashable, PlayerSpec]:
-    """Use `runners.experiments.spec_here` for each player, or the `specs` of `runners.build_game`."""
+    """Use `runners.experiments.spec_here` for each player, or the `specs` of `runners.build_game`.
+
+    This function is deprecated. It reads the data in this process, and returns each player's specification with its
+    rows.
+    """
     from .experiments.graph import bare_graph
     from .experiments.loading import parse_experiment
     from .experiments.remote_rows import spec_here
@@ -245,8 +281,8 @@ def random_table_game(
 ) -> Game:
     """Build a game of `agents.JointTable` models over your own spaces.
 
-    This function returns a random game. Each player has a joint table over some of six variables, has rows from its own
-    distribution, and receives from at least one player with which it shares a variable.
+    This function is deprecated. It returns a random game. Each player has a joint table over some of six variables, has
+    rows from its own distribution, and receives from at least one player with which it shares a variable.
 
     Arguments:
         players: the number of players.
@@ -255,9 +291,9 @@ def random_table_game(
         whole: the number of private rows that have all of a player's variables.
         partial_rows: the number of private rows that lack one variable.
         samples: the number of rows in a message.
-        self_weight: α_ii.
+        self_weight: the weight α_ii that each player gives to its own data.
         smoothing: pseudo-count of the tables.
-        step: η_t of the tables.
+        step: the step size η_t of the tables.
         start: see `PlayerSpec`.
 
     Raises:
@@ -308,7 +344,7 @@ def measured_figures(held_out: Sequence[Any], figures: Sequence[Any] | None) -> 
 
 
 def renamed_field(value: Any, _: Any) -> Any:
-    """Returns the value of a renamed field unchanged."""
+    """Returns the value unchanged. It is the conversion for an old field that was only renamed."""
     return value
 
 

@@ -39,12 +39,13 @@ class Evidence:
     Arguments:
         game: a `Game`, or a `FleetGame`, whose players are aggregated and treated as one.
         times: the time of each record, `[T]`.
-        errors: the root mean square of μ_i − μ*_i, T arrays `[N]`.
+        errors: the root mean square of μ_i − μ*_i, T arrays `[N]`. Here μ_i holds the mean parameters of player i, and
+            μ*_i holds their values at the equilibrium.
         floors: each player's predicted noise floor. It is predicted for the actual schedule if possible, and otherwise
             for a schedule without message loss and delay.
         exact: whether `floors` are for the actual schedule.
-        slowest: the predicted asymptotic slope of the log-error. Like `floors`, it is predicted for the actual schedule
-            if possible.
+        slowest: the predicted slope of the logarithm of the error against time, in the limit of a long run. Like
+            `floors`, it is predicted for the actual schedule if possible.
         moves: the number of moves so far, T arrays `[N]`.
         heard: the number of messages received so far, T arrays `[N]`. Rejected and outdated messages count, but
             duplicates do not.
@@ -112,8 +113,8 @@ class Evidence:
     def loss_and_delay(self) -> tuple[float, float] | None:
         """Estimates of the fraction of messages that were lost, and of the delay of delivered messages in moves.
 
-        Both estimates come from a linear fit of the received message count against the sent message count. The value is
-        None if there are too few counts for a fit.
+        Both estimates come from a linear fit of the number of received messages against the number of sent messages,
+        over the last half of the run. The value is None if the run has too few records of these numbers for a fit.
         """
         if self.heard is None or self.sent is None or self.moves is None:
             return None
@@ -201,7 +202,7 @@ def _messages_heard(record: Record) -> Any:
 
 
 def messages_per_move(game: Game) -> csr_array:
-    """Returns the expected number of messages that each player receives per move of each player, `[N, N]`.
+    """Returns how many messages each player is expected to receive when a given player moves once, `[N, N]`.
 
     Rows are receivers, and columns are the players that move. Pushed messages are counted in the column of their
     sender. Pulled messages are counted on the diagonal, because the receiver's own move causes them. Message loss is

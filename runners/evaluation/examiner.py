@@ -69,7 +69,7 @@ class Measurement:
         players: the names of the players.
         shares: the class shares of each player's generated rows, `[k]`.
         total_variations: the total variation distances between these shares and the predicted ones.
-        regrets: estimates of lower bounds on the regrets.
+        regrets: for each player, an estimate of a lower bound on its regret.
         figures: each player's metrics by name; see `agents.measures`.
         scores: each player's scores on the test set.
         distance_to_expected: for each player, the total variation distance between its class shares and the shares that
@@ -96,7 +96,7 @@ class Measurement:
         vars(self).update({"gains": {}, **state})  # pickles of released versions lack this field
 
     def figure(self, name: str) -> tuple[float | None, ...]:
-        """Returns one metric of all players, given its name; see `agents.measures`."""
+        """Returns each player's value of the metric `name`, or None for a player without it; see `agents.measures`."""
         return tuple(figures.get(name) for figures in self.figures)
 
     @property
@@ -131,9 +131,11 @@ class Quality:
     Arguments:
         frechet: the squared Fréchet distance (FID in these features) to the real rows of the player's own classes
             (`own`), of the other classes (`other`), and of all classes (`all`).
-        two_sample: the accuracy of a classifier two-sample test between generated rows and real rows with the predicted
-            class shares. It is 0.5 if the classifier cannot distinguish them.
-        p_value: the p-value of that accuracy under the hypothesis that both have the same distribution.
+        two_sample: the accuracy of a classifier two-sample test between generated rows and real rows. The real rows are
+            drawn with the class shares that theory predicts for the player. It is 0.5 if the classifier cannot
+            distinguish them.
+        p_value: the p-value of that accuracy under the hypothesis that generated and real rows have the same
+            distribution.
         distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
         similarity: for texts, the mean similarity of two generated texts, from 0 to 1.
         share_errors: for texts, the standard errors of the class shares, `[k]`, including classification errors.
@@ -192,16 +194,22 @@ class References:
         return self.variable
 
     def shares(self, batch: Batch) -> NDArray[np.float64] | None:
-        """Returns the class shares, `[k]`, or None if the batch lacks `variable` or no row is of a known class."""
+        """Returns the share of each of the k classes among the rows of a batch, `[k]`.
+
+        The result is None if the batch lacks the classifier's input variable, or if no row is of a known class.
+        """
         shares = np.asarray(self.judge.shares(batch[self.variable])) if self.variable in batch.space else None
         return shares if shares is not None and shares.any() else None
 
     def classes(self, batch: Batch) -> NDArray[Any] | None:
-        """Returns the class of each row, `[n]`, or None if the batch lacks `variable`."""
+        """Returns the class of each row, `[n]`, or None if the batch lacks the classifier's input variable."""
         return np.asarray(self.judge.classes(batch[self.variable])) if self.variable in batch.space else None
 
     def view(self, batch: Batch) -> NDArray[Any] | None:
-        """Returns the classifier's features of each row, `[n, d]`, or None if the batch lacks `variable`."""
+        """Returns the d features that the classifier computes for each of the n rows of a batch, `[n, d]`.
+
+        The result is None if the batch lacks the classifier's input variable.
+        """
         return np.asarray(self.judge.features(batch[self.variable])) if self.variable in batch.space else None
 
     @cached_property
@@ -276,10 +284,10 @@ class Examiner:
 
     @cached_property
     def real(self) -> "RealRows | None":
-        """The pooled private rows against which diversity is measured, or None for more than 200 players.
+        """The real rows with which the diversity of generated rows is compared, or None for more than 200 players.
 
-        With an evaluation classifier, these are real rows of the whole data set, represented by the classifier's
-        features.
+        They are normally sampled from the private rows of all players. If there is an evaluation classifier, they are
+        sampled from the whole data set instead, and are represented by the classifier's features.
         """
         if len(self.game.players) > _MOST_COMPARED:
             return None
@@ -366,7 +374,10 @@ class Examiner:
 
     @cached_property
     def private_texts(self) -> "PrivateTexts | None":
-        """The word passages of the players' private texts, for detecting copies; None if there are no texts."""
+        """The six-word passages in the players' private texts, or None if no player has texts.
+
+        They are used to detect generated text that copies a private text.
+        """
         return PrivateTexts.of(self.game)
 
     def _variety(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
@@ -446,11 +457,12 @@ _LOST = 0.1
 class RealRows:
     """A pooled sample of all players' private rows, used as the reference for the diversity of generated rows.
 
-    Only the driver has access to the rows of all players.
+    Only the driver (the main process of the run) has access to the rows of all players.
 
     Arguments:
         rows: the rows as feature vectors, `[n, d]`.
-        view: a function that converts a generated batch to such vectors, or returns None if it lacks a variable.
+        view: a function that converts a generated batch to such vectors, or returns None if the batch lacks a variable
+            that is compared.
         classes: the real share of each class, `[k]`, or None if the classes are unknown.
     """
 
@@ -513,7 +525,7 @@ _PASSAGE = 6
 
 @final
 class PrivateTexts:
-    """The word passages that occur in any player's private texts. The passages are used to detect copied text.
+    """All passages of six consecutive words in the players' private texts, used to detect copied text.
 
     Only the driver has access to the texts of all players.
 
@@ -533,9 +545,9 @@ class PrivateTexts:
         return PrivateTexts(texts) if texts else None
 
     def copied(self, texts: Sequence[str]) -> float | None:
-        """Returns the share of the passages in `texts` that also occur in a private text.
+        """Returns the share of the six-word passages in `texts` that also occur in a player's private text.
 
-        The result is None if all texts are shorter than one passage.
+        The result is None if every text has fewer than six words.
         """
         matches = [passage in self._passages for passage in _passages(texts)]
         return sum(matches) / len(matches) if matches else None
@@ -659,8 +671,8 @@ def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic:
 def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
     """Encodes one column of the real and the synthetic table as integer codes from 0, and returns the two arrays.
 
-    Each distinct value gets its own code. With `cut`, the column's range in the real table is divided into bins, and
-    each bin gets one code.
+    Each distinct value gets its own code. If `cut` is true, each bin of values gets one code instead. The bins divide
+    the range that the column has in the real table.
     """
     filled, both = real[np.isfinite(real)], np.concatenate([real, synthetic])
     if cut and len(filled):

@@ -63,7 +63,8 @@ def summarise_gains(players: Sequence["PlayerOutcome"]) -> dict[str, Any]:
 def gain_headline(summary: Mapping[str, Any]) -> str:
     """Returns sentences that state which players gained or lost over training alone.
 
-    There is one sentence for each kind of evaluation rows. The result is an empty string if no gain was measured.
+    There is one sentence for each set of rows on which gains were measured, such as the test rows. The result is an
+    empty string if no gain was measured.
     """
     sentences = list[str]()
     for rows, description in ROWS.items():
@@ -80,10 +81,10 @@ def gain_headline(summary: Mapping[str, Any]) -> str:
 
 
 def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]]]]:
-    """Yields a table of the gains over training alone for each kind of evaluation rows.
+    """Yields a table of the gains over training alone for each set of rows on which gains were measured.
 
-    Each item is a pair of a description of the evaluation rows and the table. The table has one row per metric, and the
-    columns `GAIN_HEADS`.
+    Each item is a pair: a description of the set, such as `the test rows`, and the table. The table has one row per
+    metric, and its column headings are `GAIN_HEADS`.
     """
     for rows, description in ROWS.items():
         if summary.get(rows):
@@ -93,7 +94,8 @@ def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]
 def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
     """Returns a player's gains over training alone as plain values for JSON, or None if it has no gains.
 
-    The result is keyed first by the kind of evaluation rows, and then by the metric.
+    The result is keyed first by the rows on which a gain was measured (`held_out`, `test` or `pooled`), and then by the
+    metric.
     """
     result: dict[str, dict[str, Any]] = {}
     for gain in () if gains is None else gains.measured:
@@ -103,7 +105,7 @@ def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
 
 
 def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Rows) -> dict[str, Any] | None:
-    """Summarises the players' gains over training alone, for one metric and one kind of evaluation rows.
+    """Summarises the players' gains over training alone, for one metric on one set of rows, such as the test rows.
 
     Players without this gain are left out. The result is None if no player has it.
     """

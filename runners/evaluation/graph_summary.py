@@ -68,8 +68,8 @@ def graph_figures(
     Returns:
         A dictionary for JSON, with None for unknown values. `predicted` has the keys `synchronous` and `poisson`, and
         `as_played` if a schedule is given. Each `rate` is the convergence rate from a generic initial state.
-        `rate_from_start` considers only the modes that exceed the noise in the actual initial state, and is the
-        convergence rate of the slowest such mode.
+        `rate_from_start` is the convergence rate from the actual initial state. It is the rate of the slowest mode
+        (component of the error) that is initially larger than the noise.
     """
     rho = spectral_radius(graph) if game is None else game_radius(game)
     predicted: dict[str, Any] = {

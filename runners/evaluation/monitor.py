@@ -49,9 +49,10 @@ class Record:
         seconds: the wall-clock seconds since the players first published messages.
         messages: the number of messages delivered so far.
         bytes: the total size of the values in the delivered messages, in bytes.
-        players: a view of each player, in the order of the graph.
+        players: the observed state of each player, in the order of the graph.
         regrets: the regrets in nats, `[N]`. They are NaN for absent players.
-        errors: the root mean square of μ_i − μ*_i over the statistics, `[N]`. It is NaN for absent players.
+        errors: the root mean square difference between each player's mean parameters and their equilibrium values,
+            `[N]`. It is NaN for absent players.
         amplitude: the component of the error along the mode whose convergence rate is measured.
         undelivered: the number of messages that never reached their receiver.
         totals: the metrics aggregated over all players. It is set only if the per-player metrics have been dropped.
@@ -140,7 +141,8 @@ class Totals:
     Arguments:
         nash_gap: the largest regret, in nats.
         regret_mean: the mean regret, in nats.
-        error_rms: the root mean square of μ_i − μ*_i over players and statistics.
+        error_rms: the root mean square difference between the players' mean parameters and their equilibrium values,
+            taken over all players and parameters.
     """
 
     nash_gap: float | None
@@ -189,7 +191,7 @@ class Trace(Sequence[Record]):
             self.append(record)
 
     def append(self, record: Record, *, means: bool = True) -> None:
-        """Adds a record, unless thinning skips it.
+        """Adds a record, unless it is skipped to keep the trace within its size limit.
 
         Arguments:
             record: a record that is later than all others.
@@ -419,7 +421,7 @@ class Monitor:
 
     @property
     def phase(self) -> int:
-        """The number of the current phase, which is 0 if no player joins or leaves."""
+        """The index of the current phase, counted from 0. A new phase begins when a player joins or leaves."""
         return 0 if self.phases is None else self._period
 
     @property
@@ -429,7 +431,7 @@ class Monitor:
 
     @property
     def periods(self) -> Sequence[tuple[float, ClosedForm | FleetClosedForm | TableClosedForm | None]]:
-        """For each graph that has been played so far, the time at which it began and the closed form of its game."""
+        """One pair for each graph played so far: the time when it took effect, and the closed form of its game."""
         return LazySequence(self._period + 1, lambda k: (self._starts[k], self._closed_forms[k]))
 
     @property
@@ -441,10 +443,13 @@ class Monitor:
     def evidence(self) -> Sequence[Record]:
         """The records from which a run is diagnosed.
 
-        These records are normally the trace itself. Black-box models are the exception: they have no closed form, but
-        their class shares may have a known equilibrium. The share of a class is a mean over a model's rows, so its
-        equilibrium is Σ_j B_ij h_j for any model that can represent a mixture. In that case there is one record per
+        These are normally all records in the trace. Black-box models are an exception, because their equilibrium has no
+        closed form. The equilibrium of their class shares may still be known. If so, there is one record per
         measurement, and its errors are the errors of the class shares.
+
+        For any model that can represent a mixture, the class shares of player i at equilibrium are Σ_j B_ij h_j,
+        because a class share is a mean over the model's rows. Here B is the influence matrix, and h_j holds the class
+        shares of player j's private rows.
         """
         predicted = None if self._examiner is None else self._examiner.predicted
         black_boxes = self._game is not None and all(spec.family is None for spec in self._game.specs.values())
@@ -471,30 +476,34 @@ class Monitor:
         return LazySequence(len(late), lambda k: self.trace[int(late[k])])
 
     def regrets(self) -> NDArray[np.float64] | None:
-        """Returns each player's regret in nats, `[N]`, averaged over the late records in `window`."""
+        """Returns each player's regret in nats, `[N]`, averaged over the end of the run; see `window`."""
         return average(r.regrets for r in self.window if r.regrets is not None)
 
     def errors(self) -> NDArray[np.float64] | None:
-        """Returns each player's root mean square error, `[N]`, over the late records in `window`."""
+        """Returns each player's root mean square error, `[N]`, over the end of the run; see `window`."""
         squares = average(r.errors**2 for r in self.window if r.errors is not None)
         return None if squares is None else np.sqrt(squares)
 
     def nash_gap(self) -> float | None:
-        """Returns the Nash gap (the largest regret) in nats, averaged over the late records in `window`."""
+        """Returns the Nash gap (the largest regret) in nats, averaged over the end of the run; see `window`."""
         regrets = [gap for r in self.window if (gap := r.nash_gap) is not None]
         return float(np.mean(regrets)) if regrets else None
 
     def rate(self) -> float | None:
         """Returns the measured convergence rate, or None if it cannot be measured.
 
-        The error has a component along the predicted mode. The rate is the slope of that component's logarithm against
-        time.
+        The error is projected onto `prediction.mode`, the direction for which theory predicts the rate. The measured
+        rate is the slope of the logarithm of this projection against time.
         """
         mode = self.prediction.mode
         return None if mode is None else self._slope([record.amplitude for record in self.trace.together], mode)
 
     def _slope(self, amplitudes: Sequence[float | None], mode: Mode) -> float | None:
-        """Fits the slope of the log-amplitude since a player last joined or left; see `measured_slope`."""
+        """Fits the slope of the logarithm of `amplitudes` against time; see `measured_slope`.
+
+        `amplitudes` holds the error's component along `mode` at each record. The fit uses only the records since a
+        player last joined or left.
+        """
         times = self._times - (0.0 if self.phases is None else self.phases.starts[-1])
         first = int(np.searchsorted(times, 0.0))
         slope = measured_slope(times[first:].tolist(), amplitudes[first:], mode, self.prediction.schedule)
@@ -531,7 +540,7 @@ class Monitor:
         return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=float(np.sqrt(np.nanmean(squares))))
 
     def _replay(self) -> Replay:
-        """Replays the moves of the run, and compares each record with the equilibrium of its period."""
+        """Replays the moves of the run, and compares each record with the equilibrium that applied at its time."""
         if self._game is None:
             raise ReplayError("the players are arrays")
         fixed = not self.changing or self.prediction.long_run is not None  # All records have the same reference.

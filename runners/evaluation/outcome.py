@@ -51,7 +51,8 @@ class PlayerOutcome:
         player: the name of the player.
         moves: the number of moves that it made.
         regret: its mean regret over the last quarter of the run, in nats.
-        error: the root mean square of μ − μ* over the last quarter of the run and over the statistics.
+        error: the root mean square difference between its mean parameters and their equilibrium values, over the last
+            quarter of the run.
         floor: the predicted noise floor of `error` for the moves that were made; see `Monitor.replayed`.
         figures: its player metrics by name; see `agents.measures`.
         mixture: the class shares of its generated rows, `[k]`.
@@ -72,7 +73,8 @@ class PlayerOutcome:
         class_names: the names of the classes in the user's table, by class number; empty if they have no names.
         classes_present: the classes that occur in its generated rows more often than classification errors explain; see
             `Examiner.classes_present`. It is None if no evaluation classifier assigns the classes.
-        gains: its gains over training alone, for each kind of rows and each metric. It is None for an absent player.
+        gains: its gains over training alone, for each metric and each set of evaluation rows. It is None for an absent
+            player.
         staleness_since_sent: the mean age of the messages that it holds, counted from when they were sent. It is None
             if the engine does not know the sending times.
     """
@@ -109,12 +111,12 @@ class PlayerOutcome:
 
     @property
     def title(self) -> str:
-        """The name of the player, followed by its `owner` if it has one."""
+        """The name of the player, followed by the name of its data's owner if `owner` is set."""
         return str(self.player) if self.owner is None else f"{self.player} {self.owner}"
 
     @property
     def own_class_names(self) -> list[str] | None:
-        """The names of `own_classes` in the user's table, or None if the classes have no names."""
+        """The names of the classes in the player's private data, or None if the classes have no names."""
         return [self.class_names[c] for c in self.own_classes] if self.class_names else None
 
     def named_shares(self, shares: NDArray[np.float64] | None) -> dict[str, float] | None:
@@ -130,7 +132,7 @@ class PlayerOutcome:
 
     @property
     def error_ratio(self) -> float | None:
-        """The ratio of `error` to `floor`, which is 1 if the error is as theory predicts."""
+        """The player's measured error divided by its predicted noise floor. It is 1 if theory and run agree."""
         return self.error / self.floor if self.error is not None and self.floor else None
 
     @property
@@ -372,7 +374,7 @@ class Outcome:
         return Timeline.of({name: [getattr(r, name) for r in records] for name in get_args(Axis)}, self.clock, axis)
 
     def draw_convergence(self, axis: Axis | None = None) -> "Picture | None":
-        """Plots error and regret with their predictions. Returns None without a closed form.
+        """Plots error and regret with their predictions, or returns None if the equilibrium has no closed form.
 
         Arguments:
             axis: the quantity on the horizontal axis: `simulated_time`, `moves`, `bytes`, wall-clock `seconds`, or

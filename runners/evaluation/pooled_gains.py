@@ -21,9 +21,9 @@ _MOST_PLAYERS = 200
 def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) -> dict[str, Gains]:
     """Returns each player's gains over training alone, extended by its gains on the held-out rows of all players.
 
-    The driver rebuilds each player's final model and its baseline model from their states, so no real row reaches
-    another player. If a player has a test set, the player is not evaluated in this way, because that set is already
-    common to the players.
+    The driver (the main process) computes the added gains, so no real row reaches another player. For this, it rebuilds
+    two models of each player from their states: the final model, and the baseline that was trained alone. A player with
+    a test set gets no added gains, because the players already share the test set.
     """
     pool, gains = _pooled_rows(game) if results else [], {}
     for player, result in results.items():

@@ -85,10 +85,11 @@ def _poor_data(run: Evidence, significance: float) -> tuple[Signature | None, Ar
 
     Returns the `Signature` of this failure mode, and the error that the bias causes in each player, `[N]`.
 
-    Let b_i be the time average of μ_i minus its best response m_i, plus the change of μ_i per move. Apart from noise, b
+    Let μ_i be the mean parameters of player i, m_i its best response, and W the matrix of the weights that players give
+    to their neighbours. Let b_i be the time average of μ_i − m_i, plus the change of μ_i per move. Apart from noise, b
     is 0 if every player plays its best response and sends samples of its model. There are two candidate explanations
-    for each player j. If j sends rows with the bias δ, then b = W_·j δ. If j does not fit its training data, then
-    b = e_j δ.
+    for each player j. If j sends rows with the bias δ, then b = W_·j δ. If j does not fit its training data, then b =
+    e_j δ. Here W_·j is column j of W, and e_j is the j-th unit vector.
 
     The best candidate is the one that explains most of b. The test of that candidate uses block means from the run's
     last half, and corrects for the number of candidates. The candidate is reported if it shifts some receiver by more
@@ -189,9 +190,10 @@ player lag too.
 def _lagging(run: Evidence, blame: Array | None, significance: float, tolerance: float) -> Signature | None:
     """Detects a minority of players whose error is far above both their noise floor and the error of the others.
 
-    At the noise floor, the ratio of the mean squared error to the squared floor is distributed as χ²_k / k, where k is
-    the number of independent values in the mean. Here k is the effective number of records in the last quarter, times
-    the number of statistics minus one (shares sum to 1). Players are reported only if `_cause` finds an explanation.
+    If a player is at its noise floor, its mean squared error divided by the squared floor is distributed as χ²_k / k.
+    Here k is the number of independent values in the mean. It is computed as n·(d − 1), where n is the effective number
+    of records in the run's last quarter, and d is the number of a model's mean parameters. One is subtracted because
+    shares sum to 1. Players are reported only if `_cause` finds an explanation.
     """
     from scipy.special import chdtri
 
@@ -283,8 +285,9 @@ The threshold is a fraction of the convergence rate without message loss and del
 def _bottleneck(run: Evidence) -> Signature | None:
     """Detects that lost or delayed messages reduce the convergence rate to less than half.
 
-    The reference is the convergence rate of the same mode on Poisson clocks without loss and delay. This rate, 1 − |λ|,
-    is a lower bound for all clocks.
+    The reference is the rate at which the same mode (component of the error) would decay without loss and delay, if
+    players moved at random Poisson times. This rate is 1 − |λ|, where λ is the eigenvalue of the mode. It is a lower
+    bound for the rate on any clock.
     """
     ideal = run.ideal
     if ideal is None or ideal.rate is None or not ideal.rate < 0 or run.loss_and_delay is None:

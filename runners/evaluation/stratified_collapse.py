@@ -21,10 +21,10 @@ def hidden_collapse(run: Evidence, tolerance: float) -> str | None:
 
     A player is tested only if no real data reaches it.
 
-    Stratification preserves the variance of each common value, but it preserves neither rare values nor correlations.
-    The run counts as collapsing if more than the fraction `tolerance` of the statistics no longer vary in any of these
-    players. Gaussian models count as collapsing if they have lost this fraction of their volume (see
-    `games.theory.volume.log_volume`).
+    Stratified sampling of messages preserves the variance of frequent values, but it preserves neither rare values nor
+    correlations. The run counts as collapsing if more than the fraction `tolerance` of the statistics no longer vary in
+    any of the tested players. Gaussian models count as collapsing if they have lost more than this fraction of their
+    volume (see `games.theory.volume.log_volume`).
     """
     if not run.lost or run.means is None or not _stratifies(run):
         return None
@@ -49,10 +49,10 @@ def hidden_collapse(run: Evidence, tolerance: float) -> str | None:
 
 
 def frozen(run: Evidence) -> str | None:
-    """Returns a description if all models have stopped changing because their messages have no noise, or else None.
+    """Detects that all models have stopped changing because their messages have no sampling noise.
 
-    This happens when all probabilities are multiples of 1/n, because n stratified rows reproduce such probabilities
-    exactly.
+    Returns a sentence that describes this, or else None. It happens if a message is a stratified sample of n rows, and
+    all probabilities of the models are multiples of 1/n. A message then reproduces these probabilities exactly.
     """
     if run.means is None or len(run.means) < 3 or not _stratifies(run):
         return None

@@ -13,7 +13,10 @@ from ..engines.base import StandIn
 
 
 def stub_game(game: Game, stand_in: StandIn) -> Game:
-    """Returns a copy of the game with stub models that do not train, to simulate its timing on `stand_in`."""
+    """Returns a copy of the game with stub models that do not train.
+
+    The copy is played on the substitute engine `stand_in`, to simulate the timing of a run.
+    """
     rows = None if stand_in.sizes_matter else 1
     specs = {
         player: replace(

@@ -48,7 +48,10 @@ def detector_auc(fields: Sequence[Field], real: Cells, generated: Cells) -> Metr
 def tstr_auc(
     fields: Sequence[Field], label: int, classes: Sequence[int], training: Cells, generated: Cells, test: Cells
 ) -> Metric:
-    """Returns the TSTR AUC of gradient boosting, with the AUC after training on real rows as the reference.
+    """Trains gradient boosting on generated rows, and returns its AUC on real test rows.
+
+    This method is known as TSTR (train on synthetic, test on real). The reference value of the result is the AUC of a
+    second classifier that is trained on real rows.
 
     Arguments:
         fields: the columns.

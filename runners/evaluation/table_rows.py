@@ -152,10 +152,11 @@ def _as_written(cells: Cells, columns: Sequence[Column], fields: Sequence[Field]
 
 
 def _mark_gaps(real: Sequence[Sample], k: int, owners: Sequence[int]) -> None:
-    """Marks the unknown cells of column k as empty, in place. Only the real rows of `owners` are changed.
+    """Changes the state of real cells in column k from `UNKNOWN` (not observed) to `EMPTY` (missing), in place.
 
-    `owners` are the players without a missing-value indicator for the column. If a player has no value at all in the
-    column, the player is taken not to have that column, and its cells stay unknown.
+    Only the rows of the players in `owners` are changed. These players have no missing-value indicator for the column.
+    If a player has no value at all in the column, the player is assumed not to have that column, and its cells stay
+    unknown.
     """
     holders = np.concatenate([sample.owners[sample.cells.states[:, k] == PRESENT] for sample in real])
     for sample in real:

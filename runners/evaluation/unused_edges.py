@@ -29,7 +29,7 @@ def unused_edges(
     *,
     significance: float,
 ) -> tuple[str, ...]:
-    """Returns an objection to convergence if a receiver used no new message from one of its senders.
+    """Finds the edges on which the receiver used no new message, and returns this as a reason to doubt convergence.
 
     The check covers only the moves between the records `first` and `last`, and only the edges on which messages were
     expected.

@@ -122,7 +122,10 @@ The value is larger than `APPROXIMATE`, which applies otherwise, because misclas
 
 
 def _class_shares(game: Game, evidence: Sequence[Record], examiner: Examiner, rows: int) -> tuple[str, ...]:
-    """Returns an objection if the class shares deviate from the equilibrium by more than sampling noise explains."""
+    """Tests whether the class shares deviate from the equilibrium by more than sampling noise explains.
+
+    Returns the reasons against calling the run converged, as sentences. The tuple is empty if there are none.
+    """
     predicted, private = examiner.predicted, examiner.private
     if predicted is None or private is None:
         return ()
@@ -195,9 +198,10 @@ def _of_last_graph(final: Game, monitor: Monitor, prediction: Prediction, since:
 
 
 def final_phase(trace: Sequence[Record], phases: Phases) -> tuple[Sequence[Record], float]:
-    """Extracts the records since a player last joined or left, as if they were a separate run of `phases.games[-1]`.
+    """Extracts the records since a player last joined or left, as if they were a separate run.
 
-    Returns these records, and the time in the original run at which they start.
+    That run has only the players that are present at the end. Returns its records, and the time in the original run at
+    which they start.
     """
     return _records_since(trace, phases.starts[-1], phases.present[-1])
 

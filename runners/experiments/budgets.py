@@ -41,9 +41,9 @@ def private_learning(
 
     The result is keyed by player position, and has an entry for each player that has rows and a finite ε.
 
-    The plan is to train once on the private rows alone, and then `play.moves` times. A run can deviate from the plan if
-    players move more or less often than average, or if their weights α change. The budget is still respected, because
-    the plan determines only the noise level.
+    `plan` lists the expected training calls: one on the private rows alone, and then one for each of the `play.moves`
+    moves. A run can deviate from the plan if players move more or less often than average, or if their weights α
+    change. The budget is still respected, because the plan determines only the noise level.
 
     Arguments:
         players: all nodes of the graph, in its order.

@@ -49,8 +49,8 @@ def review_times(experiment: Experiment, timeline: Timeline) -> dict[str, str | 
 def event_notes(experiment: Experiment, timeline: Timeline) -> list[str]:
     """Returns a note for each event file that extends beyond the end of the run.
 
-    If players wait for rounds, the simulated end time is not known. A key then gets a warning if all of its events lie
-    after the `nominal_length` of the run.
+    If players wait for rounds, the simulated end time is not known. A warning is then added for each experiment key
+    that schedules all of its network events after the `nominal_length` of the run, which is the length without waiting.
     """
     notes, until = [], nominal_length(experiment)
     if experiment.play.runner == "virtual" and experiment.play.mode != "asynchronous":

@@ -169,7 +169,7 @@ def _limited(part: Part, rows: int, rng: np.random.Generator) -> Part:
 
 
 def _training_limits(experiment: Experiment, rows: int | list[int] | SizeRange, players: int) -> list[int]:
-    """Returns the limit on the training rows of each player, given the value of `data.train_rows`."""
+    """Returns the maximum number of training rows of each player. `rows` is the setting `data.train_rows`."""
     if isinstance(rows, SizeRange):
         sizes = np.geomspace(rows.min, rows.max, players) + 1e-6  # so that 39.999… is rounded down to 40
         return [int(size) for size in spawned_rng(experiment, Purpose.TRAIN_ROWS).permutation(sizes)]
@@ -215,7 +215,10 @@ def load_groups(experiment: Experiment, groups: Sequence[dict[str, Any]]) -> lis
 
 
 def load_data(experiment: Experiment, **options: Any) -> Dataset:
-    """Loads the data set of an experiment, and adds `data.noise`. `options` override `data.options`."""
+    """Loads the data set of an experiment, and adds Gaussian noise to it if `data.noise` is set.
+
+    `options` override `data.options`.
+    """
     section = experiment.data
     if section.source == "synthetic":
         raise ExperimentError(NO_DATA_SET)

@@ -67,7 +67,7 @@ def device_notes(experiment: Experiment, *, in_process: bool) -> list[str]:
 
 
 def idle_gpu_notes(devices: set[str]) -> list[str]:
-    """Returns a note if models on these devices would leave a GPU of this machine idle."""
+    """Returns a list with a note if this machine has a GPU that is not among the `devices` that the models use."""
     if not devices or find_spec("torch") is None:
         return []
     from ...agents.models.neural.devices import unsupported_gpus, usable_gpus

@@ -301,7 +301,7 @@ class SitesSection(Section):
     @model_validator(mode="before")
     @classmethod
     def _file_that_is_played(cls, value: Any) -> Any:
-        """Replaces a missing public network by its generated substitute if `if_missing` is `generate`.
+        """Replaces a public network that is not on this machine by a generated one, if `if_missing` is `generate`.
 
         The stored experiment then names the network that was actually used.
         """

@@ -90,9 +90,10 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
 
 
 def warnings_of(*reviews: Review) -> dict[str, str]:
-    """Merges several reviews of settings into one mapping from each key without effect to its warning.
+    """Merges several reviews of settings, and returns the warning of each key that has no effect.
 
-    A key gets no warning if at least one of the reviews found that it has an effect.
+    A review maps each key to a warning, or to None if the key has an effect. A key gets no warning if at least one
+    review maps it to None.
     """
     effective = {key for review in reviews for key, warning in review.items() if warning is None}
     return {key: warning for review in reviews for key, warning in review.items() if warning and key not in effective}
@@ -119,7 +120,7 @@ class _Rule:
     section: type = Experiment
 
     def warning(self, key: str, section: Any, prefix: str) -> str:
-        """Returns the warning for one of the keys. `prefix` is the dotted key of the section."""
+        """Returns the warning that the setting `key` has no effect. `prefix` is the dotted key of its section."""
         remedy = f"{self.remedy}, or leave it out" if self.remedy else "leave it out"
         return f"{key} has no effect: " + f"{self.reason}; {remedy}".format(s=section, at=prefix)
 

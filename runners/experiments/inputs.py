@@ -159,7 +159,10 @@ def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inp
 
 
 def exists(folder: str, name: str, role: Role) -> bool:
-    """Returns whether an input exists in a folder. A model counts only if its folder has a JSON configuration file."""
+    """Returns whether the input path `name` exists in `folder`.
+
+    If the input is a model, it must be a directory that contains a JSON configuration file.
+    """
     path = os.path.join(folder, os.path.expanduser(name))
     if folder and normalised(name) in _OUTPUTS and os.path.isfile(os.path.join(folder, "about.json")):
         return False
@@ -179,7 +182,7 @@ def is_absolute(name: str) -> bool:
 
 
 def places_text(folders: Sequence[str]) -> str:
-    """Formats the result of `Search.places` for an error message."""
+    """Formats a list of searched folders for an error message. An empty string stands for the working directory."""
     return ", ".join(folder or f"the working directory {os.path.abspath('')}" for folder in folders)
 
 

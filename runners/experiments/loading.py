@@ -228,7 +228,8 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
     """Returns the mapping of an experiment without the keys that the engine `runner` does not use.
 
     By default an unused `network` section is kept, so that validation rejects it. With `network=True` that section is
-    removed too. This is needed for runs that were stored in format 1, because they ignored the section.
+    removed too. This is needed for runs in the old storage format 1, which could contain a `network` section that was
+    ignored.
     """
     unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
     kept = {key: value for key, value in content.items() if key not in unused}

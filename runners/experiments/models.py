@@ -136,7 +136,10 @@ def _with_classifier(generator: ModelFactory, classifier: ModelFactory) -> Gener
 
 
 def _require_variables(dataset: Dataset, names: Any, kind: str, labelled: bool) -> None:
-    """Checks the option `variables` against the data set."""
+    """Raises an error unless the model option `variables` is a list of variables that the data set has.
+
+    If `labelled` is true, the list must include the class label.
+    """
     if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
         raise ExperimentError(f"`variables` of model {kind!r} is {names!r}, expected a list of names of variables")
     for name in names:

@@ -120,12 +120,12 @@ def _refuse(experiment: Experiment, clashes: Sequence[_Clash]) -> None:
 
 
 def _ignored(beside: str, name: str = "{name}") -> str:
-    """Returns the error message for a setting that would have no effect together with `beside`."""
+    """Returns the error message for a setting that another setting, described by `beside`, leaves without effect."""
     return f"option '{name}' means nothing with {beside}; leave it out"
 
 
 def _arrays_need(key: str, expected: str) -> str:
-    """Returns the error message for a key that is restricted to one value because the graph is generated as arrays."""
+    """Returns the error message that `key` must have the value `expected` if the graph is generated as arrays."""
     return (
         f"{key} is {{e.{key}!r}}, but generator {{e.topology.generator!r}} makes arrays, for which it must be "
         f"{expected!r}; use a generator of networkx for anything else"

@@ -88,9 +88,9 @@ def renewed_column(name: Any, varied: Container[str]) -> Any:
 
 
 def is_whole_of_format_1(content: Mapping[str, Any]) -> bool:
-    """Returns whether an experiment was stored by a run or study of format 1.
+    """Returns whether an experiment was stored by a run or study in the old storage format 1.
 
-    Such an experiment is recognised by the fact that it contains every one of the old keys.
+    Such an experiment is recognised because it contains all of the keys that have since been renamed.
     """
     sections = (key.split(".") for key in _NEW_KEYS)
     return all(isinstance(content.get(section), dict) and key in content[section] for section, key in sections)

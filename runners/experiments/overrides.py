@@ -104,9 +104,9 @@ class _Variants(Section):
 def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
     """Applies the chosen variants in place, in the order of the file.
 
-    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. Within a
-    group, a key such as `scale=paper` holds settings that apply only together with that choice. The section `chosen`
-    only records the choices. Loading a file does not apply them again.
+    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. A group may
+    contain a key of the form `NAME=CHOICE`. The settings under this key apply only if the variant `NAME` is also set to
+    `CHOICE`. The section `chosen` only records the choices. Loading a file does not apply them again.
     """
     sections = _Variants(variants=content["variants"], chosen=content.get("chosen") or {})
     variants, all_chosen = sections.variants, sections.chosen | chosen

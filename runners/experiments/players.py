@@ -110,9 +110,10 @@ def model_factories(
     private: Mapping[int, Mapping[str, Any]] | None = None,
     **changes: Any,
 ) -> list[ModelFactory]:
-    """Returns a model factory for each player in `datasets`. The mapping `datasets` is keyed by position.
+    """Returns a model factory for each player in `datasets`, which maps player positions to data sets.
 
-    Each model has its own initial weights. The players in `private` train with a privacy budget.
+    Each model has its own initial weights. `private` holds the arguments for differentially private training, keyed by
+    the position of each player that has a privacy budget.
     """
     model = experiment.model
     overrides = by_player(model.players, players, "model.players")

@@ -163,11 +163,13 @@ def _prepare(plan: Experiment, read: SpecReader | None, game: Game | FleetGame |
 
 @contextmanager
 def reading(plan: Experiment) -> Iterator[SpecReader | None]:
-    """Yields the `SpecReader` for `prepare`, or None if the data is read in this process.
+    """Yields a function that reads the players' data in other processes, to be passed to `prepare`.
 
-    A reader stays connected to a Ray cluster until the `with` block ends, so the run should be played inside the block.
-    If several players share a data set, a single task reads it. A player's own data set is read on a node where the
-    player's actor may run.
+    It yields None if the data is read in this process.
+
+    The function is a `SpecReader`. It stays connected to a Ray cluster until the `with` block ends, so the run should
+    be played inside the block. If several players share a data set, a single Ray task reads it. A player's own data set
+    is read on a node where the player's actor may run.
 
     Raises:
         StartError: no node accepts a task, or its process dies.
@@ -230,7 +232,10 @@ def deployment_of(plan: Experiment) -> Deployment:
 
 
 def fleet_options(plan: Experiment) -> dict[str, Any]:
-    """Returns the arguments of `Fleet` for an experiment. The delay is measured in moves."""
+    """Returns the arguments of the `Fleet` engine for an experiment.
+
+    The network latency is converted to a message delay in moves.
+    """
     require_fleet(plan)
     network, gossip = plan.network, plan.gossip
     clock: Literal["rounds", "poisson"] = "rounds" if plan.play.mode == "synchronous" else "poisson"

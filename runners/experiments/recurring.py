@@ -20,9 +20,9 @@ The limit exists because the time average of random graphs is a complete graph.
 
 
 def build_recurring(experiment: Experiment, game: Game, until: float, unit: float) -> GraphSequence:
-    """Builds the sequence of graphs up to the time `until`, if `changes.kind` is one of `RECURRING_KINDS`.
+    """Builds a sequence of graphs that repeat in a cycle or are redrawn at random, up to the time `until`.
 
-    `unit` is the duration of one move.
+    `changes.kind` must be one of `RECURRING_KINDS`. `unit` is the duration of one move.
     """
     section, players = experiment.changes, game.players
     every = section.moves_per_graph * unit
@@ -42,9 +42,10 @@ def build_recurring(experiment: Experiment, game: Game, until: float, unit: floa
 
 
 def on_mean_graph(game: Game | FleetGame, graphs: GraphSequence | None) -> Game | FleetGame:
-    """If the game's graphs recur, returns the game on the time-averaged graph, and otherwise the game unchanged.
+    """Returns the game on the time-averaged graph, if its graphs repeat in a cycle or are redrawn at random.
 
-    With more than `_MOST_AVERAGED` players, the first graph replaces the time-averaged one.
+    Any other game is returned unchanged. With more than `_MOST_AVERAGED` players, the first graph is used in place of
+    the time-averaged one.
     """
     if isinstance(game, FleetGame) or graphs is None or graphs.recurrence is None:
         return game

@@ -156,7 +156,11 @@ def _since(column: TimeColumn, origin: float) -> NDArray[np.float64]:
 
 
 def _from_time_zero(table: EventTable, times: NDArray[np.float64], *, shifted: bool) -> EventTable:
-    """Returns the event table with new times. Events before the origin are moved to time 0, and keep their order."""
+    """Returns the event table with its times replaced by `times`.
+
+    Events with a negative time are moved to time 0, and keep their order. If `shifted` is false, a negative time raises
+    `ValueError` instead.
+    """
     if times.min() >= 0:
         return replace(table, times=replace(table.times, values=times))
     if not shifted:

@@ -463,7 +463,7 @@ class Drawing:
     note: str
 
     def data(self) -> dict[str, Any]:
-        """Returns the coordinates and edges in a form that can be written as JSON."""
+        """Returns the coordinates of the drawn players, and the edges, in a form that can be written as JSON."""
         return {"x": self.x.round(4).tolist(), "y": self.y.round(4).tolist(), "edges": [list(e) for e in self.edges]}
 
 

@@ -97,7 +97,7 @@ def render_page(
 
 
 def write_page(page: str, directory: RunPath, out: RunPath | str | None) -> RunPath:
-    """Writes a page atomically to `out`, or by default to `report.html` in the directory, and returns the path.
+    """Writes an HTML page atomically to `out`, by default to `report.html` in `directory`, and returns the path.
 
     Raises:
         RunDirectoryError: the file cannot be written.

@@ -479,7 +479,10 @@ def _sheet_data(sheet: Sheet, titles: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _drawn(values: NDArray[np.float64], columns: NDArray[np.int64]) -> NDArray[np.float64]:
-    """Returns the values of the players that the graph shows, `[T, n]`, with NaN for players without records."""
+    """Selects the columns of `values` that belong to the n players shown in the graph.
+
+    The result is `[T, n]` for T records. A player without records has the index -1 in `columns`, and gets NaN.
+    """
     return np.where(columns >= 0, values[:, columns], np.nan)
 
 

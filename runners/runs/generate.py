@@ -316,7 +316,8 @@ def _from_models(run: Run, plan: Experiment, tree: Mapping[str, Any]) -> tuple[l
 def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:
     """Returns the names of the latent variables of player number k.
 
-    They are read from the options of the player's model, and from the options of its separate generator.
+    They are read from the options of the player's model. If the option `generator` names a second model that generates
+    the rows, the latent variables of that model are included too.
     """
     own = by_player(plan.model.players, names, "model.players").get(names[k], {})
     options = {**plan.model.options, **own.get("options", {})}

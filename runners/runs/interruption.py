@@ -71,7 +71,7 @@ def interruptible(
 
 
 class _Over(Exception):
-    """The run has ended, so the listening thread can stop."""
+    """Raised when the run has ended, to stop the thread that waits for signals."""
 
 
 @final
@@ -97,7 +97,11 @@ class _Watch:
             raise KeyboardInterrupt
 
     def stop_requested(self) -> bool:
-        """Returns whether a signal has arrived. If so, the engine is assumed to be saving, and no timeout applies."""
+        """Returns whether a stop signal has arrived.
+
+        Once this method has returned True, the engine is assumed to be saving a checkpoint, and the watchdog lets it
+        finish without a time limit.
+        """
         self._saving = self._signalled
         return self._signalled
 

@@ -401,9 +401,9 @@ def read_records(directory: RunPath | str, name: str = "run") -> Any:
 
 
 class WholeRows(NamedTuple):
-    """The tables `run` and `players` of a run, up to its last complete record.
+    """The record tables `run` and `players` of a run, up to its last complete record.
 
-    The fields have the same meaning as the attributes of `Run` with the same names.
+    Each field has the same meaning as the attribute of `Run` with the same name.
     """
 
     run: pa.Table
@@ -615,7 +615,7 @@ def _stored_gains(row: dict[str, Any]) -> Gains:
 
 
 def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
-    """Returns one metric of each player, with NaN for absent players, or None if no player has a value."""
+    """Returns the column `name` of the player rows as an array, with NaN for null values, or None if all are null."""
     return None if rows[name].null_count == len(rows) else rows[name].to_numpy()
 
 
@@ -625,9 +625,9 @@ def _from_column(rows: pa.Table, name: str) -> NDArray[np.float64] | None:
 def expected_errors(replay: Replay | None, players: Sequence[str], times: NDArray[np.float64]) -> pa.Table | None:
     """Returns the table `expected`, which holds the expected error of a run and of each player over time.
 
-    The result is None if the moves of the run or their effect are unknown. `times` holds the time of each record of the
-    replay, and has the shape `[T]`. The times are subsampled to keep the table within 100,000 rows. A run with more
-    players therefore has fewer times, but always at least two.
+    `replay` holds the errors that theory predicts for the moves of the run. If it is None, the result is None too.
+    `times` holds the time of each of its T records, `[T]`. The times are subsampled to keep the table within 100,000
+    rows. A run with more players therefore has fewer times, but always at least two.
     """
     if replay is None:
         return None

@@ -299,11 +299,11 @@ class Run:
         ignored: Sequence[str] = (),
         clock: Clock | None = None,
     ) -> None:
-        """Writes the experiment as YAML text, the versions, the seed and the graph, before play starts.
+        """Writes the files that describe a run before play starts: the experiment, versions, seed and graph.
 
-        If a game of arrays has more than 10,000 players, the graph is omitted, since the experiment can regenerate it.
-        `ignored` holds the warnings about settings without effect. `Run.notes` later returns these warnings. `clock`
-        holds the time units.
+        `experiment` is YAML text. `ignored` holds the warnings about settings without effect, which `Run.notes` later
+        returns. `clock` holds the time units. For a `FleetGame` with more than 10,000 players, the graph is omitted,
+        since it can be regenerated from the experiment.
         """
         self._write("experiment.yaml", experiment)
         self._begun = True
@@ -367,7 +367,7 @@ class Run:
         return failures
 
     def reopen(self, *, anew: bool = False) -> None:
-        """Moves the results of a resumed run to `before/`, where they stay until the run has ended again.
+        """Moves the existing results of a resumed run to the subfolder `before/`, until the run has ended again.
 
         Arguments:
             anew: whether the run restarts from the beginning, in which case its records are moved too.
@@ -442,7 +442,7 @@ class Run:
 
     @property
     def detailed(self) -> NDArray[np.int64]:
-        """The indices of the records for which the rows of individual players were read, `[K]`.
+        """The indices of the records for which the metrics of individual players were read.
 
         These are all records, unless `read_run` was called with `most`.
         """
@@ -450,9 +450,10 @@ class Run:
 
     @property
     def player_rows(self) -> pa.Table:
-        """A table with one row per player for each record in `detailed`, in the order of `names`.
+        """A table of player metrics, with one row for each player at each record that was read in detail.
 
-        It is empty if individual players are not recorded.
+        `detailed` lists these records. Within a record, the players are in the order of `names`. The table is empty if
+        individual players are not recorded.
         """
         return self._rows.player_rows
 
@@ -586,7 +587,7 @@ class Run:
 
     @property
     def floor(self) -> float | None:
-        """The predicted noise floor of the error of all players together."""
+        """The noise floor: the predicted RMS error of all players together that remains because of sampling noise."""
         return (self.prediction or {}).get("noise_floor_rms")
 
     @cached_property

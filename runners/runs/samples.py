@@ -53,7 +53,10 @@ class Sheet:
 
 
 def write_sheet(sheet: Sheet, run: RunPath, kind: str = _SHEETS) -> RunPath:
-    """Writes a sheet to `RUN/KIND/TIME.png`, replacing any sheet of the same time, and returns the file."""
+    """Writes a grid of generated images (a sheet) to `run/kind/TIME.png`, and returns the path.
+
+    `TIME` is the time of the sheet. An existing file for the same time is replaced.
+    """
     folder = run / kind
     folder.mkdir(parents=True, exist_ok=True)
     file = folder / f"{sheet.time:014.4f}.png"
@@ -117,7 +120,7 @@ _FEW_LINES = 6
 
 
 def draw_sheet(time: float, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> Sheet | None:
-    """Draws a sheet with one or more rows of generated images per player, or returns None if there are no images.
+    """Draws a grid with one or more rows of generated images per player, or returns None if there are no images.
 
     `time` is the time of the record. `plan_sheet` determines the layout.
     """
@@ -149,7 +152,7 @@ class SheetPlan:
     blank: NDArray[np.float64]
 
     def pixels(self, samples: Mapping[Hashable, Batch | None], examiner: Examiner | None) -> NDArray[np.float64]:
-        """Returns the pixels of the sheet, with NaN between images.
+        """Returns the pixels of the grid of generated images (the sheet), with NaN between images.
 
         For a greyscale sheet, the shape is `[rows, columns]`, and the value 1 is black. For a colour sheet, the shape
         is `[rows, columns, 3]`.
@@ -161,7 +164,7 @@ class SheetPlan:
         return np.concatenate([np.pad(r, m, constant_values=np.nan) for r, m in zip(rows, margins, strict=True)])
 
     def _player_pixels(self, batch: Batch | None, examiner: Examiner | None) -> NDArray[np.float64]:
-        """Returns the pixels of one player's part of the sheet, which has `lines` rows of up to ten images.
+        """Returns the pixels of one player's part of the image grid. The part has `lines` rows of up to ten images.
 
         The images are balanced over the player's classes if the classes are known.
         """
@@ -273,9 +276,9 @@ Pixels = NDArray[np.uint8]
 class Story:
     """Records about 30 animation frames of what players generate during a run, more densely at its beginning.
 
-    For a player that generates images, a frame has one cell per class. The image in a cell becomes stronger as the
-    player generates that class more often. For other data, a ring chart shows the class proportions. Only publishable
-    variables are shown.
+    For a player that generates images, a frame has one cell per class. The image in a cell is fainter the less often
+    the player generates that class. For other data, a ring chart shows the class proportions. Only the variables that a
+    player may publish are shown.
 
     Arguments:
         examiner: the object that classifies the generated rows.

@@ -128,7 +128,8 @@ class Session:
     def restore(self, *, changed: bool) -> None:
         """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
 
-        A run of an earlier version is upgraded to the current format, and its experiment is trusted from then on.
+        A run of an earlier version is upgraded to the current format. The method also records the user's consent to
+        send metrics to the trackers that the experiment names.
 
         Arguments:
             changed: whether the experiment differs from the stored experiment, for example because it has more moves.

@@ -375,7 +375,10 @@ def privacy_caveats(game: Game) -> tuple[str, ...]:
 
 
 def _require_private(specs: Mapping[Any, PlayerSpec]) -> None:
-    """Before any statistic is released, raises `PrivacyError` for settings that would violate a privacy budget."""
+    """Raises `PrivacyError` if a player's settings would violate its privacy budget.
+
+    This check runs before any statistic of the private rows is released.
+    """
     seeds: dict[int, Hashable] = {}
     for player, spec in specs.items():
         privacy = spec.private
@@ -437,7 +440,7 @@ def _require_accounting(player: Hashable, traits: ModelTraits, privacy: Privacy)
 
 @contextmanager
 def _naming_player(player: Hashable, kind: type[ValueError]) -> Iterator[None]:
-    """Prefixes the message of an error of the given class with the player's name."""
+    """A context manager that puts the player's name in front of the message of any error of the class `kind`."""
     try:
         yield
     except kind as error:
@@ -467,7 +470,7 @@ ROWS_OF = "rows_of"
 
 
 def title_of(graph: "nx.DiGraph[Any]", player: Hashable) -> str:
-    """Returns a player's title in reports. The title is its name in the graph, then its name in the source table.
+    """Returns a player's title in reports: its name in the graph, followed by any name it has in the data table.
 
     >>> import networkx as nx
     >>> graph = nx.DiGraph()
@@ -573,10 +576,11 @@ def learned_weights(game: Game, messages: float = np.inf, *, sparse: bool = Fals
 
 
 def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Array | None:
-    """Returns the covariance between the players' sampling noise, `[N, N]`.
+    """Returns the covariance between players of the noise that comes from resampling private rows, `[N, N]`.
 
-    Sampling new private rows at each move adds noise. This noise is the sampling error in the mean statistics of these
-    rows. Its covariance is averaged over the statistics. The result is None if no player has a stream of rows.
+    A player with a `Stream` samples new private rows at each move. The noise is the sampling error in the mean
+    statistics of these rows. Its covariance is averaged over the statistics. The result is None if no player has a
+    stream.
     """
     streams = [game.specs[player].stream for player in game.players]
     if not any(streams):

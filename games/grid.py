@@ -1,4 +1,7 @@
-"""A table as two matrices, which hold the value and the state of each cell. Rules and tree models use this form."""
+"""A table as two matrices: the value of each cell, and its state, which says whether the value is missing.
+
+Rules between columns and tree models use this form.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -18,7 +21,7 @@ that the player lacks the column, so nothing is known about the cell.
 
 
 class Cells(NamedTuple):
-    """The values and states of the cells of n table rows.
+    """The cells of n table rows. Each cell has a value and a state, which says whether the value is missing.
 
     Arguments:
         values: the value of each cell, `[n, columns]`. If a column has a resolution, its values are stored as whole
@@ -53,9 +56,9 @@ class Field:
 
     @property
     def gap_states(self) -> int:
-        """The number of ways in which a cell of this column can be missing.
+        """The number of kinds of missing value that this column can hold, such as an empty cell or the text `<5`.
 
-        The state codes of these ways start at `EMPTY`.
+        Each kind has its own code in `Cells.states`. These codes start at `EMPTY`.
         """
         return 0 if self.gap is None else (self.gap.categories or EMPTY) - EMPTY
 
@@ -66,7 +69,7 @@ class Field:
 
     @property
     def stepped(self) -> bool:
-        """Whether the column holds whole numbers."""
+        """Whether the column is stored as whole numbers, which are category codes or multiples of a resolution."""
         return bool(self.categories or self.units.step)
 
     def to_steps(self, values: Any) -> NDArray[np.float64]:
@@ -100,7 +103,9 @@ class Grid:
                 self.fields += [Field(variable, gaps.get(variable.name))] * variable.size
 
     def cells(self, batches: Sequence[Batch]) -> Cells:
-        """Stacks the rows of the batches. Columns that a batch lacks are `UNKNOWN`.
+        """Converts the rows of all batches to one `Cells` object.
+
+        If a batch lacks a column, its cells in that column get the state `UNKNOWN`.
 
         Raises:
             SpaceError: a batch has a variable that the space lacks.
@@ -125,7 +130,11 @@ class Grid:
         return Cells(values, states)
 
     def batch(self, cells: Cells) -> Batch:
-        """Converts cells to a batch of complete rows. A missing cell contains its imputed value."""
+        """Converts cells to a batch that has all variables of the space.
+
+        A cell that is marked as missing keeps its entry in `cells.values`, such as an imputed value. The mark is stored
+        in the column's gap variable, if the column has one.
+        """
         arrays = {}
         for name, place in self.places.items():
             field = self.fields[place.start]

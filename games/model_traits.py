@@ -47,12 +47,12 @@ class Tabulated(Protocol):
 
     @property
     def probabilities(self) -> NDArray[np.float64]:
-        """The cell probabilities p, `[cells]`."""
+        """The probability of each cell of the table, `[cells]`. A cell is one combination of the variables' values."""
         ...
 
     @property
     def step(self) -> StepSize:
-        """The step size η_t."""
+        """The step size η_t, the fraction by which training step t moves the table towards its target."""
         ...
 
     @property

@@ -146,7 +146,7 @@ class Phases:
         )
 
     def planned(self) -> list[Change]:
-        """Returns the `Change` of players at the start of every phase, including the first phase."""
+        """Returns one `Change` for each phase, including the first, that says who joins and leaves at its start."""
         return [self.change(number) for number in range(len(self))]
 
     def all_floors(self, number: int) -> NDArray[np.float64] | None:
@@ -204,10 +204,11 @@ class Phases:
 
 
 def present_game(game: Game, graph: "nx.DiGraph[Any]", absent: frozenset[Hashable]) -> Game:
-    """Returns the game on a graph without the absent players and their edges.
+    """Returns the game among the players that are present: the `absent` players and their edges are removed.
 
-    If a fan-out exceeds a player's remaining degree, it is reduced to that degree. If all neighbours of a player are
-    absent, the player gets an edge of α = 0, so that the graph stays valid.
+    The game is played on what remains of `graph`. If a player's fan-out (the number of peers per exchange) exceeds its
+    remaining number of peers, the fan-out is reduced to that number. If all neighbours of a player are absent, the
+    player gets an edge of weight α = 0, so that the graph stays valid.
     """
     if not absent:
         return game_on(game, graph)

@@ -287,7 +287,7 @@ class PlayerSpec:
 
     @property
     def parts(self) -> tuple[Batch, ...]:
-        """The private rows, with one batch for each set of variables that rows have.
+        """The private rows, grouped into batches so that the rows of a batch have the same variables.
 
         The tuple is empty if this process holds no rows of the player.
 
@@ -431,10 +431,12 @@ def row_spaces(spec: PlayerSpec) -> tuple[Space, ...]:
 
 
 def exchangeable_rows(spec: PlayerSpec) -> tuple[tuple[Batch, ...], tuple[Batch, ...]]:
-    """Returns training rows and held-out rows. The two sets differ only in whether the player trained on them.
+    """Returns a player's training rows and held-out rows, selected so that a privacy audit can compare them fairly.
 
-    Rows with missing variables may differ from complete rows in their other values too, and they match other rows more
-    easily. If only complete rows were held out, the training rows with missing variables are therefore left out.
+    The two sets differ only in whether the player trained on them.
+
+    If only complete rows were held out, training rows with missing variables are left out. Such rows may differ from
+    complete rows in their other values too, and they match other rows more easily.
     """
     if spec.holdout_with_gaps:
         return spec.parts, spec.holdout_with_gaps

@@ -146,7 +146,9 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
 
 
 def row_bound(family: ExponentialFamily, privacy: Privacy) -> float:
-    """Returns the sensitivity C of the summed statistics: the smaller of `privacy.clip` and the family's own bound.
+    """Returns the sensitivity C: the largest distance by which one row can change the sum of the rows' statistics.
+
+    C is the smaller of `privacy.clip` and the family's own bound on the statistics of a row.
 
     Raises:
         PrivacyError: the statistics of the family have no bound, and there is no `clip`.
@@ -162,7 +164,9 @@ def row_bound(family: ExponentialFamily, privacy: Privacy) -> float:
 
 
 def release_noise(family: ExponentialFamily, rows: int, privacy: Privacy) -> float:
-    """Returns σC/n, the standard deviation of the privacy noise that is added to each mean statistic.
+    """Returns the standard deviation of the privacy noise that is added to each mean statistic of n private rows.
+
+    It is σC/n, where σ is the `noise_multiplier` and C is the `row_bound`.
 
     Raises:
         PrivacyError: see `row_bound` and `noise_multiplier`.

@@ -34,6 +34,8 @@ ORDERS: dict[str, Callable[[int, int, int, np.random.Generator], Sequence[int]]]
 def conduct_for(kind: str, options: Mapping[str, Any]) -> Attack:
     """Call the class that `games.adversaries.ATTACKS` lists under this name.
 
+    This function is deprecated. It creates the attack with the name `kind` and the given options.
+
     Raises:
         AttackError: an option is unknown or out of range.
         UnknownNameError: no such kind.
@@ -50,6 +52,8 @@ def conduct_for(kind: str, options: Mapping[str, Any]) -> Attack:
 @dataclass(frozen=True)
 class Schedule(today.Schedule):
     """Use `games.theory.Schedule`, with simulate=True for the noise floors under delays and losses.
+
+    This class is deprecated. It describes when players move and when their messages arrive.
 
     Arguments:
         clock, fresh, known: as in `games.theory.Schedule`.
@@ -88,7 +92,10 @@ def picks(schedule: today.Schedule) -> None:
 
 
 def one_row_each(family: ExponentialFamily, mu: Array, rng: np.random.Generator) -> dict[str, NDArray[Any]]:
-    """Use `draw`. Samples one row for each row of `mu`, `[n, size]`, and returns `[n, *shape]` for each variable."""
+    """Use `draw`. Samples one row for each row of `mu`, `[n, size]`, and returns `[n, *shape]` for each variable.
+
+    This function is deprecated. Each row of `mu` holds the mean parameters of one distribution of the family.
+    """
     return {name: values[:, 0] for name, values in family.draw(np.asarray(mu), 1, rng).items()}
 
 
@@ -115,8 +122,11 @@ def adopt_family(kind: Any) -> None:
 def dual_residual(game: Game, state: Array) -> float:
     """Use `games.nash_gap`, which is also 0 at the equilibrium.
 
-    At equilibrium m_i = ∇A(θ_i), and the duality gap A*(m_i) + A(θ_i) − ⟨θ_i, m_i⟩ is 0. This function returns the
-    largest violation of either condition over all players, at the mean parameters `state`, `[N, d]`.
+    This function is deprecated. It measures how far the players' models are from the equilibrium.
+
+    Let θ_i be the natural parameters of player i, m_i its best response, and A the log-partition function with the
+    convex conjugate A*. At equilibrium m_i = ∇A(θ_i), and the duality gap A*(m_i) + A(θ_i) − ⟨θ_i, m_i⟩ is 0. The
+    result is the largest violation of either condition over all players, at the mean parameters `state`, `[N, d]`.
 
     Raises:
         BoundaryError: a state without finite natural parameters.
@@ -132,6 +142,8 @@ def dual_residual(game: Game, state: Array) -> float:
 
 def equilibria(game: Game, sequence: GraphSequence) -> Array:
     """Use `games.equilibrium` with a game on each graph.
+
+    This function is deprecated. It computes the equilibrium of a game on each graph of a sequence.
 
     Returns:
         The equilibrium for each of the K graphs, `[K, N, d]`. The data comes from `game`, whose graph is ignored.
@@ -157,6 +169,8 @@ def _closed_forms(game: Game, sequence: GraphSequence) -> list[ClosedForm]:
 
 def tracking_error(times: ArrayLike, means: ArrayLike, sequence: GraphSequence, targets: ArrayLike) -> Array:
     """Use `error_rms` in the records of a run on changing graphs.
+
+    This function is deprecated. It measures how closely the players follow the equilibrium while the graph changes.
 
     Arguments:
         times: `[T]`, in non-decreasing order.
@@ -188,13 +202,16 @@ def tracking_error(times: ArrayLike, means: ArrayLike, sequence: GraphSequence, 
 
 
 def _present(sequence: GraphSequence) -> NDArray[np.bool_]:
-    """Returns the mask of the present players for each of the K graphs, `[K, N]`."""
+    """Returns a mask, `[K, N]`, of which of the N players are present in each of the K graphs of a sequence."""
     return np.array([[player not in away for player in sequence.players] for away in sequence.absent])
 
 
 @dataclass(frozen=True, eq=False)
 class Tracking:
     """Use `Outcome.prediction` of a run on changing graphs, whose `replay` has the expected errors.
+
+    This class is deprecated. It holds the result of `predict_tracking`: the expected course of R rounds on changing
+    graphs.
 
     Arguments:
         times: `[R + 1]`, the rounds 0, 1, …, R.
@@ -216,8 +233,12 @@ _DENSE = 1000
 def predict_tracking(game: Game, sequence: GraphSequence, rounds: int) -> Tracking:
     """Use `Outcome.prediction` of a run on changing graphs, whose `replay` has the expected errors.
 
-    Round r + 1 uses the graph at time r: μ ← (1 − η) μ + η (D_k μ̂ + W_k μ). The covariance between players follows S ←
-    M S Mᵀ + η Q η, with M = (1 − η) I + η W_k and the message noise Q. Absent players do not change.
+    This function is deprecated. It predicts how closely the players follow the equilibrium while the graph changes.
+
+    Round r + 1 uses the graph k that applies at time r, with the self-weights D_k and the message weights W_k. It
+    updates the mean parameters by μ ← (1 − η) μ + η (D_k μ̂ + W_k μ), where η is the step size and μ̂ holds the mean
+    statistics of the private rows. The covariance S between players follows S ← M S Mᵀ + η Q η, with M = (1 − η) I + η
+    W_k and the message noise Q. Absent players do not change.
 
     Arguments:
         game: the players' data, initial states, step sizes and message sizes. Its graph is ignored.
@@ -267,6 +288,9 @@ def _require_plain(player: Any, gossip: Gossip) -> None:
 class TableForecast:
     """Use `Outcome.prediction`, or `games.theory.Linearised` for a single round.
 
+    This class is deprecated. It holds the result of `forecast_tables`: the predicted mean and covariance of each
+    player's joint probability table after some rounds.
+
     Arguments:
         tables: each player's joint table in a run without sampling noise, `[cells]`.
         covariances: the covariance of each player's table, `[cells, cells]`.
@@ -276,16 +300,21 @@ class TableForecast:
     covariances: tuple[Array, ...]
 
     def total_variation(self, player: int, reference: Array) -> tuple[float, float]:
-        """Returns the expected total variation of a player's table from `reference`, and its deviation over runs."""
+        """Returns the mean and standard deviation of the total variation distance of a table from `reference`.
+
+        `player` is the index of the table's player. Both values are taken over repeated runs.
+        """
         return total_variation_law(self.tables[player] - reference, self.covariances[player])
 
 
 def forecast_tables(game: Game | TableGame, rounds: int) -> TableForecast:
     """Use `Outcome.prediction`, or `games.theory.Linearised` for a single round.
 
-    This function returns the distribution of each player's table after `rounds` rounds, to first order in the noise. It
-    iterates the exact map for the mean and its linearisation Σ ← A Σ Aᵀ + η M V Mᵀ η for the covariance. It does not
-    assume a stationary state.
+    This function is deprecated. It predicts the mean and the covariance of each player's joint probability table after
+    `rounds` rounds, to first order in the sampling noise. It does not assume a stationary state.
+
+    The mean follows the exact update map of `TableGame`. The covariance follows the linearised update Σ ← A Σ Aᵀ + η M
+    V Mᵀ η, where V is the covariance of the messages, and A, M and η are defined in `Linearised`.
 
     Raises:
         NoClosedFormError: a player's model is not a joint table, a player does not send to all receivers at every move
@@ -317,9 +346,10 @@ _DRAWS = 10_000
 def total_variation_law(shift: Array, covariance: Array) -> tuple[float, float]:
     """Use `Outcome.prediction`, whose replay gives the expected distance of tables from their equilibrium.
 
-    This function returns the mean and standard deviation of ½ Σ_c |δ_c| for δ ~ N(shift, covariance), with shapes
-    `[cells]` and `[cells, cells]`. The mean is exact: E|δ_c| = σ √(2/π) exp(−s²/2σ²) + s (1 − 2Φ(−s/σ)) for each cell.
-    The standard deviation is estimated by sampling with a fixed seed.
+    This function is deprecated. It returns the mean and the standard deviation of the total variation distance ½ Σ_c
+    |δ_c| between two tables whose difference is δ ~ N(shift, covariance). The arguments have the shapes `[cells]` and
+    `[cells, cells]`. The mean is exact: a cell with the shift s and the standard deviation σ has E|δ_c| = σ √(2/π)
+    exp(−s²/2σ²) + s (1 − 2Φ(−s/σ)). The standard deviation is estimated by sampling with a fixed seed.
 
     Source: Leone, Nelson & Nottingham, *The folded normal distribution*, 1961.
 

@@ -133,7 +133,10 @@ def rounding_variance(family: ExponentialFamily, mu: Array, encoding: Encoding) 
     covariance = mu[..., k:] - mean[..., a] * mean[..., b]
 
     def square_times_noise(x: Any, y: Any) -> Any:
-        """Returns E x² s(y), where s(y) is the rounding variance of y, using the regression of x on standardised y."""
+        """Returns E x² s(y) for two values x and y of a row, where s(y) is the variance of rounding y.
+
+        The dependence of x on y is described by a linear regression on the standardised y.
+        """
         slope = np.clip(covariance / deviation[..., y], -deviation[..., x], deviation[..., x])
         weights = mean[..., x] ** 2 + variance[..., x] - slope**2, 2 * mean[..., x] * slope, slope**2
         return sum(weight * moment[..., y] for weight, moment in zip(weights, moments, strict=True))
@@ -163,7 +166,11 @@ def _rounded(variable: Variable, values: Array, encoding: Encoding, rng: np.rand
 
 
 def _simulated(family: ExponentialFamily, mu: Array, encoding: Encoding) -> Array:
-    """Estimates `rounding_variance` for one distribution of the family, by rounding the same rows twice."""
+    """Estimates the variance that stochastic rounding adds to each statistic of one row.
+
+    Rows are sampled from the distribution with the mean parameters `mu`. They are rounded twice, independently, and the
+    two results are compared.
+    """
     rng = np.random.default_rng(0)
     rows = family.sample(mu, _SIMULATED, rng)
     one, other = (family.statistics(round_rows(rows, encoding, rng)) for _ in range(2))

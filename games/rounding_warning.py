@@ -56,7 +56,10 @@ def warn_of_rounding(specs: Iterable[PlayerSpec]) -> None:
 
 
 def inflates_variances(family: ExponentialFamily, mu: Array, encoding: Encoding) -> bool:
-    """Returns whether rounding the samples of the distribution `mu` inflates a learned variance by more than 1 %."""
+    """Returns whether the rounding of messages would inflate a variance that receivers learn by more than 1 %.
+
+    The messages are sampled from the distribution of `family` with the mean parameters `mu`.
+    """
     if isinstance(family, Product):
         parts = np.split(mu, np.cumsum([block.size for block in family.blocks])[:-1], axis=-1)
         return any(inflates_variances(block, part, encoding) for block, part in zip(family.blocks, parts, strict=True))
@@ -101,8 +104,9 @@ def _with_mean_only(family: ExponentialFamily) -> Iterator[str]:
 def _changes_cells(variable: Variable, values: Array, step: Array) -> bool:
     """Returns whether rounding in messages would noticeably change the cells of a table's column.
 
-    If the column has a resolution, the rounding error is compared with that resolution. Otherwise the test is whether
-    rounding changes an exact value that occurs frequently.
+    If the column has a resolution, such as 0.1, the rounding error is compared with that resolution. Otherwise the test
+    is whether rounding changes an exact value that occurs frequently. `step` is the spacing of the message's floats
+    around each of the `values`.
     """
     if (units := variable.units) is None:
         return False

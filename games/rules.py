@@ -93,8 +93,8 @@ def comparable(first: Field, second: Field) -> bool:
 def breaks(rule: Rule, reference: Cells, cells: Cells) -> NDArray[np.bool_]:
     """Returns a mask, `[n]`, that marks which rows of `cells` break a rule. The rule must hold in `reference`.
 
-    A row can break a rule of the kind `determines` only if the reference contains the row's value in the rule's first
-    column.
+    A rule of the kind `determines` says that one column is a function of another. A row can break this rule only if its
+    value in the determining column also occurs in `reference`.
     """
     columns = [rule.first, rule.second]
     applies = (cells.states[:, columns] == PRESENT).all(axis=1)

@@ -369,7 +369,7 @@ class Batch:
         return cast("Result", before[1])
 
     def remember(self, who: Any, result: Result) -> Result:
-        """Stores `result` in the cache of `known` under the key `who`, and returns it."""
+        """Caches `result` in the batch under the key `who`, and returns it. The method `known` reads this cache."""
         self.__dict__["_known"] = who, result
         return result
 
@@ -431,7 +431,7 @@ class Batch:
 
 
 class Promise(ABC):
-    """A deferred computation of rows. Lazy batches refer to it until the rows have been generated."""
+    """A deferred computation of rows. A lazy batch holds a promise in place of its rows until they are generated."""
 
     def __init__(self) -> None:
         self._waiting: list[weakref.ref[Batch]] = []
@@ -450,7 +450,10 @@ class Promise(ABC):
         """Generates the rows and passes them to `keep`, or raises the error that prevented their generation."""
 
     def keep(self, rows: Batch) -> None:
-        """Fills each lazy batch of this promise with the values of its variables, taken from the generated rows."""
+        """Stores the generated `rows`, and fills the lazy batches that are waiting for them.
+
+        Each batch gets only the variables of its own space.
+        """
         self._kept = rows
         for promised in self._waiting:
             if (batch := promised()) is not None:

@@ -123,7 +123,7 @@ class Stratified(np.random.Generator):
         return low + np.subtract(high, low) * self._uniform(_shape(size, low, high))
 
     def standard_normal(self, size: Any = None, dtype: Any = np.float64, out: Any = None) -> Any:
-        """Draws standard normal numbers by inversion."""
+        """Draws stratified standard normal numbers by inverse transform sampling."""
         from scipy.special import ndtri  # not at import, because most actors do not need it
 
         uniform = self._uniform(_shape(size, out))
@@ -131,21 +131,21 @@ class Stratified(np.random.Generator):
         return _result(ndtri(uniform, out=uniform), dtype, out)
 
     def normal(self, loc: Any = 0.0, scale: Any = 1.0, size: Any = None) -> Any:
-        """Draws normal numbers by inversion."""
+        """Draws stratified normal numbers by inverse transform sampling."""
         return loc + _not_negative("scale", scale) * self.standard_normal(_shape(size, loc, scale))
 
     def standard_exponential(
         self, size: Any = None, dtype: Any = np.float64, method: Any = "inv", out: Any = None
     ) -> Any:
-        """Draws exponential numbers of mean 1 by inversion, whatever the `method`."""
+        """Draws stratified exponential numbers of mean 1 by inverse transform sampling. `method` is ignored."""
         return _result(-np.log(1.0 - self._uniform(_shape(size, out))), dtype, out)
 
     def exponential(self, scale: Any = 1.0, size: Any = None) -> Any:
-        """Draws exponential numbers by inversion."""
+        """Draws stratified exponential numbers by inverse transform sampling."""
         return _not_negative("scale", scale) * self.standard_exponential(_shape(size, scale))
 
     def poisson(self, lam: Any = 1.0, size: Any = None) -> Any:
-        """Draws Poisson counts by inversion."""
+        """Draws stratified Poisson counts by inverse transform sampling."""
         return _poisson_quantiles(self._uniform(_shape(size, lam)), _not_negative("lam", lam))[()]
 
     def integers(
@@ -166,7 +166,7 @@ class Stratified(np.random.Generator):
         return np.random.Generator.choice(self if replace else self.independent, a, size, replace, p, axis, shuffle)
 
     def spawn(self, n_children: int) -> list[np.random.Generator]:
-        """Creates generators of independent numbers."""
+        """Creates `n_children` ordinary NumPy generators, whose numbers are not stratified."""
         return self.independent.spawn(n_children)
 
     def _uniform(self, shape: tuple[int, ...]) -> NDArray[np.float64]:
@@ -258,7 +258,10 @@ def poisson_table(means: NDArray[np.float64]) -> tuple[NDArray[np.int64], NDArra
 
 
 def _poisson_quantiles(uniform: NDArray[np.float64], lam: NDArray[np.float64]) -> NDArray[np.int64]:
-    """Inverts Poisson distribution functions. Each distinct mean is tabulated once."""
+    """Returns the Poisson quantiles at the probabilities `uniform`, for the means `lam`.
+
+    The distribution function is tabulated once for each distinct mean.
+    """
     if not uniform.size:
         return np.zeros(uniform.shape, np.int64)
     lam = lam[tuple(slice(None) if stride else slice(1) for stride in lam.strides)]  # undoes broadcasting
@@ -272,7 +275,10 @@ def _poisson_quantiles(uniform: NDArray[np.float64], lam: NDArray[np.float64]) -
 
 
 def _poisson_by_bisection(uniform: NDArray[np.float64], lam: NDArray[np.float64]) -> NDArray[np.int64]:
-    """Inverts Poisson distribution functions without a table. SciPy's own quantile function fails for large means."""
+    """Returns the Poisson quantiles at the probabilities `uniform`, for the means `lam`, by bisection.
+
+    SciPy's own quantile function is not used, because it fails for large means.
+    """
     from scipy.special import pdtr
 
     low, high = _poisson_range(lam)

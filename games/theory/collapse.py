@@ -194,7 +194,8 @@ def predict_collapse(game: Game, rounds: int) -> Collapse:
 def closing_family(specs: list[PlayerSpec]) -> ExponentialFamily:
     """Returns the exponential family that all players share, after checking that their collapse can be predicted.
 
-    Raises `NoClosedFormError` if the equations for the first and second moments of the game are not closed.
+    Raises `NoClosedFormError` if the means and covariances of the players' parameters in one round cannot be computed
+    from those of the previous round, that is, if the moment equations are not closed.
     """
     family = specs[0].family
     if family is None or any(s.model is not None or s.family is None or not s.family.same_as(family) for s in specs):
@@ -222,7 +223,9 @@ def _require_stratified_law(family: ExponentialFamily, specs: list[PlayerSpec]) 
 def _moment_statistics(family: ExponentialFamily, mu: Array) -> tuple[Array, Array, float]:
     """Returns the three terms from which the variance of a row is computed as V = q − c·location².
 
-    The terms are the location statistics, `[N, k]`, the statistic q, `[N, k]`, and the constant c.
+    The first term, location, is the mean of each of the k values of a row, `[N, k]`. The second term is q, `[N, k]`,
+    and the third is the constant c. If c is 1, q is the second moment of each value. If c is 0, q is the variance
+    itself.
     """
     if isinstance(family, Bernoulli | Categorical):
         return mu, mu, 1.0
@@ -281,7 +284,11 @@ class _Memories:
         self._steady: tuple[Array, Array, Array] | None = None
 
     def _needed(self, i: int, j: int) -> list[_Place]:
-        """Returns the keys of the stored means that receiver i keeps from sender j, besides the newest message."""
+        """Returns a key for each mean that receiver i must store to represent its memory of sender j.
+
+        The newest message needs no key. A window needs one key for each older message. Any other memory needs one key,
+        for the mean of all rows that it keeps.
+        """
         memory = self._keeps[i]
         if memory.budget is not None:
             return [("budget", j, i)]

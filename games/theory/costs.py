@@ -36,12 +36,12 @@ class Poisoned:
 
     @property
     def errors(self) -> Array:
-        """The root mean square of each player's equilibrium shift over the statistics, `[N]`."""
+        """Each player's equilibrium shift due to the attacks, as a root mean square over the statistics, `[N]`."""
         return row_rms(self.shift)
 
     @property
     def honest_rms(self) -> float:
-        """The root mean square of the equilibrium shift over all honest players and statistics."""
+        """The equilibrium shift that the attacks cause, as a root mean square over honest players and statistics."""
         return float(np.sqrt((self.errors[self.honest] ** 2).mean()))
 
 
@@ -213,9 +213,11 @@ def _poison_map(conduct: Poisoner, family: ExponentialFamily) -> tuple[float, Ar
 def _with_copiers(
     listening: Array, conducts: list[Attack | None], copiers: list[int], answers: Array, bias: Array
 ) -> tuple[Array, Array]:
-    """Adds the copying free riders to the linear model s = K μ + b of the players' messages, and returns K and b.
+    """Updates a linear model of the players' messages to account for players that only forward messages.
 
-    A copying free rider forwards the messages of each of its active senders equally often.
+    The model is s = K μ + b, where s holds the mean statistics of the messages and μ the players' mean parameters. The
+    function takes K (`answers`) and b (`bias`), and returns their new values. Each of the `copiers` forwards the
+    messages of all its active senders equally often.
     """
     passed = np.zeros_like(answers)
     for k in copiers:
@@ -252,24 +254,30 @@ class PrivacyCost:
 
     @property
     def predicted(self) -> Array | None:
-        """The expected root mean square of each player's equilibrium shift, `[N]`; None if `bias` is unknown."""
+        """The expected root mean square shift that privacy causes in each player's equilibrium, `[N]`.
+
+        It is None if `bias` is unknown.
+        """
         if self.bias is None:
             return None
         return np.asarray(np.sqrt(self.noise**2 + (self.bias**2).mean(axis=1)), np.float64)
 
     @property
     def measured(self) -> Array | None:
-        """The root mean square of `shift` over the statistics, `[N]`; None if the shift is unknown."""
+        """The actual shift that privacy causes in each player's equilibrium, `[N]`; None if it is unknown.
+
+        It is the root mean square of `shift` over the statistics.
+        """
         return None if self.shift is None else row_rms(self.shift)
 
     @property
     def predicted_rms(self) -> float | None:
-        """The predicted equilibrium shift as a root mean square over all players; None if it is unknown."""
+        """The predicted equilibrium shift due to privacy, as a root mean square over all players; None if unknown."""
         return rms(self.predicted)
 
     @property
     def measured_rms(self) -> float | None:
-        """The actual equilibrium shift as a root mean square over all players; None if it is unknown."""
+        """The actual equilibrium shift due to privacy, as a root mean square over all players; None if unknown."""
         return rms(self.measured)
 
 
@@ -317,7 +325,8 @@ def predict_privacy(game: Game) -> PrivacyCost:
 def _spread(shares: Array, own: Array) -> Array | None:
     """Returns how far the equilibrium shifts, `[N, d]`, if the private statistics shift by `own`.
 
-    The result is the influence matrix B times `own`. It is None if the square of any shift is not finite.
+    The result is `shares @ own`, where the influence matrix `shares` gives the weight of each player's data in each
+    player's equilibrium. The result is None if the squares of `own` are not finite.
     """
     with np.errstate(over="ignore"):
         return shares @ own if np.isfinite((own**2).sum(axis=1)).all() else None

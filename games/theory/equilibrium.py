@@ -47,7 +47,10 @@ class NoClosedFormError(ValueError):
 
 
 def equilibrium(game: Game) -> Array:
-    """Returns the mean parameters at the unique Nash equilibrium, μ* = (I − W)⁻¹ D μ̂, `[N, d]`.
+    """Returns the mean parameters μ* of the N players at the unique Nash equilibrium, `[N, d]`.
+
+    They are μ* = (I − W)⁻¹ D μ̂. Here W holds the weights of messages, the diagonal matrix D holds the weights of the
+    private rows, and μ̂ holds the d smoothed mean statistics of each player's private rows.
 
     Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025, for the game.
 
@@ -145,7 +148,10 @@ class ClosedForm:
 
     @cached_property
     def equilibrium(self) -> Array:
-        """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`.
+        """The players' mean parameters μ* at the equilibrium, `[N, d]`.
+
+        They are μ* = (I − W)⁻¹ D μ̂, where W is `listening`, D is the diagonal matrix of `self_weights`, and μ̂ is
+        `anchors`.
 
         With verifiers, the equilibrium is the fixed point of `best_response`. The fixed point is found by iteration
         from `start`.
@@ -166,7 +172,10 @@ class ClosedForm:
         return solve_listening(self.listening, anchored)
 
     def best_response(self, mu: Array) -> Array:
-        """Returns the best responses m_i = α_ii μ̂_i + Σ_j α_ij μ_j, `[N, d]`.
+        """Returns each player's best response: the mean parameters that best fit its training mixture, `[N, d]`.
+
+        The best response of player i is m_i = α_ii μ̂_i + Σ_j α_ij μ_j. Here α holds the weights of the graph, μ̂_i the
+        mean statistics of the private rows, and μ_j the mean parameters of sender j.
 
         With verifiers, the rows of sender j are filtered by the verifier of receiver i, and μ_j is replaced by the mean
         statistics of the rows that pass. If no row passes, the weight of j is redistributed among the receiver's other
@@ -192,12 +201,17 @@ class ClosedForm:
     def regrets(self, mu: Array) -> Array:
         """Returns each player's regret, the log-likelihood that it would gain from a best response, `[N]`.
 
-        The regret is max_θ L_i − L_i(θ_i) = KL(p_{m_i} ‖ p_{μ_i}). Negative rounding errors are clipped to 0.
+        The regret is max_θ L_i − L_i(θ_i) = KL(p_{m_i} ‖ p_{μ_i}). Here L_i is the expected log-likelihood on player
+        i's training mixture, θ_i and μ_i are its current natural and mean parameters, and m_i is its best response.
+        Negative rounding errors are clipped to 0.
         """
         return np.maximum(self.family.kl(self.best_response(mu), mu), 0.0)
 
     def utilities(self, mu: Array) -> Array:
-        """Returns the utilities U_i = ⟨θ_i, m_i⟩ − A(θ_i) with θ_i = θ(μ_i), in nats, `[N]`.
+        """Returns each player's utility in nats, `[N]`.
+
+        The utility is U_i = ⟨θ_i, m_i⟩ − A(θ_i). Here θ_i are the natural parameters for the player's mean parameters
+        μ_i, m_i is its best response, and A is the log-partition function.
 
         U_i is the expected log-likelihood of player i on its training mixture, Σ_j α_ij E_j log p_i(x), without the
         mean of the log base measure log h(x). The player cannot change that mean. The gain from a best response is the
@@ -217,7 +231,10 @@ class ClosedForm:
 
 
 def require_fixed_weights(game: Game) -> None:
-    """Raises `NoClosedFormError` if the game has no reference equilibrium; see `lacks_fixed_equilibrium`."""
+    """Raises `NoClosedFormError` if a weighting rule leaves the game without a fixed equilibrium to compare with.
+
+    `lacks_fixed_equilibrium` describes when this is the case.
+    """
     if lacks_fixed_equilibrium(game):
         raise NoClosedFormError(
             "a weighting rule changes the weights during play, so the equilibrium of the graph's weights does not apply"
@@ -253,7 +270,10 @@ def passing_mean(family: ExponentialFamily, mu: Array, verifier: Verifier, n: in
 
 
 def is_of_bits(closed_form: ClosedForm) -> bool:
-    """Returns whether V(μ) = μ (1 − μ) for every statistic, as for binary and categorical variables."""
+    """Returns whether every statistic with the mean μ has the variance μ (1 − μ), at the equilibrium.
+
+    This is the case for binary and categorical variables.
+    """
     mu = closed_form.equilibrium
     return bool(np.allclose(closed_form.family.variance(mu), mu * (1 - mu)))
 
@@ -270,7 +290,7 @@ def row_rms(values: Array) -> Array:
 
 
 def _pooled_limit(game: Game, listening: Array, anchors: Array) -> Array:
-    """Returns the limit of μ, `[N, d]`, if players keep all rows and give them equal weight.
+    """Returns the limit of the mean parameters μ, `[N, d]`, if players keep all rows and give them equal weight.
 
     Suppose that player i has R_i private rows and receives h_i rows per round, and let P be the matrix of neighbour
     weights. Then μ_i(t) = (R_i μ̂_i + h_i Σ_{s<t} (Pμ(s))_i) / (R_i + t h_i). The players reach consensus. After t

@@ -112,7 +112,10 @@ class GameErrors:
     specs: tuple[PlayerSpec, ...]
 
     def at(self, alpha: Array) -> ErrorModel:
-        """Returns the error model whose message noise is evaluated at the equilibrium of the mixing matrix `alpha`."""
+        """Returns the `ErrorModel` for the mixing matrix `alpha`.
+
+        The noise of messages is evaluated at the equilibrium that results from this matrix.
+        """
         own = np.diag(alpha)
         equilibrium = np.linalg.solve(np.diag(1 + own) - alpha, own[:, None] * self.anchors).astype(np.float64)
         variance, noisy = self.family.variance(equilibrium), np.isfinite(self.samples)

@@ -53,10 +53,11 @@ class TableSource:
 class TableGame:
     """A game in which each player's model is a joint probability table over its own discrete variables.
 
-    The update map is F_i(p) = α_ii π_i^c + Σ_j α_ij p_j(x_S) p_i(x_rest | x_S), where S is the set of variables that j
-    sends to i. π_i^c is the distribution of the private rows, whose missing variables are completed in the same way.
-    For n private rows and the smoothing pseudo-count λ, this distribution is mixed with the uniform table in the
-    proportion n : λ.
+    Training moves the table p_i of player i towards F_i(p) = α_ii π_i^c + Σ_j α_ij p_j(x_S) p_i(x_rest | x_S). F is
+    called the update map, and α holds the weights of the graph. S is the set of variables that j sends to i. Player i
+    fills in its remaining variables x_rest from its own table. π_i^c is the distribution of the private rows, whose
+    missing variables are filled in the same way. For n private rows and the smoothing pseudo-count λ, this distribution
+    is mixed with the uniform table in the proportion n : λ.
 
     Arguments:
         players: the players, in the order of the graph.
@@ -87,7 +88,8 @@ class TableGame:
         """Builds the `TableGame` of a game.
 
         Raises:
-            NoClosedFormError: the model of a player is not a joint table (`Tabulated`).
+            NoClosedFormError: the model of a player is not a joint table (`Tabulated`), or a player's gossip policy
+                has an `echo` or sets `weights` to `rows`.
         """
         models = game.tables
         others = [player for player in game.players if player not in models]
@@ -280,8 +282,9 @@ class TableClosedForm:
             raise NoClosedFormError(f"the fixed point of the tables is not known: {error}") from None
 
     def regrets(self, tables: Sequence[Array]) -> Array:
-        """Returns KL(F_i(p) ‖ p_i), each player's regret on its completed rows, in nats, `[N]`.
+        """Returns each player's regret in nats, `[N]`, on training rows whose missing variables it has filled in.
 
+        The regret of player i is KL(F_i(p) ‖ p_i), where p_i is its table and F_i(p) is the distribution of these rows.
         The value is non-negative. It is a lower bound on the regret that counts only the variables that each source of
         data observes. The value is 0 at every fixed point, including a fixed point that is not an equilibrium because
         some cells have reached probability 0.
@@ -309,7 +312,9 @@ def _divergence(p: Array, q: Array) -> float:
 
 
 def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
-    """Returns the closed form of a game of exponential families or of joint tables.
+    """Returns the closed form of a game: an object that holds its equilibrium and computes errors and regrets.
+
+    The players' models must be exponential families or joint probability tables.
 
     Raises:
         NoClosedFormError: the game has no closed form.
@@ -321,7 +326,7 @@ def closed_form_of(game: Game) -> ClosedForm | TableClosedForm:
 
 
 def closed_form_or_none(game: Game) -> ClosedForm | TableClosedForm | None:
-    """Returns the closed form of a game, or None if it has none."""
+    """Returns `closed_form_of(game)`, which holds the game's equilibrium, or None if the game has no closed form."""
     try:
         return closed_form_of(game)
     except NoClosedFormError:
@@ -357,7 +362,9 @@ class Linearised:
 
     @staticmethod
     def of(game: TableGame, tables: Sequence[Array]) -> "Linearised":
-        """Linearises a round in which all messages arrive and each player uses the `size` of its `StepSize`.
+        """Returns the linear approximation of one round of `game` around the given tables.
+
+        All messages are assumed to arrive, and each player uses its initial step size, `StepSize.size`.
 
         Raises:
             TableSizeError: the tables have more than 1,500 cells in total.
@@ -394,9 +401,10 @@ class Linearised:
         return np.asarray(self.step - self.step @ (same / same.sum(axis=1)))
 
     def stationary(self) -> Array:
-        """Returns the stationary covariance Σ, `[D, D]`, which solves Σ = A Σ Aᵀ + `drive`.
+        """Returns the stationary covariance Σ between the D cells of the players' tables, `[D, D]`.
 
-        The update matrix A must have a spectral radius below 1.
+        Σ solves Σ = A Σ Aᵀ + Q, where A is the update matrix `step`, and Q is the noise covariance `drive`. The
+        spectral radius of A must be below 1.
         """
         from scipy.linalg import solve_discrete_lyapunov
 

@@ -39,7 +39,9 @@ _ROUNDING = 1e-9
 
 @dataclass(frozen=True, eq=False)
 class LongRun:
-    """The long-run mean and the prediction with which a run on continually changing graphs is compared.
+    """The predicted behaviour of a game whose graph keeps changing.
+
+    The players' mean parameters μ do not converge, so their error is measured from their long-run mean over time.
 
     Arguments:
         closed_form: the closed form of the game with the weights averaged over time. Its attribute `equilibrium` is the
@@ -51,7 +53,10 @@ class LongRun:
     prediction: Prediction
 
     def regrets(self, mu: Array) -> Array:
-        """Returns each player's regret KL(p_{m_i} ‖ p_{μ_i}) on the time average m_i of its training data, `[N]`."""
+        """Returns each player's regret with respect to the time average of its training data, `[N]`.
+
+        The regret is KL(p_{m_i} ‖ p_{μ_i}), where m_i holds the mean statistics of that data, and μ_i is row i of `mu`.
+        """
         return np.maximum(self.closed_form.family.kl(self.closed_form.equilibrium, mu), 0.0)
 
 
@@ -155,10 +160,11 @@ def _log_radius(step: Array) -> float | None:
 
 
 def _message_noise(game: Game, closed_form: ClosedForm) -> tuple[Array, Array]:
-    """Returns the coefficients 1/n and κ/n of each player's message variance, `[N]` each.
+    """Returns the two coefficients that give the variance of each player's messages, `[N]` each.
 
-    A message with the effective sample size n has the variance (V(E μ) − κ Var μ)/n. Here κ is 1 for independent rows
-    of binary or categorical variables, and 0 otherwise.
+    The coefficients are 1/n and κ/n, where n is the effective sample size. A message has the variance (V(E μ) − κ Var
+    μ)/n, where V(μ) is the variance of one row under the sender's mean parameters μ. κ is 1 for independent rows of
+    binary or categorical variables, and 0 otherwise.
     """
     inverse = 1 / effective_rows(game, closed_form)
     independent = np.array([not game.specs[player].stratified for player in game.players])
@@ -214,7 +220,8 @@ def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, 
 
     The formula applies if each round has a new random regular graph or a new random matching.
 
-    With the adjacency matrix a and the messages z, the best response is μ̂_i + c_i Σ_j a_ij (z_j − μ̂_i).
+    The best response of player i is then μ̂_i + c_i Σ_j a_ij (z_j − μ̂_i). Here μ̂_i holds its private statistics, c_i
+    is the weight of each of its edges, a is the adjacency matrix, and z_j is the message of player j.
     """
     n, mean = len(eta), closed_form.equilibrium
     gain = eta * (1 - np.array(list(draws.self_weights.values()))) / draws.degree
@@ -223,7 +230,11 @@ def _independent(game: Game, closed_form: ClosedForm, draws: Draws, eta: Array, 
     inverse, feedback = _message_noise(game, closed_form)
 
     def drive(states: Array, v: Array, crossed: Array, private: Array) -> Array:
-        """Returns the covariance that one round adds, given the states' inner products and the message variances."""
+        """Returns the covariance between players that one round adds through message noise and the random graph.
+
+        `v` holds the variance of each player's message. The other arguments are matrices of inner products: `states`
+        among the players' mean parameters, `private` among their private statistics, and `crossed` between the two.
+        """
         messages = states if fresh else states + np.diag(v)
         noise = np.diag(gain**2 * p * (v.sum() - v)) if fresh else (heard * v) @ heard.T
         return np.asarray(noise + np.outer(gain, gain) * _graph_variance(messages, crossed, private, *covariances))

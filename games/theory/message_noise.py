@@ -72,7 +72,7 @@ def has_plain_noise(game: Game) -> bool:
 def message_variances(game: Game, closed_form: ClosedForm) -> Array:
     """Returns the variance of each player's message, with one value per mean statistic, `[N, d]`.
 
-    The variance applies to play around the equilibrium.
+    The variance includes sampling and rounding. It assumes that the players' models are near the equilibrium.
     """
     specs = [game.specs[player] for player in game.players]
     family, at = closed_form.family, closed_form.equilibrium
@@ -97,9 +97,9 @@ def rounding_variances(family: ExponentialFamily, at: Array, specs: Sequence[Pla
 def message_covariances(game: Game, closed_form: ClosedForm) -> Array:
     """Returns the covariance matrix of each player's message, with one row per mean statistic, `[N, d, d]`.
 
-    The covariance applies to play around the equilibrium. The variances come from `message_variances`. For independent
-    rows, the correlations equal the correlations of a single row's statistics. For stratified rows, the correlations
-    are estimated from simulated messages.
+    The players' models are assumed to be near the equilibrium. The variances come from `message_variances`. For
+    independent rows, the correlations equal the correlations of a single row's statistics. For stratified rows, the
+    correlations are estimated from simulated messages.
     """
     family, at = closed_form.family, closed_form.equilibrium
     covariances = np.array(family.covariance(at))
@@ -191,7 +191,10 @@ def typical_spread(independent: Array, rows: NDArray[Any]) -> Array:
 
 
 def _amplification(w: Any, steps: Array) -> Array:
-    """Estimates each player's stationary variance in rounds, `[N]`, if all messages have the variance 1."""
+    """Estimates the stationary variance of each player's mean parameters per unit of message variance, `[N]`.
+
+    Play is in synchronous rounds, and the messages of all players have the same variance.
+    """
     eta = steps[:, None]
     noise = eta * (w @ np.random.default_rng(0).choice([-1.0, 1.0], (w.shape[0], _PROBES)))
     total = np.zeros(w.shape[0])

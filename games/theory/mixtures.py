@@ -48,9 +48,10 @@ def private_mixtures(game: Game, label: str | None = None, *, carrier: str | Non
     label, its `PlayerSpec.class_shares` are used.
 
     If players have different variables, the proportions can be predicted only where the messages contain the class.
-    Summed over all other variables, the update is then p_i(c) ← α_ii π_i(c) + Σ_j α_ij p_j(c), however the receivers
-    complete the rows. The result is NaN for a player without the class variable, and for a player that receives
-    messages, directly or indirectly, along an edge that does not carry the class.
+    However the receivers complete the rows, the class proportions p_i of player i's model are then updated by p_i(c) ←
+    α_ii π_i(c) + Σ_j α_ij p_j(c), where π_i holds the proportions of its private rows. The result is NaN for a player
+    without the class variable, and for a player that receives messages, directly or indirectly, along an edge that does
+    not carry the class.
 
     Arguments:
         label: the variable that contains the class; None if only `class_shares` give the proportions.

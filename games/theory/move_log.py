@@ -44,7 +44,11 @@ class MoveLog:
         self.lack = ""
 
     def add(self, player: int, rows: NDArray[np.int32] | None) -> None:
-        """Appends moves of a player, `[moves, 3 + message columns]`. `rows` is None if the moves are unknown.
+        """Appends moves to a player's log.
+
+        `rows` has one row per move, or is None if the moves are unknown. A row holds the number of the move, the number
+        of the graph, and the count of messages that the player had sent before. Its other columns identify the messages
+        that the move learned from; see `MoveLog`.
 
         A move may be passed again even if it is already logged. The log is discarded if moves are missing, or if it
         exceeds 2,000,000 moves. This limit bounds the memory that the log uses.
@@ -76,7 +80,11 @@ class MoveLog:
         self.lack, self._numbers = why, [array("i") for _ in self._numbers]
 
     def of(self, player: int) -> NDArray[np.int32]:
-        """Returns the moves of a player without the column of move numbers, `[moves, 2 + message columns]`."""
+        """Returns the logged moves of a player, with one row per move.
+
+        A row holds the number of the graph and the count of messages that the player had sent before. Its other columns
+        identify the messages that the move learned from; see `MoveLog`. The number of the move is left out.
+        """
         return np.array(self._numbers[player], np.int32).reshape(-1, self._widths[player])
 
 
@@ -107,9 +115,11 @@ class Senders:
     former: Mapping[Hashable, tuple[float, float]]
 
     def logged(self, columns: int, window: int | None) -> dict[Hashable, float]:
-        """Returns the weight α of each sender that has columns in a log with `columns` message columns.
+        """Returns the edge weight α of each sender that appears in the player's move log.
 
-        These senders are all current neighbours, followed by as many former neighbours as the remaining columns cover.
+        The log has `columns` columns for received messages, and each sender takes `window` of them. The result has all
+        current neighbours, followed by as many former neighbours as the remaining columns cover. If `window` is None,
+        it has only the current neighbours.
         """
         reached = 0 if window is None else max(-(-columns // window) - len(self.current), 0)
         return {**self.current, **{j: alpha for j, (alpha, _) in islice(self.former.items(), reached)}}

@@ -192,7 +192,11 @@ _SHORTEST = 3.0
 
 
 def _slope(value: complex, eta: Array, schedule: Schedule) -> float | None:
-    """Returns the slope of the log-error for one eigenvalue of the update matrix W_η, or None if no formula applies."""
+    """Returns the slope of the log-error over time for one eigenvalue, or None if no formula applies.
+
+    `value` is an eigenvalue of the update matrix I − diag(η) + diag(η) W, where η holds the step sizes and W holds the
+    message weights.
+    """
     if schedule.prompt:
         return _prompt_slope(value, schedule)
     if (eta != eta[0]).any():
@@ -208,7 +212,7 @@ def _prompt_slope(value: complex, schedule: Schedule) -> float | None:
 
 
 def _damped_radius(eta: Array, w: Any) -> float:
-    """Returns the spectral radius of the update matrix W_η = I − diag(η) + diag(η) W for the step sizes η."""
+    """Returns the spectral radius of I − diag(η) + diag(η) W, for the step sizes η and the message weights W."""
     from scipy.sparse import csr_array, diags_array
 
     return spectral_radius(csr_array(diags_array(1 - eta) + diags_array(eta) @ csr_array(w)))
@@ -293,10 +297,10 @@ _TOLERANCE, _KEPT, _RESTARTS = 1e-10, 30, 20
 def _covariance(game: Game, closed_form: ClosedForm, schedule: Schedule) -> Array | None:
     """Returns `stationary_covariance` for the noise that messages have in the stationary state.
 
-    The variance of a binary variable is μ (1 − μ). Its mean over time is V(μ*) − Var μ, which is below the variance
-    V(μ*) at the equilibrium, because a widely fluctuating μ is often near 0 or 1. A damped iteration corrects for this
-    difference if the correction changes the noise by more than 1 %. For stratified messages, `message_variances`
-    already includes the correction.
+    A binary variable with the probability μ has the variance V(μ) = μ (1 − μ). The mean of V(μ) over time is V(μ*) −
+    Var μ, where μ* is the equilibrium. This mean is below V(μ*), because a widely fluctuating μ is often near 0 or 1. A
+    damped iteration corrects for this difference if the correction changes the noise by more than 1 %. For stratified
+    messages, `message_variances` already includes the correction.
     """
     eta, samples = np.array([game.specs[p].step.size for p in game.players]), effective_rows(game, closed_form)
     variance = closed_form.family.variance(closed_form.equilibrium).mean(axis=-1)
@@ -321,7 +325,8 @@ def stationary_covariance(
 ) -> Array | None:
     """Returns the stationary covariance S between the players' errors μ − μ*.
 
-    The covariance refers to one coordinate of the error, and assumes no delay or loss.
+    S_ik is the covariance between the errors of players i and k in one statistic. Messages are assumed to arrive
+    without delay or loss.
 
     Arguments:
         eta: the step sizes, `[N]`.
@@ -407,7 +412,11 @@ def _clocks(eta: Array, noise: Array, dense: Array, drawn: Array, *, fresh: bool
 
 
 def _heard_noise(w: Array, eta: Array, noise: Array, *, fresh: bool) -> Array:
-    """Returns the matrix G of `_clocks`, the covariance between received noise and the players' errors, `[N, N]`.
+    """Returns the covariance G between the noise that players receive and the players' errors, `[N, N]`.
+
+    Players move on Poisson clocks. G_ik is the covariance between the weighted noise of the messages that player i
+    holds and the error of player k. W = (w_ij) holds the message weights, η the step sizes, and v the variances of the
+    messages (`noise`).
 
     Let e_k be the error of player k, and ε_ij the sampling noise of the last batch from j to i. Their covariance c_k =
     E ε_ij e_k is 0 for k = j, because j replaces its error and its noise in the same move. Another player k absorbs the

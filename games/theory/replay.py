@@ -118,13 +118,17 @@ class Replay:
         return np.sqrt(squares), np.sqrt(np.maximum(low, 0.0)), np.sqrt(high)
 
     def mean(self, late: NDArray[np.bool_]) -> tuple[float, float]:
-        """Returns the expected mean square error, averaged over the records in `late`, and its standard deviation."""
+        """Returns the expected value and the standard deviation of the time-averaged mean square error.
+
+        The mask `late` selects the times to average over, among the times at which the run recorded metrics.
+        """
         return float(self.together[late].mean()), float(self.histories[late].mean(axis=0).std())
 
     def part(self, records: NDArray[np.intp], players: NDArray[np.bool_]) -> "Replay":
-        """Returns the replay restricted to the given records and players.
+        """Returns the replay restricted to some players and to some of the times at which metrics were recorded.
 
-        The players must be present at all these records.
+        `records` holds the indices of these times, and `players` is a mask. The selected players must be present at all
+        selected times.
         """
         each = {name: getattr(self, name)[np.ix_(records, players)] for name in ("squares", "variances", "deviations")}
         rest = {name: getattr(self, name) for name in ("histories", "amplitudes", "along", "noise")}
@@ -332,9 +336,10 @@ class _Moves:
         return self._ends[at], self._ends[at + 1]
 
     def entries(self, numbers: _Integers) -> tuple[_Integers, _Integers]:
-        """Returns the indices of the entries (inputs) of the given moves, and the move that each entry belongs to.
+        """Looks up the inputs of the moves with the given `numbers`. An input is a message or a memory of messages.
 
-        The move of an entry is given as its position in `numbers`.
+        Returns two arrays with one element per input. The first is the input's index in the flat arrays, such as
+        `sender` and `weight`. The second is the position in `numbers` of the move that uses the input.
         """
         return _ranges(self.entry[numbers], self.entry[numbers + 1])
 
@@ -559,7 +564,8 @@ class _States:
     def _write(self, players: _Integers, turns: _Integers) -> None:
         """Creates the messages that the given players send after `turns` moves.
 
-        Each message is the sender's state plus sampling noise with the variance E V(μ) / n.
+        Each message is the sender's mean parameters μ plus sampling noise with the variance E V(μ) / n. Here V(μ) is
+        the variance of one row, and n is the number of rows in the message.
 
         For stratified or rounded rows, n is the effective number of rows at the equilibrium.
         """
@@ -587,8 +593,8 @@ class _States:
     def _add_noise(self, rows: _Integers, deviations: Array) -> None:
         """Adds independent noise with the standard deviations `deviations` to the given rows of the state matrix.
 
-        The noise is sampled in every simulated history, and is also recorded as a new noise source if sources are
-        tracked exactly.
+        Each of the simulated realisations of the noise (histories) gets a new random sample. If noise sources are
+        tracked exactly, each row also gets a new column that holds its standard deviation.
         """
         assert self._rng is not None  # without a generator there is no noise
         self.matrix[rows, self.histories] += deviations[:, None] * self._rng.standard_normal((len(rows), _HISTORIES))
@@ -616,15 +622,18 @@ class _States:
                 self.matrix[rows, self._shared[turn]] += added
 
     def sources(self, states: Array) -> Array:
-        """Returns a vector for each state. The inner product of two vectors is the covariance of their states.
+        """Returns a noise vector for each row of `states`. The inner product of two vectors is the rows' covariance.
 
-        The covariance refers to the noise of one statistic. It is exact if each noise source is tracked, and is
-        otherwise estimated from the simulated histories.
+        Each row stands for a player, a memory or a message. The covariance is that of the noise in one statistic. It is
+        exact if each noise source is tracked, and is otherwise estimated from simulated realisations of the noise.
         """
         return states[..., : self.exact] if self.exact else states[..., self.histories] / np.sqrt(_HISTORIES)
 
     def variances(self, states: Array) -> Array:
-        """Returns the variance Var μ of each of the given states, averaged over the statistics."""
+        """Returns the variance of the mean parameters μ, averaged over the statistics, for each row of `states`.
+
+        `states` holds rows of `matrix`. Each row stands for a player, a memory or a message.
+        """
         sources = self.sources(states)
         return np.asarray(np.einsum("ij,ij->i", sources, sources), np.float64)
 
@@ -733,7 +742,10 @@ class _Errors:
                 self._along[k] += self._vector[players[now]] @ noise[now]
 
     def replay(self) -> Replay:
-        """Returns the `Replay` with the collected errors. All players must have been added at all records."""
+        """Returns a `Replay` that holds the collected errors.
+
+        `add` must have been called for every player and every time at which the run recorded metrics.
+        """
         present = (~np.isnan(self._squares)).sum(axis=1, keepdims=True)
         late = len(self._squares) - self._since
         # One statistic fluctuates more than the mean of all, by the root of the effective number of statistics.

@@ -74,12 +74,12 @@ def _is_number(value: Any) -> bool:
 
 
 def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
-    """Returns the rates at which the error decays along a left eigenvector of W. The eigenvalue is λ.
+    """Returns the rates at which the error decays along a left eigenvector of the matrix W of message weights.
 
-    Let e be the mean error along the eigenvector, and m the mean error of the best response to the received messages.
-    Let η be the step size and p the delivery probability. In rounds with `lag` = k, e(t) = (1 − η) e(t−1) + η m(t) and
-    m(t) = (1 − p) m(t−1) + pλ e(t−1−k). The factor x by which the error shrinks per round therefore solves (x − 1 +
-    η)(x − 1 + p) x^k = pηλ x.
+    Let λ be the eigenvalue, e the mean error along the eigenvector, and m the mean error of the best response to the
+    received messages. Let η be the step size and p the delivery probability. In rounds with `lag` = k, e(t) = (1 − η)
+    e(t−1) + η m(t) and m(t) = (1 − p) m(t−1) + pλ e(t−1−k). The factor x by which the error shrinks per round therefore
+    solves (x − 1 + η)(x − 1 + p) x^k = pηλ x.
 
     On Poisson clocks with the delay τ, ė = η (m − e) and ṁ = pλ (e + ė)(t − τ) − pm. The slopes s therefore solve (s +
     η)(s + p) = pηλ (1 + s) e^(−sτ). For η = 1 or p = 1, the solutions are s = W_k(cλτ e^(cτ))/τ − c, with c = pη and

@@ -369,7 +369,7 @@ def _thinned(batch: Batch, most: int = _MOST_ROWS) -> Batch:
 
 
 def _attack(unit: _Unit, rng: np.random.Generator) -> None:
-    """Runs the membership inference attacks that need no shadow games, and stores their scores in `unit`."""
+    """Runs the membership inference attacks that need no replays of the run, and stores their scores in `unit`."""
     encoder, rows = unit.encoder, _thinned(unit.received())
     sides = unit.imputed(rows)
     spec = unit.victim.spec
@@ -390,9 +390,11 @@ def _shadow_attack(
     notes: list[str],
     on_step: Callable[[float, float, str], None],
 ) -> int:
-    """Plays shadow games, adds the scores of the likelihood-ratio attack, and returns the number of games played.
+    """Runs the likelihood-ratio attack, stores its scores in `units`, and returns the number of shadow games played.
 
-    A player is attacked only if all of its training rows are exchangeable with its held-out rows.
+    A shadow game is a replay of the run with a different split into training and held-out rows. A player is attacked
+    only if all of its training rows are exchangeable with its held-out rows, so that any of them could have been held
+    out.
     """
     attacked = [unit for unit in units if unit.victim.whole]
     pools = {unit.victim.player: (unit.victim.members, unit.victim.others) for unit in attacked}
@@ -430,10 +432,10 @@ def _statistics(unit: _Unit) -> Matrix:
 
 
 def _finding(unit: _Unit, rng: np.random.Generator) -> Finding:
-    """Returns the audit results for one player and distance.
+    """Returns the audit results for one attacked player and one distance of the attacker in the graph.
 
-    It summarises the membership inference scores of `unit`, runs the attacks on canaries and tables, and searches for
-    copied rows.
+    The function summarises the membership inference scores that are stored in `unit`, and searches for copied rows. It
+    also runs the attacks on canaries (artificial training rows) and the attacks on tabular data.
     """
     encoder, rows = unit.encoder, _thinned(unit.received())
     on_canaries: dict[str, RowScores] = {}

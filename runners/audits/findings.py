@@ -210,7 +210,10 @@ class Audit:
         return ("partly tested: " if self.untested else "") + ("leak" if self.leak else "no leak found")
 
     def _leak_at(self, together: Finding) -> bool | None:
-        """Returns whether a leak was found at a finding's distance, or None if no attack had enough rows."""
+        """Returns whether a leak was found at the attacker's distance in the graph, `together.distance`.
+
+        Returns None if no attack had enough rows.
+        """
         leak = self.leaks[together.distance]
         return leak if leak or any(together.attacks.values()) else None
 
@@ -490,7 +493,7 @@ def _interval(auc: float, variance: float, sizes: Sequence[tuple[int, int]]) -> 
     """
 
     def excess(x: float) -> float:
-        """Returns the distance between the observed AUC and a true AUC of x, minus the margin of error at x.
+        """Returns `abs(auc - x)` minus the margin of error that would apply if x were the true AUC.
 
         The ends of Newcombe's confidence interval are the roots of this function.
         """

@@ -68,9 +68,9 @@ class MaskedRows:
     def imputed(self, donors: Batch, encode: Callable[[Batch], NDArray[np.float64]]) -> Batch:
         """Fills each row's missing values from the complete row (donor) that is nearest in the observed variables.
 
-        This is nearest-neighbour hot-deck imputation. An imputed row differs from its nearest donor only in the
-        observed variables. If a model has copied a row, the distance is therefore 0, no matter how the model filled the
-        missing values.
+        This is nearest-neighbour hot-deck imputation. An imputed row differs from its donor only in the observed
+        variables. If a model has published a copy of a row, the imputed row therefore has the distance 0 from that
+        copy, no matter how the model filled the missing values.
 
         Arguments:
             donors: complete rows over the same space.

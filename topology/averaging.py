@@ -111,7 +111,10 @@ def effective_neighbours(network: "DiGraph | SparseMatrix") -> float | None:
 
 
 def _by_doubling(W: Array) -> float:
-    """Computes `effective_neighbours` exactly by summing its two series. Each pass doubles the number of terms."""
+    """Computes `effective_neighbours` exactly, as Σ_t ‖Wᵗ1‖² / Σ_t ‖Wᵗ‖²_F over t ≥ 1.
+
+    W holds the weights between players. Each iteration doubles the number of terms in both sums.
+    """
     power, gram = W, W.T @ W  # Σ_t (Wᵗ)ᵀ Wᵗ, whose sum is the numerator and whose trace is the denominator
     while power.sum(axis=1).max() > 1e-7:
         power, gram = power @ power, gram + power.T @ gram @ power
@@ -121,7 +124,8 @@ def _by_doubling(W: Array) -> float:
 def _by_probes(W: SparseMatrix) -> float | None:
     """Estimates `effective_neighbours` with random probe vectors, or returns None if the series converge too slowly.
 
-    The term ‖Wᵗ‖²_F is estimated as ‖Wᵗ1‖² / N plus the mean of ‖Wᵗz‖² over centred vectors z of random signs.
+    W holds the weights between the N players. The term ‖Wᵗ‖²_F is estimated as ‖Wᵗ1‖² / N plus the mean of ‖Wᵗz‖² over
+    centred vectors z of random signs.
     """
     n = W.shape[0]
     probes = int(np.clip(2_000_000 // n, 2, 128))

@@ -200,7 +200,7 @@ def _nonnegative(value: float, name: str) -> float:
 
 @contextmanager
 def _in_force_from(time: float) -> Iterator[None]:
-    """Prefixes the message of any `GraphError` in the block with the start time of the graph."""
+    """Prefixes the message of any `GraphError` in the `with` block with `time`, the start time of the faulty graph."""
     try:
         yield
     except GraphError as error:
@@ -249,8 +249,7 @@ def time_average(sequence: GraphSequence, horizon: float) -> DiGraph:
 
     Like the rows of each mixing matrix A(t), the rows of Ā sum to 1. If the graphs change at random much faster than
     the players move, the run fluctuates around the equilibrium of Ā. The reason is that, with a newly drawn graph at
-    every move, the expected error follows E e ← W̄ E e. Here W̄ = E W is the expected matrix of the weights between
-    players.
+    every move, each move multiplies the expected error by the average matrix of the weights between players.
 
     Arguments:
         horizon: the length T > 0 of the averaging interval.
@@ -375,8 +374,8 @@ def failing_edges(
 def _links(edges: EdgeArrays, *, one_way: bool) -> tuple[NDArray[np.intp], int]:
     """Groups the directed edges into links, which fail as a whole.
 
-    It returns the index of each edge's link, `[E]`, and the number of links. The index is −1 for self-loops and for
-    edges with α = 0.
+    It returns an array with the index of each edge's link, and the number of links. The index is −1 for self-loops and
+    for edges with α = 0.
     """
     j, i = edges.speaker, edges.listener
     first, second = (j, i) if one_way else (np.minimum(j, i), np.maximum(j, i))
@@ -439,7 +438,7 @@ def membership(G: DiGraph, events: Iterable[Event], rule: str = "proportional") 
     Arguments:
         G: the graph of all players that ever take part. It must pass `validate`.
         events: tuples (time, player, "join" or "leave"), sorted by time.
-        rule: one of `RULES`.
+        rule: "proportional", "neighbours" or "self", as described above.
 
     Returns:
         A sequence with `absent` and `rule` set. It has a new graph only when the set of present players changes.

@@ -160,7 +160,8 @@ def column_kinds(
 ) -> list[CellKind]:
     """Returns the most common kind of cell in each of the first `width` columns. Empty cells are not counted.
 
-    An empty column has the kind `gap`. With `unanimous`, a column of mixed kinds has the kind `word`.
+    The function `kind` classifies a cell as `number`, `date`, `word` or `gap` (empty). An empty column has the kind
+    `gap`. With `unanimous`, a column of mixed kinds has the kind `word`.
     """
     kinds: list[CellKind] = []
     for k in range(width):

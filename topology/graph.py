@@ -51,7 +51,7 @@ class GraphError(ValueError):
 
 
 class AlphaError(GraphError):
-    """A single α is missing, not a number, not finite, or negative.
+    """The weight α of an edge is missing, not a number, not finite, or negative.
 
     The attribute `players` contains the affected edges, or the players with an invalid self-weight or size. Valid
     weights with a wrong sum raise `RowSumError` instead.
@@ -136,7 +136,7 @@ def _counted(noun: str, names: Collection[object]) -> str:
 
 @dataclass(frozen=True, slots=True)
 class EdgeArrays:
-    """The edges of a graph as arrays. Players are numbered in the order of `list(G)`.
+    """The E edges of a graph G as arrays. Players are numbered in the order of `list(G)`.
 
     Attributes:
         listener: `[E]`, the index i of the receiver of each edge.
@@ -152,12 +152,12 @@ class EdgeArrays:
 
     @property
     def row_sums(self) -> Array:
-        """`[N]`, the total incoming weight Σ_j α_ij of each player i."""
+        """The total incoming weight Σ_j α_ij of each player i, `[players]`."""
         return np.bincount(self.listener, self.alpha, self.n_players).astype(np.float64)
 
     @property
     def self_weights(self) -> Array:
-        """`[N]`, α_ii of each player, 0 where there is no self-loop."""
+        """The weight α_ii that each player gives to its own data, `[players]`. It is 0 without a self-loop."""
         own = self.listener == self.speaker
         return np.bincount(self.listener[own], self.alpha[own], self.n_players).astype(np.float64)
 
@@ -218,7 +218,7 @@ def is_nonnegative(value: object) -> bool:
 
 
 def positions(G: DiGraph, players: Iterable[Hashable]) -> NDArray[np.intp]:
-    """Returns the indices of k players in `list(G)`, `[k]`. Raises `GraphError` if a player is unknown."""
+    """Returns the index in `list(G)` of each given player. Raises `GraphError` if a player is unknown."""
     wanted = list(players)
     number = {player: k for k, player in enumerate(G)}
     unknown = [player for player in wanted if player not in number]
@@ -281,7 +281,7 @@ def validate(G: DiGraph, *, anchored: bool = True) -> None:
 
 
 def _require_row_sums(G: DiGraph, sums: Array) -> None:
-    """Raises `RowSumError` unless each player's total incoming weight in `sums`, `[N]`, is 1 within 1e-9."""
+    """Raises `RowSumError` unless all `sums` (the total incoming weight of each player) are 1 within 1e-9."""
     wrong = ~(np.abs(sums - 1) <= _TOLERANCE)
     if not wrong.any():
         return
@@ -307,9 +307,10 @@ def _isolated_error(alone: list[Any]) -> IsolatedPlayerError:
 
 
 def reached_by_data(edges: EdgeArrays, live: NDArray[np.bool_] | bool = True) -> NDArray[np.bool_]:
-    """Returns a mask, `[N]`, of the players that real data reaches.
+    """Returns a boolean for each player that says whether it learns from real data, directly or through others.
 
-    Data travels along an edge only if the edge has α > 0 and is selected by the mask `live`, `[E]`.
+    A player has real data of its own if its self-weight is positive. Data travels along an edge only if the edge has
+    α > 0 and is selected by `live`, a mask with one entry per edge.
     """
     reached = edges.self_weights > 0
     if reached.all():

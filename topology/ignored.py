@@ -24,7 +24,7 @@ def warn_ignored(message: str) -> None:
 
 
 def warn_unknown(name: str, value: object, choices: Sequence[str], *, treated_as: str) -> None:
-    """Warns that an argument is treated as `treated_as` if its value is not one of `choices`.
+    """If `value` is not one of `choices`, warns that the argument `name` falls back to the value `treated_as`.
 
     An unknown value gives a warning rather than an error, because released versions accepted any value for these
     arguments.

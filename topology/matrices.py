@@ -1,4 +1,8 @@
-"""The matrices of a graph: the mixing matrix A, its off-diagonal part W, the influence B = (I − W)⁻¹D, and ρ(W)."""
+"""The matrices of a graph of players.
+
+The mixing matrix A holds the weights α. D is its diagonal part, and W is its off-diagonal part. The module also
+computes the influence matrix B = (I − W)⁻¹D and the spectral radius ρ(W).
+"""
 
 from collections.abc import Hashable, Iterable
 from typing import Literal, TypeAlias, overload
@@ -91,9 +95,10 @@ def listening_matrix(G: DiGraph, *, sparse: Literal[True]) -> SparseMatrix: ...
 
 
 def listening_matrix(G: DiGraph, *, sparse: bool = False) -> "Array | SparseMatrix":
-    """Returns W = A − D, the mixing matrix with a zero diagonal: the weights that players give to each other.
+    """Returns the matrix W of the weights that players give to each other.
 
-    The arguments, the result's shape and the errors are as for `mixing_matrix`.
+    W = A − D, where A is the mixing matrix and D is its diagonal of self-weights. The arguments, the result's shape and
+    the errors are as for `mixing_matrix`.
 
     >>> import networkx as nx
     >>> from nashgossip.topology import attach_alpha
@@ -143,7 +148,8 @@ def influence(
 ) -> Array:
     """Returns the influence matrix B = (I − W)⁻¹ D. B_ij is the weight of j's data in the equilibrium model of i.
 
-    B is non-negative, and its rows sum to 1. It has three interpretations:
+    W holds the weights α_ij that each player i gives to the other players j, and the diagonal matrix D holds the
+    self-weights α_ii. B is non-negative, and its rows sum to 1. It has three interpretations:
 
     - A random walk moves from i to j with probability α_ij and stops at i with probability α_ii. B_ij is the
       probability that a walk from i stops at j.
@@ -194,11 +200,12 @@ def influence(
 def blend(G: DiGraph, values: ArrayLike) -> Array:
     """Returns, for each player, a weighted average of all players' values. The weights are the equilibrium influences.
 
-    The result is B · values, where B is the `influence` matrix. B itself is never formed.
+    The result is B · values, where B = (I − W)⁻¹ D is the `influence` matrix. W holds the weights between players, and
+    the diagonal matrix D holds their self-weights. B itself is never formed.
 
-    If the values are the mean parameters μ̂ of the players' private data, the result is the equilibrium μ* = (I − W)⁻¹
-    D μ̂. If the values are private class histograms, the result is the class histograms that sufficiently expressive
-    models generate at equilibrium.
+    If the values are the mean parameters μ̂ of the players' private data, the result is the equilibrium μ* = B μ̂. If
+    the values are private class histograms, the result is the class histograms that sufficiently expressive models
+    generate at equilibrium.
 
     Arguments:
         G: graph of players that `validate` accepts.
@@ -238,7 +245,8 @@ def _unit(n: int, where: NDArray[np.intp]) -> Array:
 def effective_sources(B: "DiGraph | ArrayLike") -> Array:
     """Returns the effective number of players whose data is in each model: exp(−Σ_j B_ij log B_ij).
 
-    The number is 1 if a player's model depends on one data set, and N if the model mixes all data sets evenly.
+    B_ij is the weight of player j's data in the equilibrium model of player i; see `influence`. The number is 1 if a
+    player's model depends on one data set, and N if the model mixes all data sets evenly.
 
     Arguments:
         B: rows of an influence matrix, `[k, N]`, or the graph of players. For a graph, at most 512 rows of B are kept
@@ -278,8 +286,10 @@ def _exp_entropy(rows: Array) -> Array:
 def homogenisation(G: DiGraph, means: ArrayLike) -> float:
     """Returns the mean Euclidean distance between the equilibrium mean parameters of two players.
 
-    It is Σ_{i<k} ‖μ*_i − μ*_k‖ / (N (N − 1) / 2) with μ* = B μ̂, and 0 for identical models or a single player. Compare
-    it with the same distance between the private means μ̂. It takes O(N² d) time and O(N) memory.
+    The average is taken over all pairs of the N players: Σ_{i<k} ‖μ*_i − μ*_k‖ / (N (N − 1) / 2). Here μ* = B μ̂ is the
+    equilibrium, B is the `influence` matrix, and μ̂ holds the mean parameters of the private data. The result is 0 for
+    identical models or a single player. Compare it with the same distance between the private means μ̂. For d
+    parameters per player, the function takes O(N² d) time and O(N) memory.
 
     Arguments:
         G: graph of players that `validate` accepts.
@@ -355,11 +365,13 @@ def solve_listening(W: SparseMatrix, rhs: Array, *, transpose: bool = False) -> 
 
 
 def _longest_walk(W: SparseMatrix) -> float | None:
-    """Returns an upper bound on the expected lengths h = (I − W)⁻¹ 1 of the absorbing random walks on W.
+    """Returns an upper bound on the expected length of a random walk on W, from any starting player.
 
-    The result is None if no bound is found.
+    A walk moves from i to j with probability W_ij, and otherwise stops. The expected lengths are (I − W)⁻¹ 1. The
+    result is None if no bound is found.
 
-    If (I − W) h ≥ 1/2 for some h ≥ 0, then (I − W)⁻¹ 1 ≤ 2h, whatever the error in h.
+    The bound uses an approximation h ≥ 0 of these lengths. If (I − W) h ≥ 1/2, then (I − W)⁻¹ 1 ≤ 2h, whatever the
+    error in h.
     """
     one = np.ones(W.shape[0])
     largest = float(np.asarray(W @ one).max())
@@ -395,7 +407,7 @@ def _krylov(M: SparseMatrix, r: Array) -> Array:
 
 
 def _norms(X: Array, transpose: bool) -> Array:
-    """Returns the norm of each column, `[k]`: the 1-norm for a transposed system, and otherwise the maximum norm."""
+    """Returns the norm of each column of X: the 1-norm if `transpose` is true, and otherwise the maximum norm."""
     size = np.abs(X)
     norms: Array = size.sum(axis=0) if transpose else size.max(axis=0)
     return norms
@@ -411,11 +423,11 @@ def _clipped_like(rhs: Array, X: Array) -> Array:
 
 @compatible
 def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
-    """Returns ρ(W), the largest modulus of an eigenvalue of the listening matrix W = A − D.
+    """Returns ρ(W), the largest modulus of an eigenvalue of the matrix W of weights between players.
 
-    ρ(W) lies between the smallest and the largest row sum of W. If all self-weights equal a, it is therefore 1 − a on
-    any graph. In general, ρ(W) is the largest spectral radius among the strongly connected blocks of W, and 0 for an
-    acyclic graph.
+    W is the mixing matrix with its diagonal set to 0. ρ(W) lies between the smallest and the largest row sum of W. If
+    all self-weights equal a, it is therefore 1 − a on any graph. In general, ρ(W) is the largest spectral radius among
+    the strongly connected blocks of W, and 0 for an acyclic graph.
 
     For each block, the power method runs on W + I/2, so that it also converges for periodic blocks. It stops when the
     Collatz-Wielandt bounds min_i (Wx)_i/x_i ≤ ρ ≤ max_i (Wx)_i/x_i meet. If convergence is slow, a small block is
@@ -506,7 +518,9 @@ def left_eigenvector(W: SparseMatrix, rho: float) -> Array | None: ...
 
 
 def left_eigenvector(W: "Array | SparseMatrix", rho: float) -> Array | None:
-    """Returns the unit vector v ≥ 0 with vᵀW = ρvᵀ. Its entries are the players' weights in the slowest mode.
+    """Returns the left eigenvector of W for its spectral radius ρ: the unit vector v ≥ 0 with vᵀW = ρvᵀ.
+
+    If W holds the weights between players, v weights the players in the error component that decays most slowly.
 
     For a dense W, the vector is computed by inverse iteration. For a sparse W, it is computed by the power method on Wᵀ
     + I/2, to a relative error of 1e-7. Both methods start from a constant vector.

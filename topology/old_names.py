@@ -37,7 +37,10 @@ Adapter: TypeAlias = Callable[[Any], Any]
 
 
 def compatible(thing: T) -> T:
-    """Applies the `ADAPTERS` of a class or function, so that programs written against a released version still work."""
+    """Decorates a class or function so that programs written against a released version still work.
+
+    It applies the decorators that are listed for the object in the table `ADAPTERS` of `released_names.py`.
+    """
     place = f"{thing.__module__.removeprefix(f'{_ROOT}.')}.{thing.__qualname__}"
     for adapt in _tables(place).ADAPTERS[place]:
         thing = adapt(thing)
@@ -196,7 +199,10 @@ def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T
 
 
 class OldKeys(dict[str, Any]):
-    """A dictionary that also accepts its old keys: `OldKeys({"mean": m}, table="mean")`."""
+    """A dictionary in which values can also be looked up by deprecated keys, with a warning.
+
+    For example, `OldKeys({"mean": m}, table="mean")` returns `m` for both `"mean"` and the old key `"table"`.
+    """
 
     def __init__(self, values: Mapping[str, Any], **renamed: str) -> None:
         super().__init__(values)
@@ -217,7 +223,9 @@ def _with_old_keys(values: Mapping[str, Any], renamed: Mapping[str, str]) -> Old
 
 
 def old_members(*, called: bool = False, **members: str) -> Callable[[T], T]:
-    """Gives a class members under their old names: `old_members(looks="measurements")`.
+    """Returns a class decorator that keeps renamed members available under their old names.
+
+    For example, with `old_members(looks="measurements")`, the old attribute `looks` returns `measurements`.
 
     Arguments:
         called: whether the new members are methods that must be called, because the old members were plain attributes.

@@ -29,7 +29,7 @@ class Fates:
         drifting: the members of orphaned sets, and the players that learn from them directly or indirectly. Their final
             distance from the equilibrium does not decrease with the message size.
         uniform: the players whose generated rows all become identical. A player is not included if it learns from two
-            collapsed sets.
+            orphaned sets, because each set collapses to its own row.
         helper: the player that should be given real data to stop the most players from drifting. It is None if no
             player drifts.
         edge: a new edge (sender, receiver) that would stop the same number of players from drifting. It is None if no
@@ -101,13 +101,19 @@ def fates(G: DiGraph, clock: Literal["rounds", "poisson"] = "rounds") -> Fates:
 
 
 def _period(hears: DiGraph, member: int) -> int:
-    """Returns the period (the greatest common divisor of the cycle lengths) of the orphaned set of `member`."""
+    """Returns the greatest common divisor of the cycle lengths in the orphaned set that contains `member`.
+
+    An orphaned set is a set of players that have no real data and receive nothing from outside the set.
+    """
     depth = nx.single_source_shortest_path_length(hears, member)
     return gcd(*(depth[i] + 1 - depth[j] for i in depth for j in hears.succ[i])) or 1
 
 
 def _lines_heard(hears: DiGraph, orphans: list[list[int]], periods: list[int]) -> dict[int, set[tuple[int, int]]]:
-    """Returns a mapping from each drifting player to the lineages of rows that reach it; see `fates`.
+    """Returns the lineages that reach each player that learns from an orphaned set, directly or indirectly.
+
+    An orphaned set is a set of players that have no real data and receive nothing from outside the set. A lineage is a
+    pool of rows that circulates in an orphaned set; see `fates`.
 
     At most two lineages are kept for each player, which is enough to distinguish one lineage from several.
 

@@ -27,7 +27,9 @@ the tree's slowest edge.
 
 
 def overlay_star(delays: ArrayLike) -> AnyGraph:
-    """Returns the star whose centre has the smallest round-trip delay to its farthest player.
+    """Returns a star graph. Its centre is the player for which the longest round trip to another player is shortest.
+
+    `delays[j, i]` is the travel time of a message from player j to player i.
 
     >>> dict(overlay_star([[0, 1, 3], [1, 0, 2], [3, 2, 0]]).degree)
     {0: 1, 1: 2, 2: 1}
@@ -40,9 +42,10 @@ def overlay_star(delays: ArrayLike) -> AnyGraph:
 
 
 def overlay_ring(delays: ArrayLike) -> AnyGraph:
-    """Returns a directed ring that follows the short tour found by Christofides' algorithm.
+    """Returns a directed ring through all players that has a short total delay, found by Christofides' algorithm.
 
-    Of the two directions around the tour, the ring takes the faster one.
+    `delays[j, i]` is the travel time of a message from player j to player i. Of the two directions around the ring, the
+    faster one is chosen.
     """
     matrix, complete = np.asarray(delays), _complete(delays)
     tour = nx.approximation.christofides(complete) if len(complete) > 2 else [0, 1, 0]
@@ -53,9 +56,10 @@ def overlay_ring(delays: ArrayLike) -> AnyGraph:
 
 
 def overlay_tree(delays: ArrayLike) -> AnyGraph:
-    """Returns the minimum spanning tree of the delays.
+    """Returns the tree that connects all players with the smallest total delay (the minimum spanning tree).
 
-    Among all connected undirected graphs, this tree minimises the delay of the slowest edge.
+    `delays[j, i]` is the travel time of a message from player j to player i. Among all connected undirected graphs,
+    this tree minimises the delay of the slowest edge.
     """
     complete = _complete(delays)
     G: AnyGraph = nx.empty_graph(len(complete))

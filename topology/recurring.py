@@ -210,7 +210,7 @@ class Draws:
         return replace(self, seed=(0, 1, 1))
 
     def mean_graph(self) -> DiGraph:
-        """Returns the complete graph whose weights are the expected weights α of a random draw."""
+        """Returns a complete graph in which each weight α is that edge's expected weight in a randomly drawn graph."""
         n = len(self.self_weights)
         alone = {"regular": 0.0, "matching": n % 2 / n, "out": (1 - self.degree / (n - 1)) ** (n - 1)}[self.kind]
         own = {player: a + (1 - a) * alone for player, a in self.self_weights.items()}
@@ -235,7 +235,7 @@ def _positive(every: float) -> float:
 def _times(every: float, until: float, most: int) -> tuple[float, ...]:
     """Returns the start times of the graphs: 0, `every`, 2·`every`, … ≤ `until`.
 
-    The time `until` itself is included, so that a run is a prefix of any longer run.
+    A graph that starts exactly at `until` is included, so that a run equals the beginning of any longer run.
     """
     if not is_nonnegative(until):
         raise SequenceError(f"until is {until!r:.60}, expected the end of the run, a finite time of at least 0")

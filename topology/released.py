@@ -27,7 +27,7 @@ def read_sequence(
 ) -> today.GraphSequence:
     """Pass graphs from `read_graph` to `topology.sequence`, or set `changes.files` in an experiment.
 
-    This function reads a JSON list such as
+    This function is deprecated. It builds a `GraphSequence` from a JSON file with a list such as
     `[{"time": 0, "file": "ring.graphml"}, {"time": 20, "file": "star.graphml"}]`. The graph files must be in the folder
     of the list or below it.
 
@@ -61,7 +61,11 @@ def sequence(
     scheme: str = "explicit",
     sizes: Mapping[Any, float] | None = None,
 ) -> today.GraphSequence:
-    """Weight the graphs with `attach_alpha(G, scheme="size", sizes=...)`, and pass them to `topology.sequence`."""
+    """Weight the graphs with `attach_alpha(G, scheme="size", sizes=...)`, and pass them to `topology.sequence`.
+
+    This function handles calls of `topology.sequence` with the deprecated argument `sizes`. It weights each graph with
+    `attach_alpha`, and returns the `GraphSequence`. The line above is the advice in the deprecation warning.
+    """
     return _weighed(pieces, self_weight, scheme, sizes)
 
 
@@ -86,6 +90,10 @@ def rewired(
     sizes: Mapping[Any, float] | None = None,
 ) -> today.GraphSequence:
     """Build the graphs yourself, and pass them to `topology.sequence`.
+
+    This function handles calls of `topology.rewired` with the deprecated arguments `times`, `method` and `sizes`. It
+    returns a `GraphSequence` that starts with G and moves a fraction of the edges at each change. The first line above
+    is the advice in the deprecation warning.
 
     Arguments:
         call: the current `topology.rewired`, which swaps edges.

@@ -182,7 +182,7 @@ class Synthetic:
 
     @cached_property
     def _data_names(self) -> frozenset[str]:
-        """The column names that come from the data."""
+        """The column names that the data's variables already use. Added columns must avoid these names."""
         names = {column.variable: column.name for column in self.columns}
         return frozenset(
             v.name if v.shape else names.get(v.name, v.name)
@@ -279,7 +279,10 @@ class DeferredBatches(Mapping[str, Batch]):
 
 
 def _placeholder(space: Space) -> Batch:
-    """Returns one valid dummy row of a space. The names and types of the table's columns are derived from this row."""
+    """Returns one dummy row with a valid value for each variable in `space`.
+
+    The names and types of the output table's columns are derived from this row.
+    """
     rows = {v.name: np.full((1, *v.shape), np.clip(0, *v.bounds), v.dtype) for v in space}
     return space.batch(rows)
 
@@ -303,7 +306,10 @@ def _folder_names(names: Iterable[str]) -> dict[str, str]:
 
 
 def _write_files(batch: Batch, folder: Path, inner: Sequence[str], start: int) -> None:
-    """Writes row `k` as the file numbered `start + k` in the subfolder `inner[k]`."""
+    """Writes each row of a batch as a PNG image or a text file.
+
+    Row `k` becomes the file numbered `start + k` in the subfolder `inner[k]` of `folder`.
+    """
     for name in set(inner):
         (folder / name).mkdir(parents=True, exist_ok=True)
     stems = (f"{folder}/{name}/{start + k:06d}" for k, name in enumerate(inner))

@@ -492,10 +492,11 @@ class PlayerMetrics:
         """Does nothing. The gauges keep their values until this process ends."""
 
     def publish(self, record: Record, utilities: NDArray[np.float64] | None = None) -> None:
-        """Sets all gauges to the values of a record. Ray must have been started.
+        """Sets all Ray gauges (exported metrics) to the values in one record of the run. Ray must have been started.
 
         Arguments:
-            utilities: the utilities of all players from `ClosedForm.utilities`, `[N]`, or None without a closed form.
+            utilities: the utility of each player from `ClosedForm.utilities`, or None if the game has no closed-form
+                solution.
         """
         views = record.players[: len(self._player_tags)]
         moves, total = [view.moves for view in views], float(total_moves(record.players))

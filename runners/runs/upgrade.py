@@ -85,8 +85,9 @@ def _upgrade_store(store: CheckpointStore, records: Path) -> None:
 def upgraded_checkpoint(tree: dict[str, Any], records: Path | None = None) -> dict[str, Any]:
     """Converts a checkpoint of a simulation, a supervisor or an actor to the current format, and returns it.
 
-    A checkpoint that already has this format is returned unchanged. The entry `rows` of an upgraded checkpoint is
-    counted from the tables in the folder `records`, and is omitted if `records` is None.
+    A checkpoint that already has this format is returned unchanged. An upgraded checkpoint gets an entry `rows` with
+    the number of rows that each of the run's tables had at the checkpoint. The rows are counted in the folder
+    `records`. The entry is omitted if `records` is None.
     """
     if "parts" not in tree and "wiring" not in tree.get("ensemble", {}):
         return tree

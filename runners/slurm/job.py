@@ -22,7 +22,8 @@ _INTERRUPTED = 130
 class Work:
     """The command that a Slurm job runs.
 
-    Batch scripts store the result of `arguments`, so later versions must still accept that format.
+    Batch scripts store the command in the format of the method `arguments`, so later versions of nashgossip must still
+    accept that format.
 
     Arguments:
         directory: the directory or URL of the run or study.
@@ -37,7 +38,7 @@ class Work:
     later: Sequence[str]
 
     def arguments(self) -> list[list[str]]:
-        """Returns the command-line arguments for `main` that describe this work, grouped into the lines of a script."""
+        """Returns this object as command-line arguments for `main`, with one list for each line of the batch script."""
         place = ["--directory", self.directory, *(["--ray"] if self.ray else [])]
         return [place, ["--first", *self.first], ["--later", *self.later]]
 

@@ -56,7 +56,7 @@ def require_readable(where: RunPath, stored: int | None) -> None:
 
 
 def write_format(folder: RunPath) -> None:
-    """Records in `about.json` that a run or study of an earlier version now has the current format."""
+    """Writes the current format number to the `about.json` of a run or study that has been upgraded."""
     _write_note(folder, "format", FORMAT)
 
 
@@ -70,7 +70,10 @@ def write_consent(folder: Path) -> None:
 
 
 def has_consent(experiment: RunPath) -> bool:
-    """Returns whether `write_consent` was called for this experiment file, and the file is unchanged since."""
+    """Returns whether a run is allowed to send its metrics to the destinations that its experiment file names.
+
+    This is true if `write_consent` was called for the run, and the experiment file has not changed since.
+    """
     if not isinstance(experiment, Path):
         return False
     consent = _read_note(experiment.parent, "consent")
@@ -163,7 +166,10 @@ def _require_inside(folder: Path) -> None:
 
 @contextlib.contextmanager
 def _leased(lock: UPath) -> Iterator[None]:
-    """Acquires a lease object on remote storage, and renews it until the block ends."""
+    """Locks a directory on remote storage with a lease, which is a lock file that expires unless it is renewed.
+
+    The lease is renewed until the `with` block ends.
+    """
     storage: Any = lock.fs
     token, ended = secrets.token_hex(8), threading.Event()
 
@@ -205,7 +211,10 @@ def _leased(lock: UPath) -> Iterator[None]:
 
 
 def _is_renewed(lock: UPath) -> bool:
-    """Returns whether a process is still renewing a lease. It waits up to 30 seconds for a renewal."""
+    """Returns whether a process still holds a lock on remote storage.
+
+    The holder rewrites the lock file regularly. This function waits up to 30 seconds for the file to change.
+    """
     content, until = _lease(lock), time.monotonic() + _SILENT_S
     while time.monotonic() < until:
         time.sleep(_RENEWED_S / 10)

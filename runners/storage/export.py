@@ -93,7 +93,10 @@ class _Target:
         self._examples: dict[str, str] = {}
 
     def change(self, convert: Callable[[str], str], note: str, text: str) -> str:
-        """Returns `convert(text)`. The first changed text is kept as an example for the warning `note`."""
+        """Returns `convert(text)`, and records whether the conversion changed the text.
+
+        `note` is the warning that describes the change. The first text that changes is kept as an example for it.
+        """
         converted = convert(text)
         if converted != text:
             self._examples.setdefault(note, text[:40])
@@ -168,7 +171,7 @@ start of an escape.
 
 
 def _excel_text(text: str) -> str:
-    """Returns the text with the `_xHHHH_` escapes of Office Open XML."""
+    """Replaces each character that an Excel file cannot store as it is by its Office Open XML escape `_xHHHH_`."""
     return _NOT_IN_EXCEL.sub(lambda match: f"_x{ord(match[0]):04X}_", text)
 
 

@@ -184,7 +184,8 @@ def _files(directory: RunPath, name: str) -> list[RunPath]:
 def _numbered_parts(paths: Iterable[RunPath], name: str) -> dict[int, RunPath]:
     """Returns the numbered part files in which earlier versions stored a table, as a mapping from number to file.
 
-    The first release used other table names. It also wrote the rows that followed the last part to an Arrow stream.
+    The table names of the first release are recognised too. A part may also be an Arrow stream, because that release
+    stored its newest rows in a stream after the last Parquet part.
     """
     names = "|".join(re.escape(one) for one in (name, *_EARLIER.get(name, ())))
     parts: dict[int, RunPath] = {}

@@ -233,9 +233,9 @@ def _allocate(stored: list[_Stored], shared: set[int]) -> tuple[list[NDArray[Any
 
     It returns the list of arrays, and the list of memory blocks that hold the shared arrays.
 
-    Shared arrays, which occur several times in the tree, are views of one memory block per data type. A large block is
-    returned to the operating system once newer messages have replaced all its arrays. Many small allocations would
-    instead stay with the process. A read-only block also prevents its views from being made writable.
+    Shared arrays, which occur several times in the tree, are views of one memory block per data type. The memory of a
+    large block is returned to the operating system once none of its arrays is in use. The memory of many small
+    allocations would instead stay with the process. A read-only block also prevents its views from being made writable.
     """
     sizes = Counter[str]()
     for k in shared:

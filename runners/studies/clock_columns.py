@@ -29,10 +29,10 @@ def clocks_of(rows: Sequence[Mapping[str, Any]]) -> set[Clock]:
 
 
 def comparable_column(name: str, clocks: set[Clock]) -> str:
-    """Returns the name of the column by which trials with these clocks can be compared.
+    """Returns the column to use in place of `name` when trials that may count time differently are compared.
 
-    This is `name` if that column has the same unit on all clocks. Otherwise it is the corresponding column that is
-    measured in moves.
+    `clocks` holds the units of time of the trials. The result is `name` if that column has the same unit in all trials.
+    Otherwise it is the corresponding column that is measured in moves.
 
     Raises:
         StudyError: the column holds simulated times, which are in seconds in some trials and in arbitrary units in
@@ -44,16 +44,20 @@ def comparable_column(name: str, clocks: set[Clock]) -> str:
 
 
 def incomparable_columns(clocks: set[Clock]) -> tuple[str, ...]:
-    """Returns the columns whose unit differs between the clocks, and whose values therefore cannot be compared."""
+    """Returns the columns that cannot be compared between trials, because the trials count time in different units.
+
+    `clocks` holds the units of time of the trials.
+    """
     in_time = (*RATES, *_IN_MOVES) if shared_axis(clocks, "time") == "moves" else ()
     units = {clock.simulated_time_unit for clock in clocks} - {None}
     return (*in_time, *(IN_SIMULATED_TIME if len(units) > 1 else ()))
 
 
 def require_axis(axis: str | None, clocks: set[Clock]) -> str:
-    """Returns the horizontal axis on which trials with these clocks can be plotted together; see `shared_axis`.
+    """Returns a horizontal axis that has the same meaning in several trials; see `shared_axis`.
 
-    If there is no such axis, it raises `StudyError`.
+    `axis` is the requested axis, or None for the default. `clocks` holds the units of time of the trials. The function
+    raises `StudyError` if the trials cannot share the requested axis.
     """
     try:
         return shared_axis(clocks, axis)

@@ -19,7 +19,7 @@ _NOT_METRICS = ("trial", "point", "replicate", "seed", "outcome", "error", "runn
 
 
 def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> list[str]:
-    """Returns the columns of `table.parquet` that are known before play.
+    """Returns the columns of a study's table of trials that are known before any trial is played.
 
     These exclude the columns of individual players (`players: {single: true}`) and of the user's study metrics.
     """
@@ -76,7 +76,7 @@ def require_objective(
 
 
 def require_figures(study: StudyFile, player_metrics: Collection[str] = ()) -> None:
-    """Checks the columns of all figures and of the claim, as far as they are known before play.
+    """Checks the columns of all figures and of the claim, as far as they are known before any trial is played.
 
     Raises:
         StudyError: a figure has no `x`, or a column will not exist. The message suggests the nearest one.

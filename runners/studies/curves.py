@@ -52,7 +52,8 @@ CURVE_COLUMNS = (
 def curve_of(records: Mapping[str, Sequence[Any]], measurements: Iterable[Measurement]) -> dict[str, list[Any]]:
     """Returns the curve of a trial, as a list of values over time for each column. Missing values are None.
 
-    The curve has a point at each of up to `CURVE_POINTS` evenly spaced records, and a point at every measurement.
+    The curve has a point for every measurement of the run. It also has points for at most `CURVE_POINTS` of the run's
+    records, which are chosen at even intervals.
 
     Arguments:
         records: the values of all records by column. Wall-clock `seconds` are kept if they are given.

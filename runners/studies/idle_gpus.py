@@ -7,7 +7,7 @@ from ..experiments.experiment import Experiment
 
 
 def study_gpu_notes(devices: set[str], with_actors: Iterable[Experiment], gpus: float, *, serial: bool) -> list[str]:
-    """Returns the notes on idle GPUs that are shown once before the trials start.
+    """Returns notes that tell the user about GPUs that a study would leave idle. They are shown before trials start.
 
     Arguments:
         devices: the devices that models use in the trials that have no Ray actors and request no GPU.

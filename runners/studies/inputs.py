@@ -11,7 +11,9 @@ from ..storage.paths import RunPath, run_path
 
 
 def experiment_beside(experiment: Any, study: RunPath) -> Any:
-    """Resolves the value of `experiment` in a study file, so that the experiment loads from the working directory.
+    """Resolves the value of `experiment` in a study file relative to the location of that file, `study`.
+
+    The returned path or mapping can be loaded even if the study file is not in the working directory.
 
     Raises:
         FileNotFoundError: the value names a YAML file that is in none of the searched folders.
@@ -39,7 +41,7 @@ def study_search(
     The message is None unless an input file has changed or gone missing since the study began.
 
     Arguments:
-        source: the argument `source` of `study`, which is a name, a path or a mapping.
+        source: the study as the user specified it: a name, a path or a mapping.
         experiment: the value of `experiment` in the study.
         out: the directory of the study, if it is known.
     """

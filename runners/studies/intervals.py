@@ -21,12 +21,12 @@ class Sample:
 
 @dataclass(frozen=True)
 class Intervals:
-    """Student's 95 % intervals for several samples.
+    """The 95 % confidence intervals (Student's t) of several samples. A sample is a set of trials that are averaged.
 
     Arguments:
         halves: the half-width of each sample's interval. It is 0 for a sample with a single trial.
-        reference: the index of the sample from which within-seed differences were taken. None if each interval
-            describes the sample's own mean.
+        reference: the index of the reference sample, if the intervals describe seed-by-seed differences from it. It is
+            None if each interval describes the sample's own mean.
     """
 
     halves: Sequence[NDArray[np.float64]]
@@ -50,8 +50,9 @@ def intervals_of(samples: Sequence[Sample], *, comparable: bool = True, referenc
     If all samples have the same seeds, each interval is computed from the seed-by-seed differences between the sample
     and a reference sample. Otherwise each interval is computed for the sample's own mean.
 
-    A seed's common effect on all settings cancels in a difference. When drawn around a sample's mean, the interval then
-    excludes the mean of the reference if and only if a paired t-test is significant at the 5 % level.
+    Taking differences removes the noise that a seed adds to all samples alike. A figure draws the interval of the
+    differences around the sample's mean. This interval excludes the mean of the reference if and only if a paired
+    t-test is significant at the 5 % level.
 
     Arguments:
         samples: the samples that a figure compares.

@@ -15,7 +15,7 @@ _GRID = 240
 
 
 class Curve(NamedTuple):
-    """One trial's curve: positions `x` of shape `[T]`, and the `values` at these positions, `[columns, T]`."""
+    """One trial's curve: the positions `x`, `[points]`, and the `values` at these positions, `[columns, points]`."""
 
     x: NDArray[np.float64]
     values: NDArray[np.float64]

@@ -1,8 +1,8 @@
 """The built-in measures of a study.
 
-Each measure is a function decorated with `@_measure(...)`, which names its columns. If a measure compares a trial with
-theory, it receives a `Played` object, because an `Outcome` holds neither the game nor the mean parameters from the last
-quarter of the run.
+A measure computes columns of the study's table from a finished trial. It is a function decorated with `@_measure(...)`,
+which names these columns. If a measure compares a trial with theory, it receives a `Played` object, because an
+`Outcome` holds neither the game nor the mean parameters from the last quarter of the run.
 """
 
 import inspect
@@ -53,7 +53,8 @@ class Played:
     A property raises `NoClosedFormError` if it does not apply to the trial's models.
 
     Arguments:
-        late: all players' mean parameters at the newest K records of the run's last quarter, `[K, N, d]`, or None.
+        late: the players' mean parameters at the newest records of the run's last quarter, or None. The shape is
+            `[records, players, parameters]`.
         published: the newest `KEPT_MESSAGES` messages of each player, if the measure `membership` needs them.
     """
 
@@ -64,7 +65,7 @@ class Played:
     published: Sequence[PublishedBatch] = ()
 
     def require_players(self) -> Game:
-        """Returns the game, or raises `StudyError` if it is a game of arrays without individual players."""
+        """Returns the game, or raises `StudyError` if it is a `FleetGame`, which has no player objects."""
         if isinstance(self.game, FleetGame):
             raise StudyError("needs individual players, which a graph of arrays does not have; leave it out")
         return self.game
@@ -87,7 +88,7 @@ class Played:
 
     @property
     def end(self) -> NDArray[np.float64]:
-        """The mean parameters at the last record, `[N, d]`."""
+        """The players' mean parameters at the last record of the run, `[players, parameters]`."""
         if self.late is None:
             raise NoClosedFormError("the players have no exponential family")
         return np.asarray(self.late[-1])
@@ -133,14 +134,14 @@ def measured(played: Played, measures: Mapping[str, Any]) -> Figures:
 
 
 def built_in_measures(measures: Mapping[str, Any]) -> list[tuple[str, Mapping[str, Any]]]:
-    """Returns the name and the options of each built-in measure among the entries of `measure`."""
+    """Returns the name and the options of each built-in measure that a study's section `measure` lists."""
     own = user_metrics(measures)
     references = [reference_of(name, entry) for name, entry in measures.items() if name not in own]
     return [(reference["kind"], reference["options"]) for reference in references]
 
 
 def user_metrics(measures: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the entries of `measure` that are not built in."""
+    """Returns the user-defined metrics among the entries of a study's section `measure`."""
     return {
         name: entry
         for name, entry in measures.items()
@@ -241,7 +242,7 @@ _GROUPS = 10
 
 @_measure(*(f"accuracy_group_{k}" for k in range(_GROUPS)), needs_game=False)
 def _groups(outcome: Outcome) -> Sequence[Any]:
-    """Returns the accuracy on each group of test rows (`data.test_groups`), averaged over the players that classify."""
+    """Returns the accuracy on each group of test rows (`data.test_groups`), averaged over the players that have one."""
     accuracies = [p.scores.by_part for p in outcome.players if p.scores is not None and p.scores.by_part]
     means = np.mean(accuracies, axis=0)[:_GROUPS].tolist() if accuracies else []
     return [*means, *[None] * (_GROUPS - len(means))]
@@ -301,9 +302,10 @@ _MOST_ROUNDS = 100_000
 def _averaging(
     played: Played, *, gap: float | None = None, error: float | None = None, floors: float | None = None
 ) -> Sequence[Any]:
-    """Computes the rounds and bytes that noiseless parameter averaging would need to reach the target.
+    """Computes the rounds and bytes that noiseless parameter averaging would need to reach a target error or Nash gap.
 
-    Each player sends its d mean parameters as float64 to each receiver, and updates μ ← D μ̂ + W μ. This update is
+    Each player sends its d mean parameters as float64 to each receiver, and updates μ ← D μ̂ + W μ. Here μ̂ holds the
+    mean parameters of the private data, D the self-weights, and W the weights between players. This update is
     equivalent to the game with infinitely large messages, and to decentralised averaging that is anchored to private
     data. For the mixing step see Lian et al., *Can decentralized algorithms outperform centralized algorithms?*, 2017.
     """
@@ -326,8 +328,8 @@ def _averaging(
 def _target(outcome: Outcome, gap: float | None, error: float | None, floors: float | None) -> float | None:
     """Returns the target value that a run has to reach.
 
-    If `floors` is given, the target is that multiple of the predicted noise floor. Otherwise it is `gap` or `error`,
-    whichever is given.
+    If `floors` is given, the target is that multiple of the predicted noise floor. Otherwise it is the Nash gap `gap`
+    or the distance to the equilibrium `error`, whichever is given.
 
     The result is None if `floors` is given but no noise floor is predicted.
     """
@@ -353,9 +355,10 @@ def _target(outcome: Outcome, gap: float | None, error: float | None, floors: fl
 def _collapse(played: Played) -> Sequence[Any]:
     """Computes the final variance of the models, the noise of their means, and the squared drift of the consensus.
 
-    Each value is a mean over the players and over the location statistics. The noise is the mean square of μ − E μ. The
-    drift is the change of the consensus πᵀμ from its initial value. It is defined only for games in which no player
-    trains on real data.
+    Each value is averaged over the players and over the models' means μ, which exclude second moments. The noise is the
+    mean square of μ − E μ, the deviation of a mean from its expected value. The consensus is a weighted average of the
+    players' means, and its drift is the change from its initial value. The drift is defined only for games in which no
+    player trains on real data.
     """
     game, family, end = played.require_players(), played.family, played.end
     anchors, k = _private_means(game), location_statistics(family)
@@ -400,10 +403,11 @@ def _coverage(played: Played) -> Sequence[Any]:
 
 @_measure("noise_in_messages_predicted", "noise_in_messages")
 def _noise(played: Played) -> Sequence[Any]:
-    """Computes the final mean square of μ − E μ (the noise in the mean parameters), averaged over players.
+    """Computes the final noise in the models' means, as predicted and as measured, averaged over the players.
 
-    The unit of the result is the variance of one message's mean, assuming that the message has independent rows. This
-    unit is the same for every sampling method.
+    The noise is the mean square deviation of a model's means from their expected values. It is divided by the variance
+    that the mean of one message would have if its rows were independent. This divisor is the same for every sampling
+    method.
     """
     game = played.require_players()
     predicted = predict_collapse(game, played.plan.play.moves)
@@ -427,9 +431,12 @@ Both thresholds are in units of the variance of real rows.
 def _fates(played: Played) -> Sequence[Any]:
     """Counts the players that drift and that collapse, as predicted by `topology.fates` and as measured.
 
+    A player drifts if its model's means move far from their expected values. It collapses if its model's variance
+    almost vanishes.
+
     Messages must be large, so that sampling noise is not mistaken for drift, and the number of moves must be much
     larger than the message size. There is no prediction for stratified binary or categorical variables, because their
-    probabilities stop changing at multiples of 1/n instead of collapsing.
+    probabilities stop changing at multiples of 1 / (message size) instead of collapsing.
     """
     game = played.require_players()
     expected = fates(game.graph, collapse_clock(played.plan))
@@ -475,7 +482,8 @@ def _survival(played: Played) -> Sequence[Any]:
 def _curation(played: Played) -> Sequence[Any]:
     """Computes the predicted and the measured gain from verifiers, for the player that is predicted to gain least.
 
-    The gain is how much closer the player is to the target of its own verifier than it would be without verifiers.
+    A verifier filters rows, and here prefers rows near a target point. A player's gain is how much closer its model's
+    means are to this point than they would be in a game without verifiers.
     """
     game = played.require_players()
     alone = wanted_distances(game, equilibrium_with(game, ()))
@@ -502,9 +510,10 @@ def _tasks(played: Played) -> Sequence[Any]:
 
 @_measure("level_predicted", "level_measured")
 def _level(played: Played) -> Sequence[Any]:
-    """Computes the mean of the location statistics over all players, both as predicted and as measured.
+    """Computes the average of the models' means over all players and features, both as predicted and as measured.
 
-    The predicted value is the mean at the equilibrium. The measured value is the mean over the last quarter of the run.
+    Second moments are not included. The predicted value is the average at the equilibrium. The measured value is the
+    average over the last quarter of the run.
     """
     closed_form = played.closed_form
     k = location_statistics(closed_form.family)
@@ -532,7 +541,8 @@ def _privacy(played: Played) -> Sequence[Any]:
 
     Both shifts are 0 if no player has a privacy budget.
 
-    `cost_nats` is the mean utility that players lose at the equilibrium, KL(p without privacy ‖ p).
+    `cost_nats` is the utility that a player loses, averaged over the players. This loss is KL(q ‖ p), where q is the
+    player's equilibrium model without privacy noise and p is the model with it.
     """
     closed_form, cost = played.closed_form, predict_privacy(played.require_players())
     now, shift = closed_form.equilibrium, cost.shift
@@ -548,7 +558,8 @@ KEPT_MESSAGES = 100
 def _membership(played: Played) -> Sequence[Any]:
     """Computes the AUC of membership inference attacks on the players' messages.
 
-    `membership_auc` attacks all kept messages of each player. `membership_auc_first` attacks only its first message.
+    For `membership_auc`, the attack uses all of a player's messages that the trial kept. For `membership_auc_first`, it
+    uses only the first of these messages.
 
     The first message usually comes from a model that was trained on private rows only, and can therefore leak most.
     """
@@ -572,7 +583,10 @@ def _speed(outcome: Outcome) -> Sequence[Any]:
 
 @_measure(*(f"mean_{name}" for name in PLAYER_NUMBERS))
 def _players(played: Played, *, single: bool = False) -> Figures:
-    """Averages each metric of `players.json` over the players. With `single`, adds a column for each player."""
+    """Averages each per-player metric (the numbers in a run's `players.json`) over the players that are present.
+
+    If `single` is true, the result also has a column for each metric of each player.
+    """
     played.require_players()
     row: Figures = {}
     own = {column.name: column.read for column in player_columns(played.outcome.players)[len(PLAYER_COLUMNS) :]}
@@ -585,12 +599,12 @@ def _players(played: Played, *, single: bool = False) -> Figures:
 
 
 def _private_means(game: Game) -> NDArray[np.float64]:
-    """Returns the mean parameters of each player's private data, `[N, d]`."""
+    """Returns the mean parameters of each player's private data, `[players, parameters]`."""
     return np.stack([game.specs[p].private_mean() for p in game.players])
 
 
 def _initial_means(game: Game) -> NDArray[np.float64]:
-    """Returns the mean parameters at which each player starts, `[N, d]`."""
+    """Returns the mean parameters at which each player starts, `[players, parameters]`."""
     initial = [game.specs[p].initial_mean() for p in game.players]
     return np.stack([mu if first is None else first for mu, first in zip(_private_means(game), initial, strict=True)])
 

@@ -128,11 +128,12 @@ def _apply(writes: Iterator[_Write]) -> tuple[dict[str, tuple[str, Any]], list[t
 
 
 def _expanded(key: str, value: Any, inner: str) -> str | None:
-    """Returns the key to which a shorthand value is moved when the nested key `inner` is set.
+    """Returns the dotted key under which the scalar `value` of `key` ends up when the nested key `inner` is set.
 
     The result is None if the value is not moved.
 
-    For example, the value of `alpha.rule` moves to `alpha.rule.kind` when an option of the rule is set.
+    A scalar can be shorthand for a whole section. For example, the value of `alpha.rule` moves to `alpha.rule.kind`
+    when an option of the rule is set.
     """
     if not inner.startswith(f"{key}.") or not isinstance(value, str | int | float):
         return None
@@ -143,7 +144,10 @@ def _expanded(key: str, value: Any, inner: str) -> str | None:
 
 
 def _tells_apart(choices: Mapping[str, Mapping[str, Any]], varied: Any, key: str) -> bool:
-    """Returns whether a variant's choices give `key` different values. A choice counts only if the study plays it."""
+    """Returns whether the choices of a variant set `key` to different values.
+
+    A variant is a named set of alternative settings (choices). Only the choices that the study plays are compared.
+    """
     names = [str(name) for name in varied] if isinstance(varied, list) else list(choices)
     values = set()
     for name in names:

@@ -101,7 +101,7 @@ class Study:
         file: the definition of the study. The definition contains the complete experiment.
         planned: the total number of trials.
         table: a row for each finished trial, with `trial`, `point`, `replicate`, the varied keys, `seed`, `outcome`
-            (that of the run, or `failed`), the metrics, the wall-clock `seconds` and `error`.
+            (how the run ended, or `failed`), the metrics, the wall-clock `seconds` and `error`.
         curves: the metrics of each trial over time, or None if no curves were kept. Each trial contributes at most 100
             records and all of its measurements. The columns are `trial`, `time` (in the trial's `time_unit`),
             `simulated_time`, `moves` (per player), `messages`, `bytes`, `nash_gap`, `error_rms`, `amplitude`,
@@ -153,12 +153,15 @@ class Study:
 
     @cached_property
     def findings(self) -> list[ClaimFinding]:
-        """The expectations of the published claim with the measured values. The list is empty without a claim."""
+        """A comparison of the measured with the expected value, for each expectation of the study's claim.
+
+        A claim is a published result that the study checks. The list is empty if the study has no claim.
+        """
         return [] if self.file.claim is None else check_claim(self.file.claim, self.points.to_pylist())
 
     @property
     def verdict(self) -> str | None:
-        """A sentence that states whether the claim holds, or None without a claim."""
+        """A sentence on whether the results support the study's published claim, or None if it checks no claim."""
         if self.file.claim is None:
             return None
         counts = Counter(finding.verdict for finding in self.findings)
@@ -224,10 +227,10 @@ class Study:
         return _table([self._mean(rows) for rows in rows_by(successful_trials(self), "point").values()])
 
     def differences(self, key: str, value: Any) -> pa.Table:
-        """Computes paired differences between the points of a `paired` study and reference points.
+        """Compares each setting (point) of the study with a reference setting, and returns the mean differences.
 
-        The reference of a point is the point at which `key` equals `value` and all other varied keys are the same.
-        Trials are subtracted seed by seed.
+        The study must be `paired`, which means that all points have the same seeds. The reference of a point is the
+        point at which `key` equals `value` and all other varied keys are the same. Trials are subtracted seed by seed.
 
         Arguments:
             key: a varied key.
@@ -235,7 +238,8 @@ class Study:
 
         Returns:
             A table like `points` with the mean differences, without the reference points. `trials` is the number of
-            seeds at which both points were played. A difference counts if both trials have a value.
+            seeds at which both points were played. A seed is left out of a metric's mean if either of its two trials
+            lacks that metric.
 
         Raises:
             StudyError: the study is not paired, or has no such key or value.
@@ -259,7 +263,7 @@ class Study:
         return _table(means)
 
     def _mean(self, rows: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-        """Returns the row of `points` for the trials of one point."""
+        """Averages the trials of one setting over their seeds, and returns a row of the table `points`."""
         point = {"point": rows[0]["point"], **{key: rows[0][key] for key in self.varied}, "trials": len(rows)}
         for name in self._averaged:
             values = [row[name] for row in rows if row[name] is not None]
@@ -270,7 +274,7 @@ class Study:
 
     @cached_property
     def _averaged(self) -> list[str]:
-        """The numeric columns that neither identify a trial nor are varied."""
+        """The columns that are averaged over seeds: all numeric columns except trial identifiers and varied keys."""
         return [
             field.name
             for field in self.table.schema
@@ -313,7 +317,7 @@ class Study:
         }
 
     def _repr_html_(self) -> str:
-        """Returns at most 200 points as an HTML table, without empty columns."""
+        """Returns the means of at most 200 settings as an HTML table, without empty columns."""
         import pandas as pd  # slow to import, and only a notebook needs it
 
         points = self.points
@@ -533,7 +537,7 @@ def require_place(where: RunPath) -> None:
 
 
 def write_trial(where: RunPath, result: Result) -> None:
-    """Writes the file of a trial that has been played."""
+    """Writes the result of a finished trial to its own file in the study's directory."""
     _write(where / "trials" / f"{result['row']['trial']:06d}.json", _json(result))
 
 

@@ -30,5 +30,5 @@ def run_columns(metrics: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def summary_columns(summary: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the columns of `run_columns` from the content of a run's `summary.json`."""
+    """Converts the content of a run's `summary.json` to the columns of a study's table; see `run_columns`."""
     return run_columns(dict.fromkeys(SUMMARY_COLUMNS) | flat(summary) | {"metrics": summary.get("metrics")})

@@ -196,7 +196,8 @@ def _as_tasks(
 ) -> Generator[Result]:
     """Plays trials as Ray tasks, at most `limit` at a time, and yields their results.
 
-    If `needs` is not empty, a further trial starts only when its resources are free on the nodes in `there`.
+    `needs` maps the index of a setting to the resources that each of its trials needs, and `there` lists the cluster's
+    nodes. If `needs` is not empty, a further trial starts only when its resources are free on these nodes.
     """
     import ray
 

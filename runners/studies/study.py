@@ -94,8 +94,8 @@ class Expectation(Section):
     """One expectation of a claim, which compares the column `of` with a number or with another setting.
 
     `where` selects the setting by the values of its varied keys. `above`, `below` and `near` compare the column with a
-    number. `more_than` and `less_than` compare it with another setting, and give the keys and values in which that
-    setting differs.
+    number. `more_than` and `less_than` compare it with the same column in a second setting. They list only the keys and
+    values in which the second setting differs from the first.
     """
 
     of: str
@@ -120,7 +120,7 @@ class Expectation(Section):
 
     @property
     def rises(self) -> bool:
-        """Whether the column is expected to exceed the number or the setting that it is compared with."""
+        """Whether the value is expected to be higher than a given number, or higher than in another setting."""
         return self.above is not None or self.more_than is not None
 
     @property
@@ -253,12 +253,12 @@ Without a subkey they refer to the experiment; see `_OF_EXPERIMENTS`.
 
 
 def study_names() -> dict[str, str]:
-    """Returns the description of each built-in study, sorted by name."""
+    """Returns a mapping from the name of each built-in study to its description, sorted by name."""
     return built_in_names("studies")
 
 
 def claim_names() -> dict[str, str]:
-    """Returns the description of each built-in study that checks a claim, sorted by name."""
+    """Returns the built-in studies that check a published claim, as a sorted mapping from name to description."""
     return {name: claim for name, claim in study_names().items() if "\nclaim:\n" in built_in_text("studies", name)}
 
 
@@ -380,7 +380,7 @@ def _apply_setting(tree: dict[str, Any], setting: str) -> None:
 
 
 def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
-    """Replaces the old names of keys and columns in a study; see `experiments.old_keys`."""
+    """Replaces deprecated names of keys and columns in a study by the current names; see `experiments.old_keys`."""
     study, experiment = dict(tree), tree.get("experiment")
     whole = isinstance(experiment, dict) and is_whole_of_format_1(experiment)
     if isinstance(experiment, dict):
@@ -400,7 +400,7 @@ def _renewed(tree: dict[str, Any]) -> dict[str, Any]:
 
 
 def _renewed_figure(vary: Mapping[str, Any], figure: Any) -> Any:
-    """Replaces the old names of varied keys in a figure."""
+    """Returns a figure's definition with the deprecated names of varied keys replaced by their current names."""
     if not isinstance(figure, dict):
         return figure
     section = {key: renewed_column(value, vary) if key in ("x", "by") else value for key, value in figure.items()}
@@ -462,7 +462,7 @@ class ClaimFinding:
 
 
 def check_claim(claim: ClaimSection, points: list[dict[str, Any]]) -> list[ClaimFinding]:
-    """Compares the points of a study with a claim.
+    """Checks each expectation of a published claim against a study's means over seeds.
 
     A mean counts as above or below a value if it differs by more than two standard errors. It counts as near a number
     if it is within three standard errors or within 5 %. With a single seed, the standard error is taken as 0.
@@ -491,7 +491,7 @@ def check_claim(claim: ClaimSection, points: list[dict[str, Any]]) -> list[Claim
 
 
 def finding_cells(finding: ClaimFinding) -> tuple[str, str, str, str, str]:
-    """Returns the table cells of a finding: setting, column, claimed value, measured value and verdict."""
+    """Formats a checked expectation as table cells: setting, column, claimed and measured value, verdict."""
     error = "" if finding.error is None else f" ± {finding.error:.1g}"
     measured = number_text(finding.measured, ".3g") + error
     return finding.setting, finding.figure.replace("_", " "), finding.expected, measured, finding.verdict

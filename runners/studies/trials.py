@@ -69,11 +69,12 @@ class Trial:
 def plan_trials(
     study: StudyFile, base: Mapping[str, Any], on_point: Callable[[Experiment], None] = lambda plan: None
 ) -> list[Trial]:
-    """Returns all trials of a study, ordered by point.
+    """Returns all trials of a study, ordered by point. A point is one combination of values of the varied keys.
 
-    The seed of replicate r at point p is the first word of SeedSequence(study.seed, spawn_key=(…, p, r)). A `paired`
-    study uses the spawn key (…, r), so all points have the same seeds and can be compared seed by seed. A list of seeds
-    is used unchanged at all points.
+    The seed of replicate r at point p is the first 32-bit integer from NumPy's
+    `SeedSequence(study.seed, spawn_key=(…, p, r))`. A `paired` study uses the spawn key (…, r), so all points have the
+    same seeds and can be compared seed by seed. If the study lists its seeds, they are used unchanged at all
+    points.
 
     If a time has a unit at any point of the study, times without a unit are read as seconds at all points that use the
     `virtual` engine. An example is the list of values `[0, 10 ms]`.
@@ -122,7 +123,7 @@ def plan_trials(
 
 
 def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Sequence[str]) -> Experiment:
-    """Returns the experiment at one point, after checking that it can be played as a trial."""
+    """Returns the study's experiment with `settings` applied, after checking that it can be played as a trial."""
     plan = experiment_of(dict(base), f"study {study.name}", settings)
     if not is_built_in(plan):
         raise StudyError(
@@ -151,7 +152,10 @@ def _checked_experiment(study: StudyFile, base: Mapping[str, Any], settings: Seq
 
 
 def _setting(key: str, value: Any, variants: Mapping[str, Any]) -> str:
-    """Formats `key=value` for `experiment_of`. The value is YAML unless it is the name of a variant."""
+    """Formats a key and its value as a string `key=value` that overrides a setting of an experiment.
+
+    The value is written as YAML. If the key names one of the `variants`, the value is written as plain text instead.
+    """
     if key in variants:
         return f"{key}={value}"
     if key == "seed":

@@ -204,9 +204,9 @@ def _merge_repeats(
 
 
 def _are_contacts(groups: Mapping[tuple[Any, Any], list[dict[str, Any]]], back: Sequence[tuple[Any, Any]]) -> bool:
-    """Returns whether the lines of an edge list are separate contacts between players.
+    """Returns whether each line of an edge list is a separate interaction (contact) between two players.
 
-    The alternative is that the list gives each two-way edge twice, once from each of its ends.
+    If not, the lines `a b` and `b a` describe the same two-way edge, which is listed once from each of its ends.
     """
     if any(_other_data(groups[edge]) != _other_data(groups[edge[::-1]]) for edge in back):
         return True

@@ -28,7 +28,8 @@ def read_edge_table(where: str, text: str, directed: bool | None = None) -> File
     half of the receivers. Otherwise it is read as the edge attribute `weight`. In a directed list, the fractions may
     omit the self-weight, and so sum to less than 1.
 
-    In a contact list, the columns of times are not players or weights; see `contact_columns`.
+    If each line has a time (a contact list), the time columns are not read as players or weights; see
+    `contact_columns`.
     """
     lines = _lines(where, text)
     if any(line.endswith("}") and "{" in line for _, line in lines):
@@ -255,7 +256,7 @@ def _has_header(where: str, rows: Sequence[Row]) -> bool:
 
 
 def _time_columns(header: Sequence[str], rows: Sequence[Sequence[str]]) -> TimeColumns | None:
-    """Returns the positions of the time columns if the table is a contact list, and otherwise None."""
+    """Returns the positions of the time columns of an edge list with a time in each line, or None for other tables."""
     if not header:
         return unnamed_time_columns(rows)
     words = [_parts(name) for name in header]
@@ -277,7 +278,7 @@ def _named_ends(header: Sequence[str], places: Sequence[int]) -> tuple[int, int]
 
 
 def _contact_header(rows: Sequence[Row], timed: TimeColumns) -> list[str]:
-    """Makes up column names for a contact list that has no header.
+    """Creates column names for a contact list (an edge list with a time in each line) that has no header.
 
     A numeric column between the two player columns and the time column is named `weight`.
     """

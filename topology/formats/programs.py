@@ -198,7 +198,10 @@ def read_json(where: str, text: str) -> FileGraph:
 
 
 def _flat(parts: Any) -> list[dict[str, Any]]:
-    """Returns the attributes of each node or link. Cytoscape nests them under the key `data`."""
+    """Returns a dictionary of attributes for each node or link in a list from a JSON graph file.
+
+    If the attributes are nested under the key `data`, as Cytoscape writes them, they are taken from there.
+    """
     return [{"id": part} if not isinstance(part, dict) else dict(part.get("data", part)) for part in parts]
 
 

@@ -99,8 +99,8 @@ class _Series(NamedTuple):
     Arguments:
         label: the legend entry, which is empty if the figure has a single series.
         style: the colour and the marker.
-        groups: for each mean, the positions `[n, 2]` of the trials that it averages. If a trial cannot be shown, its
-            position is NaN.
+        groups: for each mean, the (x, y) positions of the trials that it averages, `[trials, 2]`. If a trial cannot be
+            shown, its position is NaN.
     """
 
     label: str
@@ -109,7 +109,7 @@ class _Series(NamedTuple):
 
     @property
     def points(self) -> NDArray[np.float64]:
-        """The positions of all trials that can be shown, `[n, 2]`."""
+        """The (x, y) positions of all trials that can be shown, `[trials, 2]`."""
         points = np.concatenate(self.groups)
         return points[np.isfinite(points).all(axis=1)]
 
@@ -168,7 +168,7 @@ def _entries(plot: _Plot, **look: Any) -> list[tuple[Any, str]]:
 
 
 def _mean(points: NDArray[np.float64], logs: NDArray[np.bool_]) -> list[float]:
-    """Returns the mean of positions `[n, 2]`, which is geometric along each logarithmic axis."""
+    """Returns the mean of (x, y) positions, `[trials, 2]`. The geometric mean is used along a logarithmic axis."""
     return [np.exp(np.log(v).mean()) if log else v.mean() for v, log in zip(points.T, logs, strict=True)]
 
 

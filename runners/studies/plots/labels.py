@@ -25,7 +25,7 @@ class Labels:
     Arguments:
         custom: the labels that the study file gives, by column. They replace the default ones.
         clocks: the clocks of the trials that are shown, which determine the units of time.
-        reference: the name of the point from which distances are measured.
+        reference: the name of the state from which the models' distances are measured, such as `equilibrium`.
         full_keys: the dotted key of each varied key that the study file abbreviates, such as `samples`.
     """
 
@@ -40,7 +40,7 @@ class Labels:
         return Labels(section.labels, clocks_of(rows), reference_of(rows), _full_keys(study))
 
     def axis(self, column: str, unit: str = "") -> str:
-        """Returns the label of a column. A `unit` to which the values were converted replaces the default unit."""
+        """Returns the axis label of a column. If `unit` is given, it replaces the unit in the default label."""
         label = self.custom.get(column) or axis_title(self.full_keys.get(column, column), self.clocks, self.reference)
         return f"{split_unit(label)[0]} ({unit})" if unit and column not in self.custom else label
 

@@ -86,10 +86,11 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
 
 
 def _style(section: FigureSection, series: int, column: int, *, joined: bool) -> dict[str, Any]:
-    """Returns the style of one column of one series.
+    """Returns the Matplotlib style in which one `y` column is drawn for one series of a line plot.
 
-    The colour and the marker identify the value of `by`. Without `by`, they identify the column. The line style and the
-    marker fill identify the column. A prediction has no markers if its points are joined by a line.
+    A series is the group of trials with one value of the column `section.by`. The colour and the marker identify the
+    series. If `section.by` is not set, they identify the column. The line style and the marker fill identify the
+    column. A prediction has no markers if its points are joined by a line.
     """
     style = series_style(series if section.by else column) | {"markersize": 4.5, "linestyle": "none"}
     predicted = column > 0 and is_prediction(section.y[column])
@@ -161,7 +162,11 @@ def _means(
 
 
 def _sample(trials: Rows, y: str, log: bool) -> Sample | None:
-    """Returns the values of the column `y`, or their logarithms. The result is None if a trial has no such value."""
+    """Returns the trials' values in the column `y`, or the logarithms of these values, as a `Sample`.
+
+    The logarithms are returned if `log` is true. The result is None if a trial lacks a value, or if a logarithm is
+    undefined.
+    """
     values = [row[y] for row in trials]
     if None in values or (log and min(values) <= 0):
         return None
@@ -171,11 +176,10 @@ def _sample(trials: Rows, y: str, log: bool) -> Sample | None:
 def _draw_levels(
     panel: Axes, rows: Rows, section: FigureSection, y: str, colour: str, suffix: Sequence[str], levels: list[Line2D]
 ) -> None:
-    """Draws a horizontal line at the mean of `y` for each value of the figure's `x`, and appends it to `levels`.
+    """Draws a horizontal line at the mean of `y` for each value of the figure's `x`, and adds the lines to `levels`.
 
-    The means follow the same rule as in `_means`.
-    If a line would have the same height as an earlier line, it is not drawn. The earlier line is then labelled with
-    both values, and becomes grey.
+    A mean is drawn only if all of its trials have a value. If a line would have the same height as an earlier line, it
+    is not drawn. The earlier line is then labelled with both values, and becomes grey.
     """
     log = section.y_scale == "log"
     for number, ((value,), trials) in enumerate(rows_by(rows, section.x).items()):

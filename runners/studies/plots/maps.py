@@ -74,7 +74,7 @@ def draw_map(found: Study, section: FigureSection) -> Picture | None:
 
 
 def _draw_level(panel: Axes, expected: dict[tuple[float, float], list[Any]], section: FigureSection) -> bool:
-    """Draws the contour line on which the predicted column equals the `level` of the figure.
+    """Draws the contour line along which the predicted values in `expected` equal `section.level`.
 
     Returns whether the line was drawn. It is not drawn if the grid has too few points, or if there is no such contour.
     """

@@ -48,7 +48,7 @@ def require_numbers(table: pa.Table, names: Sequence[str]) -> None:
 def series_of(rows: Rows, by: str | None) -> list[tuple[str, Rows]]:
     """Groups trials by their value of the column `by`, in the order of first occurrence.
 
-    Returns a pair of a legend entry and a list of trials for each group.
+    Returns a pair (legend entry, trials) for each of the first `MOST_SERIES` groups.
     """
     if by is None:
         return [("trials", rows)]
@@ -56,7 +56,10 @@ def series_of(rows: Rows, by: str | None) -> list[tuple[str, Rows]]:
 
 
 def omitted_series(rows: Rows, by: str | None) -> str:
-    """Returns a note on the series that `series_of` leaves out, or an empty string if there are none."""
+    """Returns a note that a figure shows only its first `MOST_SERIES` series, or an empty string if it shows all.
+
+    A series is the group of trials with one value of the column `by`.
+    """
     count = 0 if by is None else len(rows_by(rows, by))
     return f"only the first {MOST_SERIES} of {count} series are shown" if count > MOST_SERIES else ""
 

@@ -66,11 +66,13 @@ def compare_with_baseline(
 
     Arguments:
         player: the player at the end of a run.
-        baseline: whether to train the baseline.
+        baseline: whether to train the baseline. With `auto`, it is trained only if the model is cheap to train.
         test: the player's test rows, or None.
         label: the class variable of the test rows.
-        streamed: whether the player drew new rows for each move, if it has a stream of rows.
-        states: whether the result may hold the states of the two models.
+        streamed: whether the player drew new private rows for each move. It applies only to a player with a data stream
+            (`PlayerSpec.stream`).
+        states: whether to include the `state()` of both models in the result. The states are included only if the model
+            is cheap to train.
     """
     if (obstacle := _obstacle(player, baseline, test)) is not None:
         return BaselineResult(Gains(note=obstacle))
@@ -92,14 +94,16 @@ def compare_with_baseline(
 def train_alone(player: Player, *, streamed: bool = True, last_fits: bool = False) -> GenerativeModel:
     """Trains and returns the model that a player would have now if it had used only its private rows in every move.
 
-    The new model has the same specification, initial weights, privacy budget and random numbers. The training of an
-    exponential family stops early once its parameters no longer change.
+    The new model has the same specification, initial weights, privacy budget and random numbers as the player's model.
+    The training of an exponential family stops early once its parameters no longer change.
 
     Arguments:
         player: the player, which is not changed.
-        streamed: whether each move draws new rows, if the player has a stream of rows.
-        last_fits: whether to skip all but the last calls of `learn`. This applies only if each call refits the model
-            from scratch. The result is equally good, but ties are broken with different random numbers.
+        streamed: whether to draw new private rows for each move. It applies only to a player with a data stream
+            (`PlayerSpec.stream`).
+        last_fits: whether to save time by making only the last call of `learn`, or the last few calls if values are
+            missing. This applies only to models that each call refits from scratch. The result is equally good, but
+            ties are broken with different random numbers.
 
     Raises:
         ModelError: the model failed.
@@ -147,7 +151,7 @@ def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] 
 
 
 def _is_cheap(model: GenerativeModel) -> bool:
-    """Returns whether the baseline of a model takes only a few fits in closed form."""
+    """Returns whether a model is cheap to retrain on the private rows alone, with a few fits in closed form."""
     return type(model) in _REFITTED or _is_family(model)
 
 

@@ -82,7 +82,10 @@ class Blueprint:
         return player
 
     def place(self, player: Player, graph: int = 0) -> None:
-        """Connects a player to the senders and receivers of this blueprint, in the graph with the given index."""
+        """Gives a player the self-weight, the neighbours and the receivers that this blueprint specifies.
+
+        `graph` is the index of the blueprint's graph, if the graph changes during the run.
+        """
         player.connect(self.self_weight, self.neighbours, self.listeners, graph)
 
 

@@ -163,7 +163,10 @@ class DeferredCalls:
         return stages
 
     def _run(self, stage: "Sequence[_Call]") -> None:
-        """Runs the calls of a stage, batching those that have the same method and the same kind of model."""
+        """Runs one stage, which is a group of queued calls that do not depend on each other.
+
+        Calls are batched if they have the same method and the same kind of model.
+        """
         groups: dict[Hashable, list[_Call]] = {}
         for call in stage:
             player, _, model, method, *_ = call.request
@@ -203,9 +206,11 @@ def _players(requests: Sequence[Request]) -> list[Hashable]:
 
 @final
 class _Call(Promise):
-    """A queued call of a model, with its stage and its position in the order of the calls.
+    """A queued call of a model's method `learn` or `generate`.
 
-    A queued call of `generate` is also the promise that provides the values of the lazy batch.
+    `number` is the position of the call in the queue. `stage` is the index of the group of independent calls with which
+    it runs. A queued call of `generate` returns a lazy batch, and this object supplies the values of that batch when
+    they are read.
     """
 
     def __init__(self, request: Request, calls: DeferredCalls, number: int, stage: int) -> None:

@@ -90,7 +90,7 @@ class Guard:
         return own, shares
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. If a player was already a neighbour, the trust in that player is kept."""
+        """Replaces the set of neighbours. The neighbours that remain keep their trust values."""
         self._records = {sender: self._records.get(sender, _Record()) for sender in neighbours}
         self._shares = {sender: self._shares.get(sender, 0.0) for sender in self._records}
 
@@ -144,12 +144,12 @@ class Guard:
         return energy_test(own, rows[chosen], permutations=permutations, rng=rng, above=above)
 
     def _reference(self, heard: Space) -> tuple[Space, Array, Array]:
-        """Returns the sample of private rows with which messages over the variables `heard` are compared.
+        """Returns a sample of the private rows, against which received messages are tested.
 
-        The result has three elements: the variables that the sample shares with such messages, the sample's feature
-        vectors divided by the scale, and the scale.
-
-        The scale is the standard deviation of each column, or 1 for indicators and constant columns.
+        `heard` holds the variables of the messages. The result is a tuple (space, vectors, scale). The space holds the
+        variables that the sample and the messages have in common. The vectors are the sampled rows, with each column
+        divided by its scale. The scale of a column is its standard deviation, or 1 for a binary, one-hot or constant
+        column.
         """
         if heard not in self._references:
             overlapping = [part for part in self._data if any(v.name in heard for v in part.space)]

@@ -165,7 +165,10 @@ class Mailbox:
         return passed, emptied
 
     def _settle(self, sender: Hashable, old: Received, new: Received) -> None:
-        """Counts the verified rows, and replaces the original message with its verified form if it is still stored."""
+        """Records the result of verifying the message `old`. The message `new` holds only the rows that passed.
+
+        The numbers of passed and failed rows are added to `counts`. If `old` is still stored, `new` replaces it.
+        """
         with self._lock:
             for name, count in (("passed", len(new.batch)), ("failed", len(old.batch) - len(new.batch))):
                 self.counts[name] = self.counts.get(name, 0) + count
@@ -178,8 +181,9 @@ class Mailbox:
         The senders are in the order of the neighbours. A sender is omitted if it has no stored messages.
 
         Arguments:
-            commit: whether a move trains on the returned messages. If True, the messages are marked as used, so they do
-                not count as `replaced` later. If False, the call changes nothing.
+            commit: whether the player is going to train on the returned messages. If False, the call changes nothing.
+                If True, the messages are marked as used. Only unused messages are counted in `counts["replaced"]` when
+                newer ones evict them.
         """
         with self._lock:
             held = {sender: received for sender, received in self._received.items() if received}
@@ -209,7 +213,10 @@ class Mailbox:
         return sum(ages) / len(ages) if ages else 0.0
 
     def staleness_since_sent(self, move: int) -> float:
-        """Works like `staleness`, but counts the receiver's moves since each message was sent, not since it arrived."""
+        """Returns the mean age of the senders' newest messages, counted from when they were sent, or 0 without any.
+
+        The age is measured in moves of the receiver. In contrast, `staleness` counts from the arrival of a message.
+        """
         ages = [move - held[0].arrived + held[0].in_transit for held in list(self._received.values()) if held]
         return sum(ages) / len(ages) if ages else 0.0
 
@@ -217,8 +224,8 @@ class Mailbox:
         """Sets the accepted senders. If a sender is still accepted, its messages are kept.
 
         Arguments:
-            neighbours: senders whose messages are kept according to the memory.
-            former: senders whose messages are kept only until a move has used them.
+            neighbours: the current neighbours. Their messages are kept up to the limit that `memory` sets.
+            former: former neighbours. Their messages are kept only until the player has trained on them once.
         """
         with self._lock:
             self._former = frozenset(former)

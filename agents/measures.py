@@ -82,16 +82,20 @@ def figures(player: Player) -> dict[str, float | None]:
 
 
 def own_metrics(values: Iterable[Mapping[str, object]]) -> list[str]:
-    """Returns the names of the custom metrics that occur in the given results of `figures`.
+    """Returns the names of the custom metrics in `values`, which are the names that are not built in.
 
-    The names are in the order of their first occurrence.
+    Each element of `values` maps metric names to values, like a result of `figures`. The names are returned in the
+    order of their first occurrence.
     """
     built_in = {one.name for one in MEASURES}
     return list(dict.fromkeys(name for one in values for name in one if name not in built_in))
 
 
 def held_out(player: Player) -> float | None:
-    """Returns the `held_out_density` of a player; None until its model has been trained."""
+    """Returns the mean log-density of a player's held-out rows; see `held_out_density`.
+
+    The result is None until the player's model has been trained.
+    """
     return held_out_density(_context(player)) if player.ready else None
 
 

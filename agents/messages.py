@@ -63,10 +63,10 @@ class Message:
         return Message(sender, sequence, content, _MADE)
 
     def wire(self) -> tuple[Hashable, int, dict[str, NDArray[Any]]]:
-        """Returns the sender, the sequence number and plain arrays, which are the arguments of `received`.
+        """Returns the message in the form that is sent to another process: (sender, sequence number, arrays by name).
 
-        A plain message has an array for each variable, and a message with a compact encoding has a single array of
-        bytes.
+        `Message.received` rebuilds the message from these values. With the encoding `plain`, there is one array for
+        each variable. With a compact encoding, there is a single array of bytes.
         """
         arrays = self._arrays() if self._compact is None else {_PACKED: self._compact.payload(self.content)}
         return self.sender, self.sequence, arrays
@@ -116,7 +116,7 @@ class Message:
 
     @property
     def nbytes(self) -> int:
-        """The size in bytes of the arrays that `wire` returns."""
+        """The size in bytes of the message's arrays, in the form in which they are sent (see `wire`)."""
         if self._compact is not None:
             return self._compact.size(self.content)
         if isinstance(self.content, Batch):

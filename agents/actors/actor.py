@@ -224,11 +224,11 @@ class PlayerActor:
         return True, *await self._rounds.publish(number, homes)
 
     async def answer(self, number: int, homes: Sequence[int], *parcels: Parcel) -> tuple[Any, ...]:
-        """Answers the pull requests of a round; see `SynchronousPlay.answer`."""
+        """Answers other players' requests for messages in one synchronous round; see `SynchronousPlay.answer`."""
         return True, *await self._rounds.answer(number, homes, parcels)
 
     async def move(self, number: int, homes: Sequence[int], *parcels: Parcel) -> tuple[Any, ...]:
-        """Moves the players for one round; see `SynchronousPlay.move`."""
+        """Lets each player make its move of one synchronous round; see `SynchronousPlay.move`."""
         return True, *await self._rounds.move(number, homes, parcels)
 
     async def enter(self, number: int) -> None:

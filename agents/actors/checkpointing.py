@@ -44,7 +44,9 @@ class Checkpointer:
 
     @sharing_rows()
     def save(self, number: int | None = None) -> None:
-        """Saves a checkpoint between two moves, by default under the next number.
+        """Saves a checkpoint with the given number. Call it only between two moves.
+
+        The default number is one more than the number of the newest checkpoint.
 
         Raises:
             OSError: the checkpoint could not be written.
@@ -70,7 +72,7 @@ class Checkpointer:
     def reset_timer(self) -> None:
         """Restarts the timer for the next periodic checkpoint.
 
-        If actors start to play at the same time, they therefore also save their checkpoints at the same time.
+        This method is called when play starts, so that actors that start together also save their checkpoints together.
         """
         self._tried = time.monotonic()
 
@@ -140,7 +142,7 @@ class Checkpointer:
         self._plan.tell("restarted", player, checkpoint=saved[0], incarnation=self.incarnation)
 
     def _reincarnate(self, players: Sequence[Player]) -> None:
-        """Starts a new incarnation, in which the given players use higher sequence numbers than ever before.
+        """Increments `incarnation` after a restore, and gives the players higher sequence numbers than ever before.
 
         A checkpoint with the new sequence numbers is saved before any message is sent with them.
         """
@@ -157,7 +159,7 @@ class Checkpointer:
 
 
 def number_from(player: Player, sequence: int) -> None:
-    """Raises a player's next sequence number to at least `sequence`.
+    """Increases the sequence number of a player's next message to `sequence`, unless it is already that high.
 
     This is needed after a rollback. Otherwise the neighbours would treat the messages from before the rollback as newer
     than the player's new messages. If the player has a privacy budget, its random stream for training is also advanced.
@@ -195,8 +197,8 @@ class ModelFailures:
     def skip_or_raise(self, player: Hashable, error: ModelError) -> None:
         """Handles a model failure that occurred during a measurement.
 
-        The player is set aside if the failure policy is `skip` and the error does not come from a plug-in. In all other
-        cases the error is raised.
+        The player is taken out of play if the failure policy is `skip` and the error does not come from a plug-in. In
+        all other cases the error is raised.
         """
         if self._plan.policy != "skip" or isinstance(error, PluginError):
             raise error

@@ -69,7 +69,7 @@ class Host:
         self._counting = threading.Lock()
 
     def move(self, players: Iterable[Hashable] | None = None, *, first: bool = False) -> list[Envelope]:
-        """Moves players, and returns their messages and requests without delivering them.
+        """Lets each player make one move, and returns the resulting messages and requests without delivering them.
 
         Arguments:
             players: the names of the players; None for all.
@@ -185,7 +185,7 @@ class Host:
     # --- checkpoints ----------------------------------------------------------------------------------------------
 
     def state(self) -> dict[str, Any]:
-        """Returns everything that the next moves depend on, as a tree for a checkpoint."""
+        """Returns everything that the next moves depend on, as nested containers for a checkpoint."""
         with self._counting:
             sent, sizes = dict(self.sent), dict(self.bytes)
             kept = {} if self._archive is None else {"published": self._archive.state()}
@@ -232,7 +232,7 @@ class Host:
         self._place(taken_back, self.graph_index)
 
     def envelope_state(self, envelopes: Iterable[Envelope]) -> list[Any]:
-        """Returns envelopes as a tree of plain values, for a checkpoint."""
+        """Converts envelopes (messages or requests with their addresses) to nested plain values, for a checkpoint."""
         order = self._positions
         return [
             [order[one.sender], order[one.listener], *([None, {}] if one.message is None else one.message.state())]

@@ -55,7 +55,7 @@ class Archive(Protocol):
         ...
 
     def state(self) -> Any:
-        """Returns the recorded messages as a tree for a checkpoint."""
+        """Returns the recorded messages in a form that a checkpoint can store."""
         ...
 
     def load(self, state: Any) -> None:
@@ -184,7 +184,7 @@ class Failure:
 
     @property
     def error(self) -> ModelError:
-        """The error to raise, with the traceback as a note."""
+        """This failure as a `ModelError` or a `PluginError`, with the original traceback attached as a note."""
         where = self.player, self.move, self.cause
         error = ModelError(*where) if self.plugin is None else PluginError(*where, self.plugin)
         error.add_note(self.trace)
@@ -200,11 +200,11 @@ class Report:
         process: the id of the actor's process.
         incarnation: the number of times that the actor has been restored from a checkpoint.
         graph_index: the index of the actor's current graph.
-        players: the views of the players that are present, in order.
+        players: a `PlayerView` (a snapshot) of each player that is present, in order.
         superseded: the number of queued messages that were replaced by a newer message before they could be sent.
         unreachable: the number of messages that were not delivered because the receiver's actor was unreachable.
         failure: the failure that ended play in this actor, or None.
-        aside: the players that were set aside after a failure.
+        aside: maps each player that was taken out of play after a failure to that failure.
         restarted: the number of model restarts.
     """
 

@@ -17,7 +17,9 @@ It is a pair of a `Packet` and a list of large payloads, or of references to the
 
 
 class OutOfStepError(Exception):
-    """Raised if an actor is asked to play a round other than its current round after a restart from a checkpoint.
+    """An actor was asked to play a round other than its current round.
+
+    This can happen after the actor has restarted from a checkpoint.
 
     Unlike `ModelError`, this error does not mean that a model failed.
     """
@@ -65,7 +67,10 @@ class SynchronousPlay:
         self.held = [*(one for one in self.held if absent.isdisjoint((one.sender, one.listener))), *joining]
 
     async def publish(self, number: int, homes: Sequence[int]) -> list[Parcel]:
-        """Packs the players' latest messages into one parcel for each actor index in `homes`; see `answer`."""
+        """Returns the players' latest messages, packed into one parcel for each receiving actor.
+
+        `number` is the number of the round, from 0. `homes` holds the indices of the receiving actors.
+        """
         async with self._beat:
             self._require(number)
             return self._parcels(self.held, homes)
@@ -92,10 +97,11 @@ class SynchronousPlay:
             return self._parcels(self._answers, homes)
 
     async def move(self, number: int, homes: Sequence[int], parcels: Sequence[Parcel]) -> list[Parcel]:
-        """Delivers the pending messages of a round, moves the players, and returns their new messages as parcels.
+        """Delivers the pending messages of a round, lets each player move, and returns the new messages, packed.
 
-        The pending messages are the replies to pull requests, or the pushed messages if no player pulls. The arguments
-        and the result are the same as for `answer`.
+        In a game with pull gossip, the pending messages are the replies to pull requests. Otherwise they are the
+        messages from the players' previous moves. The arguments are the same as for `answer`. The result has one parcel
+        of packed messages for each actor index in `homes`.
 
         Raises:
             ModelError: a model failed.
@@ -119,8 +125,8 @@ class SynchronousPlay:
         """Delivers local and remote messages, and returns the pull requests as (requester, neighbour).
 
         Arguments:
-            local: the envelopes that the players of this process have sent. Messages to other processes have already
-                arrived, so this method only counts them.
+            local: the envelopes that the players of this process have sent. If a message is for another process, it has
+                already been sent there, so this method only adds it to the message counts.
             parcels: the parcels from other processes.
         """
         requests: list[tuple[Hashable, Hashable]] = []

@@ -122,7 +122,7 @@ class Outbox:
                 self._sending[home] = asyncio.create_task(self._send(home))
 
     def clear(self) -> None:
-        """Drops the queued envelopes. Batches in flight are still delivered."""
+        """Drops the queued messages and requests. Those that are already being sent are still delivered."""
         self._waiting.clear()
 
     async def sent(self) -> None:

@@ -20,7 +20,8 @@ def sparse_weights(objective: Objective, least: float, limit: int, present: NDAr
     """Returns weights, `[k + 1]`, that approximately minimise the objective with at most `limit` neighbours.
 
     The weights are fitted repeatedly. After each fit, the neighbours are ranked by weight, and the lower half is
-    removed, but no more than are needed to reach `limit`. This is a heuristic, which need not find the best subset.
+    removed, except that at least `limit` neighbours are kept. This heuristic need not find the best subset. The
+    selected subset replaces the neighbours in `present` only if it is clearly better.
 
     Arguments:
         objective: the cross-validation error, as a function of the weights of the private rows and of all k candidates.

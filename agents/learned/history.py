@@ -151,7 +151,7 @@ class History:
         return bool(distance <= _ALARM * shares**2 @ self._table["variance"][places])
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. If a player was already a neighbour, its running statistics are kept."""
+        """Replaces the set of neighbours. The running statistics of the neighbours that remain are kept."""
         before, old = self._place, self._table
         self._place = {sender: k for k, sender in enumerate(neighbours)}
         self._table, self._latest = self._new_table(len(self._place)), {}

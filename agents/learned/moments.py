@@ -73,8 +73,9 @@ class Moments:
     def calibrate(self, model: GenerativeModel, rng: np.random.Generator) -> None:
         """Excludes the second-order features (squares and products) that the model fails to reproduce.
 
-        The model must have been trained on the private rows alone. Without this step, a player would find all messages
-        from similar models useless if its model cannot fit some features, such as correlations.
+        The model must have been trained on the private rows alone. A model may be unable to fit some features, such as
+        correlations. Without this step, messages from similar models would all differ from the private rows in these
+        features, and the player would judge them useless.
         """
         self.fitted = self._features.orders < 2
         if not self.fitted.all():
@@ -92,15 +93,19 @@ class Moments:
         return np.where(covered, means, shares * self._within).ravel()
 
     def centre(self, mixture: Array, pooled: Array) -> Array:
-        """Returns the mean statistics at which the inner product is evaluated, `[d]`; see `Statistics.centre`."""
+        """Returns the mean statistics, `[d]`, that set the scale of the distance between two sets of rows.
+
+        See `Statistics.centre` for the arguments.
+        """
         middle = (mixture + pooled).reshape(self._counts.shape) / 2
         values = _within_classes(mixture.reshape(middle.shape)) * middle[:, :1]
         return np.where(self._features.orders == 0, middle, values).ravel()
 
     def duals(self, differences: Array, centre: Array) -> Array:
-        """Multiplies each difference of mean statistics by the matrix M of the inner product, `[m, d]`.
+        """Multiplies each row of `differences` by the matrix of the inner product; see `Statistics.duals`.
 
-        Features are centred within each class, so that label skew contributes to a distance only once.
+        Each row is a difference between two vectors of mean statistics. Features are centred within each class. A
+        difference in class frequencies therefore adds to a distance once, and not again for every feature.
         """
         blocks, within = (
             differences.reshape(-1, *self._counts.shape),
@@ -112,7 +117,10 @@ class Moments:
         return np.asarray(duals.reshape(differences.shape))
 
     def variances(self, spaces: Sequence[Space], centre: Array) -> tuple[Array, Array]:
-        """Returns the sampling variance of the private means, and its gradient; see `Statistics.variances`."""
+        """Returns the sampling variance of the private rows' mean statistics, and the gradient of this variance.
+
+        The gradient is taken with respect to `centre`. See `Statistics.variances` for the shapes.
+        """
         scales, frequency = self._scales(centre), self._features.orders == 0
         scaled = self._variances * scales
         slopes = -scaled * scales

@@ -44,8 +44,12 @@ class Objective:
     def minimise(self, least: float) -> Array:
         """Returns the best weights, `[k + 1]`, which sum to 1 and give at least `least` to the private rows.
 
-        On the simplex the error is a quadratic form ‖A x‖². To minimise this form, the method minimises ‖A x‖² + (Σ x −
-        1)² over x ≥ 0, which is a non-negative least squares problem. It then rescales the solution to sum to 1.
+        The first weight belongs to the private rows, and the others to the k senders.
+
+        Let x be the fractions in which the remaining weight, 1 − `least`, is divided among these sources. Up to a
+        constant and a scale, the cross-validation error is then a quadratic form ‖A x‖². The method minimises
+        ‖A x‖² + (Σ x − 1)² over x ≥ 0, which is a non-negative least squares problem. It then rescales the solution to
+        sum to 1.
         """
         from scipy.optimize import nnls  # imported late, as it would slow the start of every player
 

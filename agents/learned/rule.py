@@ -38,10 +38,10 @@ _NEGLIGIBLE = 0.01
 
 @final
 class CrossValidation:
-    """The weighting rule that `games.LearnedWeights` configures.
+    """A weighting rule that learns the weights of a player's neighbours by cross-validation on its private rows.
 
-    The rule refits the weights on a schedule. It also refits them immediately if the number of senders changes or the
-    messages deviate from their running averages.
+    `games.LearnedWeights` configures this rule. The rule refits the weights on a schedule. It also refits them
+    immediately if the number of senders changes or the messages deviate from their running averages.
 
     Arguments:
         settings: the limit on the neighbours and the bound on the self-weight.
@@ -88,7 +88,7 @@ class CrossValidation:
         return chosen
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. If a player was already a neighbour, it keeps its weight and statistics."""
+        """Replaces the set of neighbours. The neighbours that remain keep their weights and running statistics."""
         self._asked = {sender: self._asked.get(sender, -1) for sender in neighbours}
         self._weights = {sender: self._weights[sender] for sender in self._asked if sender in self._weights}
         self._due = 0
@@ -108,7 +108,7 @@ class CrossValidation:
         }
 
     def load(self, state: Mapping[str, Any]) -> None:
-        """Restores the weights, the schedule and the running statistics from a result of `state()`."""
+        """Restores the weights, the refitting schedule and the running statistics from a result of `state()`."""
         self._weights = {j: float(w) for j, w in zip(self._asked, state["weights"], strict=True) if w > 0}
         self._asked = dict(zip(self._asked, map(int, state["asked"]), strict=True))
         self._senders, self._due = int(state["senders"]), int(state["due"])

@@ -13,7 +13,11 @@ from ...games.families.base import Array
 
 
 class Statistics(Protocol):
-    """A vector of d statistics of a row, with an inner product that measures differences between their means."""
+    """The protocol of the statistics by which a player compares messages with its private rows.
+
+    Each row has a vector of d statistics. Two sets of rows are compared by the difference of their mean vectors. An
+    inner product defines the size of this difference.
+    """
 
     target: Array
     """The mean of the statistics over the player's training rows, `[d]`."""
@@ -32,25 +36,31 @@ class Statistics(Protocol):
         ...
 
     def centre(self, mixture: Array, pooled: Array) -> Array:
-        """Returns the mean statistics at which the inner product is evaluated, `[d]`.
+        """Returns the reference point of the inner product, as a vector of d mean statistics.
+
+        The inner product measures differences between mean statistics. Its matrix depends on this reference point.
 
         Arguments:
-            mixture: the mean of the present training mixture, `[d]`.
-            pooled: the average over all sources, `[d]`. This average estimates the frequency of rare categories better
-                than `mixture`. However, Byzantine senders can shift it, so the inner product may use only its bounded
-                statistics.
+            mixture: the mean statistics of the sources under their current weights, `[d]`.
+            pooled: the unweighted average of the mean statistics of all sources, `[d]`. This average estimates the
+                frequency of rare categories better than `mixture`. However, Byzantine senders can shift it, so an
+                implementation must use `pooled` only for statistics with a bounded range.
         """
         ...
 
     def duals(self, differences: Array, centre: Array) -> Array:
-        """Multiplies each difference of mean statistics by the matrix M of the inner product, `[m, d]`.
+        """Multiplies each row of `differences` by the matrix M of the inner product, and returns the products.
 
-        The inner product of two differences a and b is ⟨a, b⟩ = aᵀ M b, where M is evaluated at `centre`.
+        Each row is a difference between two vectors of mean statistics. The input and the result have the shape
+        `[differences, statistics]`. The inner product of two differences a and b is ⟨a, b⟩ = aᵀ M b, where M is
+        evaluated at `centre`.
         """
         ...
 
     def variances(self, spaces: Sequence[Space], centre: Array) -> tuple[Array, Array]:
-        """Returns the sampling variance of the private mean `own`, measured with the inner product at `centre`.
+        """Returns the sampling variance of the private rows' mean statistics, and the gradient of this variance.
+
+        The variance is the expected squared error of the attribute `own`, measured with the inner product at `centre`.
 
         Returns:
             A pair of arrays. The first array, `[k]`, has one entry for each of `spaces`. The entry is the variance of
@@ -73,11 +83,12 @@ of a fold of the private rows.
 
 @final
 class SufficientStatistics:
-    """The sufficient statistics of an exponential family, with the Fisher metric M = V(μ)⁻¹ at the training mixture.
+    """Compares sets of rows by the means of the sufficient statistics of an exponential family.
 
-    Half of a squared distance then approximates a loss of log-likelihood in nats. M is the Jacobian of the natural
-    parameters θ(μ). The product of M with a vector can therefore be computed as a finite difference, without forming
-    the matrix.
+    Distances use the Fisher metric M = V(μ)⁻¹, where V(μ) is the covariance of the statistics at the mean parameters μ
+    that `centre` returns. Half of a squared distance then approximates a loss of log-likelihood in nats. M is the
+    Jacobian of the natural parameters θ(μ). The product of M with a vector can therefore be computed as a finite
+    difference, without forming the matrix.
 
     Arguments:
         family: the player's family.
@@ -112,11 +123,11 @@ class SufficientStatistics:
         return np.asarray((natural[:-1] - natural[-1]) / _STEP)
 
     def variances(self, spaces: Sequence[Space], centre: Array) -> tuple[Array, Array]:
-        """Returns the sampling variance of `own`, repeated for each space, and the gradient of that variance.
+        """Returns the sampling variance of the private rows' mean statistics, and the gradient of this variance.
 
-        Both are estimated from folds of the private rows. The gradient with respect to `centre` is a weighted sum with
-        one term per fold. Each term is the second derivative of the natural parameters θ, taken in the direction of
-        that fold's mean.
+        The same variance is returned once for each entry of `spaces`. The variance and its gradient are estimated from
+        folds of the private rows. The gradient with respect to `centre` is a weighted sum with one term per fold. Each
+        term is the second derivative of the natural parameters θ, taken in the direction of that fold's mean.
         """
         steps, count = _FOLD_STEP * self._folds, len(self._folds)
         natural = self._family.natural(np.vstack([centre + steps, centre - steps, centre]))

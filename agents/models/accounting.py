@@ -97,7 +97,7 @@ class ReleaseAccountant:
         return PrivacySpent(self.budget.epsilon, self.budget.delta, exhausted=True)
 
     def state(self) -> State:
-        """Returns the state for a checkpoint, which records whether the released statistics have been used."""
+        """Returns the state for a checkpoint: whether the noisy statistics of the private rows have been used."""
         return {"looked": self.looked}
 
     def load(self, state: State) -> None:
@@ -206,7 +206,7 @@ class GradientAccountant:
     def keep(self, state: State) -> None:
         """Ensures that a rollback does not refund privacy budget. `state` is the `state()` from before the rollback.
 
-        The recorded spending is raised to at least the spending in that state.
+        If that state records more spending than this accountant, the accountant adopts the higher spending.
         """
         self._rho = np.maximum(self._rho, state["rho"])
         if state["steps"] > self.steps:
@@ -261,9 +261,9 @@ def _least_noise(epsilon: float, delta: float, schedule: tuple[tuple[float, int]
 
 
 def _caps(epsilon: float, delta: float) -> NDArray[np.float64]:
-    """Returns, for each order, the largest Rényi cost that gives (ε, δ)-DP.
+    """Returns, for each Rényi order in `ORDERS`, the largest Rényi DP cost that still guarantees (ε, δ)-DP.
 
-    Orders with a negative value are unusable.
+    A negative entry means that this order cannot give the guarantee.
     """
     orders = np.array(ORDERS)
     return np.asarray(epsilon - np.log1p(-1 / orders) + np.log(delta * orders) / (orders - 1))

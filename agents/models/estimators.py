@@ -239,10 +239,10 @@ class SynthesizerModel(_Refitted):
 
 
 def _takes_rows(make: Callable[..., Any]) -> bool:
-    """Returns whether a factory is called with the training rows.
+    """Returns whether the synthesizer factory `make` should receive the training rows as its argument.
 
-    Every factory is called with the rows, with two exceptions: a class that takes no positional argument, and a class
-    whose first positional argument has a default other than None.
+    The result is False only if `make` is a class that takes no positional argument, or a class whose first positional
+    argument has a default other than None.
     """
     if not inspect.isclass(make):
         return True
@@ -339,7 +339,10 @@ class Commons:
 
     @property
     def mean_parameters(self) -> Array | None:
-        """The mean statistics of the pool, `[size]`, or None if it has no family or no rows."""
+        """The weighted mean of the exponential family's sufficient statistics over the pooled rows, `[size]`.
+
+        The value is None if the pool is empty or was created without a family.
+        """
         if self._family is None or not self._pool:
             return None
         family = self._family
@@ -459,7 +462,7 @@ class GeneratorWithClassifier:
 
     @property
     def stratifies(self) -> bool:
-        """Whether the generator accepts stratified random numbers."""
+        """Whether the wrapped model `generator` supports stratified sampling."""
         return bool(getattr(self._generator, "stratifies", False))
 
     def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:

@@ -187,7 +187,10 @@ class ExponentialFamilyModel:
         self._mean = self._checked(np.array(parameters["mean"], np.float64))
 
     def state(self) -> State:
-        """Returns μ, the number of steps taken and, with privacy, whether the released statistics have been used."""
+        """Returns the mean parameters μ and the number of steps taken.
+
+        With a privacy budget, the state also records whether the noisy statistics of the private rows have been used.
+        """
         spent = {} if self.accountant is None else self.accountant.state()
         mean = None if self._mean is None else self._mean.copy()
         return OldKeys({"mean": mean, "steps": self._steps, **spent}, table="mean")

@@ -100,11 +100,12 @@ class NgramModel:
         return self.space.batch(self._spellings.decode(rows))
 
     def log_density(self, batch: Batch) -> Array:
-        """Returns the log-probability of the given spellings of each row, in nats, `[n]`.
+        """Returns the log-probability of the observed spellings of each row, in nats, `[n]`.
 
-        The result is exact for rows that have all spellings. It is also exact if, in the training words, each given
-        letter was paired with only one letter of the missing spellings. Otherwise the result is estimated from one
-        imputation. An empty word has the log-probability −∞ if no training word was empty.
+        A row is a word, and each variable is the spelling of that word in one script. The result is exact for rows that
+        have all spellings. It is also exact if each observed letter determines the missing letters at its position, as
+        judged by the training words. Otherwise the result is estimated from one imputation. An empty word has the
+        log-probability −∞ if no training word was empty.
         """
         self._learned()
         return self._filled(batch, np.random.default_rng(0))[1]
@@ -398,7 +399,10 @@ class _Counts:
         self.kinds = np.diff(np.concatenate([[0], np.cumsum(counts > 0)])[first]).astype(np.float64)  # T(h)
 
     def find(self, numbers: Ids, symbols: Ids) -> Ids:
-        """Returns the index of the count of each symbol after its context, or −1 if the pair was never seen."""
+        """Looks up pairs (context, next symbol), and returns the position of each pair in the array of counts.
+
+        `numbers` holds the indices of the contexts. The position is −1 for a pair that did not occur in training.
+        """
         wanted = numbers * self.radix + symbols
         place = np.minimum(np.searchsorted(self.keys, wanted), len(self.keys) - 1)
         return np.where((numbers >= 0) & (self.keys[place] == wanted), place, _UNSEEN)
@@ -443,7 +447,11 @@ class Spellings:
         self._places = [math.prod(self._sizes[k + 1 :]) for k in range(len(self._sizes))]
 
     def base(self) -> Array:
-        """Returns the uniform distribution over all tuples of letters and the joint end symbol, `[size]`."""
+        """Returns the base distribution for smoothing, with one probability for each joint symbol.
+
+        A joint symbol is a tuple with one entry for each spelling. The distribution is uniform over the tuples that
+        hold only letters and the one tuple that ends all spellings. All other tuples have the probability 0.
+        """
         letters = np.ones(1, bool)
         for size in self._sizes:
             letters = np.outer(letters, np.arange(size) < size - 1).reshape(-1)

@@ -154,10 +154,11 @@ class Batchable(Protocol):
     def at_once(
         self, method: str, models: Sequence[Any], requests: Sequence[tuple[Any, ...]]
     ) -> Sequence[tuple[Any] | None]:
-        """Calls `method` on all models in one batch, and returns each result in a tuple of length one.
+        """Calls `method` on all models in one batched operation, and returns one entry per model.
 
-        `requests` has the arguments for each model. The entry of a model is None if that model must be called
-        separately. That model and its random stream are then left unchanged.
+        `requests` holds the arguments for each model. A returned entry is the tuple `(result,)`, or None if the model
+        could not be batched and must be called separately. In that case, the model and its random stream are left
+        unchanged.
         """
         ...
 
@@ -174,8 +175,9 @@ class Accountant(Protocol):
     attribute `accountant`. If the attribute is missing or None, the model has no budget. Once the budget is spent,
     `learn` has no effect.
 
-    The model's own `state()` must also include the spent budget. Regret estimation trains clones of the model, and sets
-    their `accountant` to None. The clones send nothing. Such a clone must then train without a budget.
+    The model's own `state()` must also include the spent budget. A model must train without a budget if its
+    `accountant` is set to None. Regret estimation relies on this to train clones of the model, which never send
+    messages.
     """
 
     budget: Privacy
@@ -398,7 +400,7 @@ def steps_taken() -> list[LearningProgress]:
 
 
 def require_at_least(least: int, **options: float) -> None:
-    """Raises a `ValueError` that names the first option below `least`."""
+    """Raises a `ValueError` if the value of a keyword argument is less than `least`. The error names the argument."""
     for name, value in options.items():
         if value < least:
             raise ValueError(f"{name} is {value}, expected at least {least}")

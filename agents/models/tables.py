@@ -157,10 +157,11 @@ class TableFamily(PartialFamily):
             return np.asarray(np.log(mass[codes]))
 
     def part(self, batch: Batch) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
-        """Returns indices into the marginal table over the variables that the batch has.
+        """Maps the cells of the joint table and the rows of a batch to the cells of a marginal table.
 
-        The first array, `[cells]`, has the marginal cell to which each cell of the joint table belongs. The second
-        array, `[n]`, has the marginal cell of each row.
+        The marginal table covers only the variables that the batch has. The result is a pair of arrays of indices into
+        this table. The first array, `[cells]`, has one index for each cell of the joint table. The second array, `[n]`,
+        has one index for each row.
         """
         held = Space(tuple(v for v in self.space if v.name in batch.space))
         if held.names not in self._parts:
@@ -582,7 +583,10 @@ class ClassGaussians:
         return self.means[c, rest] + scaled.T @ gain, sigma[np.ix_(rest, rest)] - gain.T @ gain
 
     def posterior(self, x: Array, seen: NDArray[np.int64]) -> Array:
-        """Returns the class posterior p(c | x_seen) of each row, `[n, C]`."""
+        """Returns the probability of each class given the observed values of each row, `[n, classes]`.
+
+        `x` holds the observed values, and `seen` holds their positions in the vector of all real-valued variables.
+        """
         return np.asarray(softmax(self.log_joint(x, seen), axis=1))
 
     def draw(

@@ -148,7 +148,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
         held = [self._observed if part.private and self._secret_gaps else part.rows for part in minibatch]
 
         def counted(name: str) -> float:
-            """Returns the number of training rows of a network. The network's loss is divided by this number.
+            """Returns the number of rows by which the summed loss of the variable `name` is divided.
 
             The number does not depend on which values are missing in the private rows. Otherwise one private row could
             rescale the gradients of all other rows.
@@ -351,11 +351,11 @@ class Gibbs(nn.Module):
         return total / total.sum(1, keepdim=True)
 
     def taught(self, given: Collection[str]) -> list[str]:
-        """Returns the names of the valid target variables for training on rows in which `given` was observed.
+        """Returns the names of the variables whose networks can be trained on rows with the observed variables `given`.
 
-        The other variables of these rows are imputed. Every observed variable is a valid target. A latent variable is
-        also a valid target if another missing variable was sampled after it. A network would learn nothing from a value
-        that it has just sampled itself.
+        The other variables of these rows are imputed. Every observed variable is a valid training target. A latent
+        variable is also a valid target if another missing variable was sampled after it. A network would learn nothing
+        from a value that it has just sampled itself.
         """
         missing = [name for name in self.names if name not in given]
         return [name for name in self.names if name in given or (name in self._latents and name != missing[-1])]
@@ -378,7 +378,10 @@ class Gibbs(nn.Module):
         return self._lesson(name, {**whole, name: rows[name]}, seen, stream)
 
     def losses(self, name: str, lesson: Rows) -> Tensor:
-        """Returns one network's loss for each row of the training inputs from `lesson`, `[n]`."""
+        """Returns the loss of each row, `[n]`, for the network that predicts the variable `name`.
+
+        The argument `lesson` holds the network's training inputs, as the method `lesson` returns them.
+        """
         rows = {v: lesson[f"value {v}"] for v in self.names}
         seen = {v: lesson[f"seen {v}"] for v in self.names}
         return self.network(name).losses(rows, seen, lesson["noise"])
@@ -549,7 +552,7 @@ class FlatConditional(nn.Module):
         self.body = _Predictor(self.inputs, sizes, _width(target) * (2 if target.kind == "real" else 1), depth)
 
     def logits(self, rows: Rows, seen: Seen) -> Tensor:
-        """Returns the parameters of the target variable's distribution for each row, `[n, numbers]`.
+        """Returns the parameters of the target variable's distribution for each row, `[n, parameters]`.
 
         They are logits for a discrete variable, and means and log standard deviations for a real-valued variable.
         """
@@ -608,7 +611,7 @@ class ImageConditional(nn.Module):
         self.log_sigma = pixel_log_sigma(target)
 
     def noise(self, n: int, stream: torch.Generator) -> Tensor:
-        """Samples the reparametrisation noise of the latent code, `[n, code]`."""
+        """Samples standard normal noise for the reparametrisation trick of the VAE, `[n, size of the latent code]`."""
         return normal((n, self._code), stream)
 
     def losses(self, rows: Rows, seen: Seen, noise: Tensor) -> Tensor:
@@ -634,7 +637,10 @@ class ImageConditional(nn.Module):
         return draw_values(output, self.log_sigma, stream) if noise or self.log_sigma is None else output
 
     def _code_prior(self, vector: Tensor, planes: Tensor | None) -> tuple[Tensor, Tensor]:
-        """Returns the mean and log-variance of the prior p(h | u), each `[n, code]`."""
+        """Returns the mean and the log-variance of the prior of the VAE's latent code, given the other variables.
+
+        Both tensors have the shape `[n, size of the latent code]`.
+        """
         if self.prior is None:
             zero = vector.new_zeros((len(vector), self._code))
             return zero, zero
@@ -659,8 +665,8 @@ class Inputs(nn.Module):
     def forward(self, rows: Rows, seen: Seen) -> tuple[Tensor, Tensor | None]:
         """Encodes the rows, and returns a vector of the non-image inputs and the channels of the images.
 
-        The vector has the shape `[n, size]`. The channels have the shape `[n, planes, rows, columns]`, and are None if
-        no input is an image.
+        The vector has the shape `[n, size]`. The channels of all input images are concatenated into one tensor
+        `[n, channels, height, width]`, which is None if no input is an image.
         """
         n = length(rows)
         flags = [seen[v.name].to(torch.float32)[:, None] for v in (*self._flat, *self.images)]
@@ -728,7 +734,10 @@ class _Encoder(nn.Module):
 
 
 class _Decoder(nn.Module):
-    """The VAE decoder, which maps a vector and the other images' channels to an image `[n, out, rows, columns]`."""
+    """The VAE decoder, which predicts one image from the latent code and the other variables.
+
+    Its inputs are a vector and the channels of the other images. Its output is `[n, channels, height, width]`.
+    """
 
     def __init__(self, target: Variable, inputs: Inputs, code: int, sizes: _Sizes, depth: int) -> None:
         super().__init__()

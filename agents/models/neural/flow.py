@@ -87,7 +87,11 @@ class FlowModel(TorchModel["_ScaledFlow"]):
             )
 
     def losses(self, minibatch: Sequence[SourceRows], stream: torch.Generator) -> Iterator[RowLosses]:
-        """Yields the negative log-likelihood of each row. The first call also sets the scaling if none was given."""
+        """Yields the negative log-likelihood of each row.
+
+        If the option `scaling` was not given, the first call also estimates the mean and the scale with which the flow
+        standardises its input.
+        """
         if not self.network.is_scaled:
             self.network.scale_by(*_moments(self.space, [part.source for part in minibatch]))
         rows = whole_rows(self.space, minibatch)

@@ -192,7 +192,7 @@ class HVAE(TorchModel["Hierarchy"]):
             yield RowLosses(net.class_losses, holding([as_many, *groups], names), "classifier", count)
 
     def draw(self, n: int, stream: TorchStream) -> Rows:
-        """Samples n rows from the top down, each with a class, latent variables and an image."""
+        """Samples n rows with the decoder: first the class (if any), then the latent variables, and then the image."""
         return self.network.generate(n, stream, self.chunk)
 
     def complete(self, batch: Batch, rng: np.random.Generator) -> Batch:
@@ -305,7 +305,7 @@ class Hierarchy(nn.Module):
         self.log_sigma = pixel_log_sigma(image)
 
     def generate(self, n: int, stream: TorchStream, chunk: int) -> Rows:
-        """Samples n rows from the top down, `chunk` at a time."""
+        """Samples n rows with the decoder, from the top of the hierarchy down to the image, `chunk` rows at a time."""
         return joined([self._fill_down({}, size, stream)[0] for size in chunk_sizes(n, chunk)])
 
     def complete(self, rows: Rows, stream: TorchStream, chunk: int, sweeps: int = 0) -> Rows:
@@ -508,8 +508,10 @@ def _log_bits(logits: Tensor, bits: Tensor) -> Tensor:
 class Architecture(Protocol):
     """A factory for the networks of an `HVAE`.
 
-    Every network takes `(vector [n, given], image [n, rows, columns] or None)`, and each method describes its output.
-    The vector concatenates the one-hot class and the latent variables, encoded as ±1.
+    Every network is called as `network(vector, image)`. The argument `vector`, `[n, given]`, concatenates the one-hot
+    class and the bits of the input latent variables, encoded as ±1. Its width `given` is passed to the method that
+    creates the network. The argument `image` is `[n, rows, columns]` or None. Each method describes the output of its
+    network.
     """
 
     def prior(self, given: int, size: int) -> nn.Module | None:
@@ -532,9 +534,10 @@ class Architecture(Protocol):
         ...
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
-        """Returns the network of q(z_k | latents below, x), with logits `[n, size]`.
+        """Returns the encoder network of one latent variable z_k, which outputs the logits of its bits, `[n, size]`.
 
-        `lowest` is set for the latent variable next to the image.
+        The network models q(z_k | latents below, x), where x is the image. `lowest` is True if z_k is the lowest latent
+        variable of the hierarchy, directly above the image.
         """
         ...
 
@@ -586,7 +589,9 @@ class Fast(Architecture):
 
 @dataclass(frozen=True)
 class PaperDigits(Architecture):
-    """The paper's networks for binarised 28×28 digits (experiment A), for latents z0 and z1.
+    """The `HVAE` architecture of experiment A in Schlesinger & Flach (2025), for binarised 28×28 digits.
+
+    It is designed for two latent variables, z0 and z1.
 
     Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025, and its code.
     """
@@ -604,7 +609,10 @@ class PaperDigits(Architecture):
         return _TransposedStack(given, 32, shape)
 
     def encoder(self, given: int, size: int, shape: Shape, *, lowest: bool) -> nn.Module:
-        """Returns a convolutional encoder, in which the input vector is added linearly in every layer."""
+        """Returns a convolutional encoder of the image.
+
+        Every layer also adds a linear function of the input vector, which holds the class and the lower latents.
+        """
         return _ConvolutionStack(given, 32, size, shape)
 
     def classifier(self, classes: int, shape: Shape) -> nn.Module:
@@ -614,15 +622,17 @@ class PaperDigits(Architecture):
 
 @dataclass(frozen=True)
 class PaperFashion(Architecture):
-    """The paper's networks for 28×28 Fashion-MNIST images (experiment B), for a class and latents z0 and z1.
+    """The `HVAE` architecture of experiment B in Schlesinger & Flach (2025), for 28×28 Fashion-MNIST images.
+
+    It is designed for a class c and two latent variables, z0 and z1.
 
     Arguments:
         width: the base number of channels w. The convolutions have w, 2w, 2w, 2w and 4w channels, followed by the
             output layer.
-        hidden: the width of the hidden layers of p(z1 | z0, c) and q(z0 | z1, c). The paper uses 4 (10 + dim z0 + dim
-            z1).
+        hidden: the width of the hidden layers of p(z1 | z0, c) and q(z0 | z1, c). The paper uses
+            4 × (10 + bits of z0 + bits of z1).
 
-    The source is the same as that of `PaperDigits`.
+    Source: Schlesinger & Flach, *Game-theoretic distributed learning of generative models*, 2025, and its code.
     """
 
     width: int
@@ -768,10 +778,10 @@ class _Convolution(nn.Conv2d):
 
 
 class _ConvolutionStack(nn.Module):
-    """The paper's convolutional encoder, with tanh activations.
+    """The convolutional encoder of Schlesinger & Flach (2025), with tanh activations.
 
-    Its feature maps have the side lengths 28 → 27 → 13 → 11 → 9 → 4 → 1. The input vector is added linearly in every
-    layer.
+    Its feature maps have the side lengths 28 → 27 → 13 → 11 → 9 → 4 → 1. Every layer also adds a linear function of the
+    input vector, which holds the class and the lower latents.
     """
 
     def __init__(self, given: int, width: int, size: int, shape: Shape) -> None:
@@ -790,7 +800,7 @@ class _ConvolutionStack(nn.Module):
 
 
 class _TransposedStack(nn.Module):
-    """The paper's decoder, which consists of transposed convolutions with tanh activations.
+    """The image decoder of Schlesinger & Flach (2025), made of transposed convolutions with tanh activations.
 
     Its feature maps have the side lengths 1 → 4 → 9 → 11 → 13 → 27 → 28.
     """
@@ -808,7 +818,7 @@ class _TransposedStack(nn.Module):
 
 
 def _paper_layers(w: int, size: int, shape: Shape) -> list[tuple[int, int, int, int]]:
-    """Returns the layers of the paper's convolutional encoder, which maps an image to `size` outputs.
+    """Returns the layers of the encoder of Schlesinger & Flach (2025), which maps an image to `size` outputs.
 
     Each layer is a tuple (input channels, output channels, kernel size, stride).
     """

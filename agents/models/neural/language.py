@@ -280,7 +280,11 @@ class LanguageModel(TorchModel[nn.Module]):
         self._fits = True
 
     def _require_readable(self, own: Batch) -> None:
-        """Raises an error if private texts exceed the context, or change in a round trip through the tokenizer."""
+        """Checks that the private texts fit into the model's context, and that the tokenizer preserves them.
+
+        It raises `ValueError` if a text is too long and the option `cut` is off. It raises `PretrainedError` if too
+        many texts change when they are encoded and then decoded.
+        """
         rows = own[self._text.name]
         tokens = self._tokens.read(rows)
         long = sum(len(some) >= self._context for some in tokens)
@@ -320,9 +324,9 @@ class _Tokens(Protocol):
         """Encodes texts, given as rows of bytes `[n, length]`, into token ids, including the end token."""
 
     def ends(self, rows: NDArray[Any]) -> list[list[int]]:
-        """Returns one list per text, which holds the position of each token's last byte.
+        """Returns, for each text, a list with the position in the text of each token's last byte.
 
-        The position of the end token is `length`, which is the number of bytes in a row.
+        `rows` holds the texts as padded bytes, `[n, length]`. The end token is given the position `length`.
         """
 
     def write(self, tokens: Sequence[list[int]], length: int) -> NDArray[np.int32]:

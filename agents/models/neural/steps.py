@@ -71,7 +71,10 @@ class RowLosses:
 
 
 def has_secret_gaps(plan: PrivacyPlan | None) -> bool:
-    """Returns whether the pattern of missing values is private, in which case losses must count every private row."""
+    """Returns whether it must stay secret which values are missing in the private rows.
+
+    If so, the row count by which a loss is divided must include all private rows, even those with missing values.
+    """
     return plan is None or not plan.public_gaps
 
 
@@ -304,10 +307,10 @@ class PrivateSteps:
         The first element is a NumPy generator that samples the minibatches. The second element is a torch generator for
         the privacy noise and for all other random numbers.
 
-        Both generators are seeded from the budget's seed and from one draw from `rng`. The seed also includes ε, δ, the
-        clipping norm, the noise multiplier, the sampling rate, the batch size, the number of steps, and all rows with
-        their weights. A different budget or different rows therefore get different noise even if all seeds are equal.
-        This matters because equal noise in two gradients could be cancelled by subtraction.
+        Both generators are seeded from the seed of the privacy budget and from one draw from `rng`. Their seeds also
+        depend on ε, δ, the clipping norm, the noise multiplier, the sampling rate, the batch size, the number of steps,
+        and all rows with their weights. A different budget or different rows therefore get different noise even if all
+        seeds are equal. This matters because equal noise in two gradients could be cancelled by subtraction.
         """
         budget = self.accountant.budget
         settings = [budget.epsilon, budget.delta, self._clip, self.accountant.noise, filled.rate, filled.size, steps]

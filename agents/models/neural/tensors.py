@@ -60,7 +60,10 @@ def joined(groups: Sequence[Rows]) -> Rows:
 
 
 def grouped(parts: Iterable[Rows]) -> list[Rows]:
-    """Concatenates the parts that have the same variables, and returns these groups. Empty parts are dropped."""
+    """Concatenates sets of rows that have the same variables, and returns one result per combination of variables.
+
+    Each element of `parts` maps variable names to tensors. Elements without rows are dropped.
+    """
     groups: dict[tuple[str, ...], list[Rows]] = {}
     for rows in parts:
         if length(rows):

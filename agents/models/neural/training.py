@@ -372,7 +372,10 @@ class TorchModel(ABC, Generic[Net]):
     def at_once(
         self, method: str, models: "Sequence[TorchModel[Any]]", requests: Sequence[tuple[Any, ...]]
     ) -> list[tuple[Any] | None]:
-        """Trains or samples several models of this kind as stacked networks; see `Batchable`."""
+        """Calls `learn` or `generate` for several models at once, by running their networks as one batched network.
+
+        See `Batchable.at_once` for the arguments and the result.
+        """
         if len(models) < _LEAST:
             return [None] * len(models)
         # Stacks run in parallel with one thread each, as threads that share an operation wait for the slowest.
@@ -467,7 +470,10 @@ def require_label(label: str, minibatch: Sequence[SourceRows]) -> None:
 
 
 def refuse_privacy(model: str, privacy: Privacy | None) -> None:
-    """Raises `PrivacyError` for a finite budget. `model` names the model in the message, such as "a flow"."""
+    """Raises `PrivacyError` if `privacy` has a finite ε. Models without differential privacy call this check.
+
+    `model` is the name of the model in the error message, such as "a flow".
+    """
     if privacy is not None and privacy.finite:
         raise PrivacyError(f"{model} cannot learn with a privacy budget; set privacy.epsilon to .inf")
 
@@ -565,7 +571,10 @@ def _stacked(groups: Sequence[Rows]) -> Rows:
 
 
 def _loss(model: TorchModel[Any], kinds: Sequence[_Part], rows: Sequence[Rows], stream: TorchStream) -> Tensor:
-    """Returns the total loss of one minibatch, which is given as groups of rows with their keys."""
+    """Returns the total loss of one minibatch.
+
+    `rows` holds the minibatch as groups of rows. `kinds` states the size of each group, and whether it is private.
+    """
     minibatch = [
         SourceRows(Source(model.space.empty(), kind.rows / model.batch, kind.own), part, kind.rows, private=False)
         for kind, part in zip(kinds, rows, strict=True)

@@ -12,10 +12,10 @@ from .player import FormerNeighbour, Player
 
 @dataclass(frozen=True, eq=False)
 class Placement:
-    """A player's connections in one graph of a time-varying topology. They include the edges of earlier graphs.
+    """A player's senders and receivers in one graph of a time-varying topology, and those it had in earlier graphs.
 
     Arguments:
-        blueprint: the player's blueprint in this graph.
+        blueprint: the description from which the player is built. It lists the senders and receivers in this graph.
         former_neighbours: the player's senders in earlier graphs. The player still trains on their unused messages.
         former_listeners: the player's receivers in earlier graphs. The player still answers their pull requests.
     """
@@ -25,7 +25,10 @@ class Placement:
     former_listeners: Mapping[Hashable, Space] = field(default_factory=dict)
 
     def followed_by(self, blueprint: Blueprint, absent: Container[Hashable]) -> "Placement":
-        """Returns the placement in the next graph, given the player's blueprint there and the absent players."""
+        """Returns the player's connections in the next graph of the topology, as a new `Placement`.
+
+        `blueprint` describes the player in the next graph, and `absent` names the players that are absent from it.
+        """
         if blueprint.name in absent:
             return Placement(blueprint)
         old = self.blueprint
@@ -56,7 +59,8 @@ class Placements:
     Only the placements of one graph are kept in memory at a time.
 
     Arguments:
-        blueprints: a function that returns the blueprints for the graph with a given index.
+        blueprints: a function that takes the index of a graph, and returns each player's description (`Blueprint`) in
+            that graph.
         absent: the absent players, for each graph.
     """
 
@@ -65,7 +69,7 @@ class Placements:
         self._number, self._placements = -1, dict[Hashable, Placement]()
 
     def at(self, number: int) -> Mapping[Hashable, Placement]:
-        """Returns each player's placement by player name. `number` is the index of the graph.
+        """Returns each player's connections (`Placement`) in the graph with the index `number`, by player name.
 
         Requesting an earlier graph than in the previous call is slow. The former edges depend on all preceding graphs,
         so they are then recomputed from the first graph.

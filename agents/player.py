@@ -151,7 +151,7 @@ class Player:
         return self.publish(number)
 
     def learn(self, number: int, *, alone: bool = False) -> None:
-        """Trains the model, which is the first half of a move.
+        """Performs the first half of a move: trains the model.
 
         Arguments:
             number: the number of the move. It is `moves` + 1, or 0 for the initial training in `open`.
@@ -166,7 +166,7 @@ class Player:
             call_model(Request(self.name, number, self.model, "learn", [*sources], self.streams["learn"], self.threads))
 
     def publish(self, number: int) -> Move:
-        """Generates the messages, which is the second half of a move, and sets `moves` to `number`.
+        """Performs the second half of a move: generates the player's messages, and sets its move count to `number`.
 
         Raises:
             ModelError: the model failed.
@@ -323,14 +323,18 @@ class Player:
         self._accept(former)
 
     def _accept(self, former: Mapping[Hashable, FormerNeighbour]) -> None:
-        """Sets the accepted senders to the neighbours and the given former neighbours."""
+        """Makes the player accept messages from its current neighbours and from the former neighbours in `former`."""
         self._former, self._senders = former, {**self.neighbours, **former}
         self.mailbox.resize(self.neighbours, former)
         if self.weighting is not None:
             self.weighting.resize(self._senders)
 
     def _weighting(self, given: Any) -> Weighting | None:
-        """Returns the given weighting, or creates the one that the player's specification configures."""
+        """Returns the object that chooses the training weights of each move, or None if the player needs none.
+
+        The object is based on `given`. If `given` is None, it is created from the defence or the weighting rule in the
+        player's specification.
+        """
         seed, index = self._place
         if given is None and isinstance(settings := self.spec.weighting, Defence):
             given = Guard(settings, self.data, seed=seed, index=index)
@@ -405,12 +409,13 @@ class Player:
 
     @property
     def logged(self) -> NDArray[np.int32]:
-        """The log of the messages that each move trained on, as an array `[moves, 3 + heard]`.
+        """The log of the messages that each move trained on, as an integer array with one row per move.
 
-        There is one row per move, and shorter rows are padded with -1.
+        A row starts with the move number, the graph index and the sequence number of the player's next message. The
+        remaining columns identify the received messages by their sequence numbers, and are padded with -1.
 
-        If an engine saves a player between two observations, the engine must save and restore this log along with the
-        player's state.
+        The log is cleared each time the run records its progress. If an engine saves a player between two such times,
+        the engine must save and restore this log along with the player's state.
         """
         rows = tuple(self.log)
         if len(rows) == 1:
@@ -455,7 +460,7 @@ def move_together(players: Mapping[Hashable, Player], *, first: bool = False) ->
 
 
 def new_rows(parts: Sequence[Batch], drawn: Stream, seed: int, index: int, move: int) -> list[Batch]:
-    """Samples the private rows of one move, with replacement.
+    """Samples, with replacement, the private rows on which a player trains in one move.
 
     Arguments:
         parts: all private rows.

@@ -1,7 +1,7 @@
-"""Converts the state of a plug-in to a tree that a checkpoint can hold, and back, without pickle.
+"""Converts the state of a plug-in to nested plain values for a checkpoint, and back, without pickle.
 
 Checkpoints hold arrays, scalars, lists and dictionaries with string keys. Other containers, such as a dictionary whose
-keys are players, are stored as a tagged list.
+keys are players, are stored as a list of their items together with the name of their type.
 """
 
 from collections import Counter, OrderedDict, deque
@@ -24,7 +24,7 @@ def encode(value: Any) -> Any:
     The result shares no mutable object with `value`.
 
     Raises:
-        TypeError: the value contains an object of another type.
+        TypeError: the value contains an object whose type a checkpoint cannot hold.
 
     >>> decode(encode({(0, 1): deque([1.5], maxlen=2), "seen": {3}}))
     {(0, 1): deque([1.5], maxlen=2), 'seen': {3}}
@@ -50,7 +50,7 @@ def encode(value: Any) -> Any:
 
 
 def decode(tree: Any) -> Any:
-    """Restores a plug-in's state from the tree that `encode` returned."""
+    """Restores a plug-in's state from the nested plain values that `encode` returned."""
     if isinstance(tree, list):
         return [decode(item) for item in tree]
     if not isinstance(tree, dict):
@@ -70,10 +70,10 @@ def decode(tree: Any) -> Any:
 
 
 def repeats_object(value: Any, seen: set[int]) -> bool:
-    """Returns whether `value` refers to a mutable object twice, or to an object whose id is already in `seen`.
+    """Returns whether `value` contains the same mutable object twice, or an object whose id is already in `seen`.
 
-    The ids of the visited objects are added to `seen`. Such sharing would be lost in a checkpoint, because `decode`
-    would return two separate objects.
+    A checkpoint cannot preserve a shared object, because `decode` would return two separate copies. The ids of the
+    visited objects are added to `seen`.
     """
     if isinstance(value, dict | list | set | deque | np.ndarray | np.random.Generator):
         if id(value) in seen:

@@ -1,4 +1,8 @@
-"""Runs a plug-in during play: gives it a state of its own, checkpoints that state, and reports its failures."""
+"""Runs plug-ins, which are user-supplied functions or objects such as weighting rules.
+
+Each player gets its own copy of a plug-in's state. This module saves that state in checkpoints, and reports the
+plug-in's failures.
+"""
 
 import copy
 import hashlib
@@ -107,11 +111,13 @@ class Plugin:
             raise self.error(player, move, f"its method {method} raised {describe_exception(error)}") from error
 
     def error(self, player: Hashable, move: int, cause: str) -> PluginError:
-        """Returns the error that names the plug-in, the player and the move."""
+        """Creates a `PluginError` whose message names the plug-in, the player, the move and the cause."""
         return PluginError(str(player), move, cause, self.name)
 
     def state(self, player: Hashable, move: int) -> Any:
-        """Returns the plug-in's state as a tree for a checkpoint. The tree is empty if the plug-in has no state.
+        """Returns the plug-in's state for a checkpoint, as nested dictionaries and lists of plain values and arrays.
+
+        The result is empty if the plug-in has no state.
 
         Raises:
             PluginError: the method `state()` raised an exception, or returned what a checkpoint cannot hold.
@@ -166,7 +172,11 @@ class Plugin:
                 object.__setattr__(owner, name, value)
 
     def _variables(self) -> dict[str, Any]:
-        """Returns the attributes, `partial` keywords and items that may hold the plug-in's state, by name."""
+        """Returns the values that may hold the plug-in's state, by name.
+
+        These are its attributes, its keyword arguments if it is a `functools.partial`, and its items if it is a
+        dictionary, a list or a set.
+        """
         owner, found = self.owner, dict[str, Any]()
         stored: Any = None if hasattr(owner, "__qualname__") else object.__getstate__(owner)
         for part in stored if isinstance(stored, tuple) else (stored,):  # a tuple if the class has slots

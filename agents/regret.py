@@ -137,9 +137,10 @@ def gain_of_clone(
 
 
 def _held_out_for(source: Source, parts: list[Batch]) -> list[Batch]:
-    """Returns the batches of held-out rows on which a private source is evaluated.
+    """Returns the batches of held-out rows that stand in for the private training rows `source` during evaluation.
 
-    The list is empty if there are fewer than two held-out rows, or if their only batch lacks a variable of the source.
+    `parts` holds all held-out rows. The result is empty if there are fewer than two held-out rows, or if `parts` is a
+    single batch that lacks a variable of `source`.
     """
     if sum(map(len, parts)) < 2:
         return []
@@ -154,10 +155,11 @@ _FEWEST = 4
 
 
 def _joined(sources: Sequence[Source]) -> Sequence[Source]:
-    """Merges sources if a source of received rows is too small to be split into a training and an evaluation half.
+    """Merges training sources (weighted batches of rows), so that each can be halved for training and evaluation.
 
-    Such small sources occur if the mailbox has a row budget. Sources are merged only if they have the same variables
-    and the same weight per row.
+    Nothing is merged unless a source of received rows is too small to be halved. This can happen if the mailbox limits
+    the number of rows that it stores. Sources are merged only if they have the same variables and the same weight per
+    row.
     """
     if all(source.own or len(source.batch) >= _FEWEST for source in sources):
         return sources

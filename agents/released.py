@@ -1,4 +1,7 @@
-"""Backward-compatible functions, protocols and signatures of released versions that have no direct replacement."""
+"""Deprecated functions, protocols and signatures that are kept so that code for earlier releases still runs.
+
+None of them has a direct replacement with the same signature.
+"""
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
@@ -20,7 +23,10 @@ from .weighting import RuleWeighting, Weighting, Weights
 
 @runtime_checkable
 class HasPrivacy(Protocol):
-    """The former protocol for reporting spent privacy. New models have an `agents.models.Accountant` instead."""
+    """Deprecated: use `agents.models.Accountant` instead.
+
+    This is the protocol of models that report how much of their privacy budget they have spent.
+    """
 
     def privacy_spent(self) -> PrivacySpent | None:
         """Returns the privacy budget that all calls of `learn` have spent, or None if the model has no budget."""
@@ -29,20 +35,32 @@ class HasPrivacy(Protocol):
 
 @runtime_checkable
 class KeepsSpending(Protocol):
-    """The former protocol for keeping spent privacy after a rollback. New models have an `Accountant` instead."""
+    """Deprecated: use `agents.models.Accountant` instead.
+
+    This is the protocol of models whose spent privacy budget is not refunded when an earlier state is restored.
+    """
 
     def spending(self) -> tuple[float, ...]:
-        """Returns counters that grow with each use of private rows, even if ε does not; empty without a budget."""
+        """Returns counters that grow each time the model uses private rows, even if the spent ε stays the same.
+
+        The result is empty if the model has no privacy budget.
+        """
         ...
 
     def keep_spending(self, spending: Sequence[float]) -> None:
-        """Restores the model's `spending()` from before a rollback, without counting anything twice."""
+        """Restores the record of spent privacy budget after the model was rolled back to an earlier state.
+
+        `spending` is the result of `spending()` from before the rollback. No use of the rows is counted twice.
+        """
         ...
 
 
 @runtime_checkable
 class LiftsPrivacy(Protocol):
-    """The former protocol for disabling privacy in a clone. New models have an `Accountant` instead."""
+    """Deprecated: use `agents.models.Accountant` instead.
+
+    This is the protocol of models whose differential privacy can be disabled in a copy that is used for evaluation.
+    """
 
     def lift_privacy(self) -> None:
         """Disables differential privacy. It is meant for clones that are used for evaluation and send nothing."""
@@ -51,7 +69,10 @@ class LiftsPrivacy(Protocol):
 
 @final
 class OwnAccountant:
-    """An accountant that delegates to a model with the former `HasPrivacy` and `KeepsSpending` methods."""
+    """A privacy accountant for models that track their spent privacy budget themselves.
+
+    It calls the model's methods from the deprecated protocols `HasPrivacy` and `KeepsSpending`.
+    """
 
     def __init__(self, model: Any) -> None:
         self._model = model
@@ -68,7 +89,11 @@ class OwnAccountant:
         return {"epsilon": self.spent().epsilon}
 
     def keep(self, state: State) -> None:
-        """Restores the spending of a `state()` that was taken before a rollback, if the model supports that."""
+        """Restores the record of spent privacy budget after the model was rolled back to an earlier state.
+
+        `state` is the result of `state()` from before the rollback. The call has no effect unless the model implements
+        `KeepsSpending`.
+        """
         if isinstance(self._model, KeepsSpending):
             self._model.keep_spending(tuple(state["spending"]))
 
@@ -107,7 +132,10 @@ def lift_privacy(model: Any) -> None:
 
 
 def way_of(conduct: Attack, space: Space) -> Attack:
-    """Returns the attack unchanged. New code calls the attack directly with an `Occasion`."""
+    """Deprecated: call the attack directly with an `Occasion` instead.
+
+    This function returns the attack `conduct` unchanged.
+    """
     return conduct
 
 
@@ -131,9 +159,10 @@ def player(
     way: Attack | None = None,
     guard: Weighting | None = None,
 ) -> None:
-    """Supports the former signature of `Player`. New code passes a `PlayerSpec` and then calls `connect`.
+    """Deprecated: pass a `PlayerSpec` to `Player` and then call `connect` instead.
 
-    The arguments are the former ones of `Player`. `clone` creates a model of the same kind, for regret estimates.
+    This function initialises a `Player` from the arguments that earlier releases accepted. `clone` creates a model of
+    the same kind, for regret estimates.
     """
     spec = PlayerSpec(
         model=clone or partial(_no_clone, type(model).__name__),
@@ -160,14 +189,21 @@ def guard(
     seed: int,
     index: int,
 ) -> None:
-    """Supports the former `neighbours` argument of `Guard`. New code calls `resize` instead."""
+    """Deprecated: call `Guard.resize` to set the neighbours instead.
+
+    This function initialises a `Guard` with the argument `neighbours`, which earlier releases accepted.
+    """
     init(settings, data, seed=seed, index=index)
     instance: Guard = init.__self__  # type: ignore[attr-defined]  # the bound `__init__`
     instance.resize(neighbours)
 
 
 def weigh(guard: Guard, weights: Weights, *, commit: bool) -> Weights:
-    """Implements the former `Guard.weigh`. New code calls the guard with a `WeightContext`, like any weighting rule."""
+    """Deprecated: call the guard with a `WeightContext` instead, like any weighting rule.
+
+    This function implements the former method `Guard.weigh`. It applies the guard's defence to the training weights of
+    one move, and returns the new weights.
+    """
     weighting = RuleWeighting(Plugin("weighting rule", guard, shared=False), None, int, guard._data)
     weighting.resize(guard.shares)
     return weighting.weigh(weights, commit=commit)
@@ -178,7 +214,11 @@ Defence = Weighting
 
 
 def judge(call: Callable[..., Any], *arguments: Any, folder: object = None, **options: Any) -> Any:
-    """Ignores the former `folder` argument. Evaluation classifiers are pickles, so only the user's cache holds them."""
+    """Deprecated: omit the argument `folder`, which is ignored.
+
+    This function calls `Judge.cached` without `folder`. Evaluation classifiers are stored as pickles, which can run
+    code when loaded, so they are kept only in the user's cache.
+    """
     return call(*arguments, **options)
 
 

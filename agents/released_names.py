@@ -1,4 +1,4 @@
-"""The names that released versions used in `agents`. `topology.old_names` explains the tables."""
+"""Tables that map the names of earlier releases of `agents` to the current names; see `topology.old_names`."""
 
 from typing import Any
 
@@ -57,7 +57,11 @@ MODULES: dict[str, str] = {
 
 
 def _guard_of(player: Any) -> Any:
-    """Returns the `Guard` that the weighting of a player wraps, or else the weighting itself."""
+    """Returns the value of the deprecated attribute `Player.defence`.
+
+    If `player.weighting` wraps a weighting rule, such as a `Guard`, the value is that rule. Otherwise the value is
+    `player.weighting` itself.
+    """
     rule = getattr(player.weighting, "_rule", None)
     return player.weighting if rule is None else rule.function
 

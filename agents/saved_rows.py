@@ -1,4 +1,4 @@
-"""Controls whether `state()` copies the rows of messages or shares them."""
+"""Controls whether the saved state of a player holds copies of its messages' rows, or the original arrays."""
 
 import contextlib
 from collections.abc import Iterator
@@ -22,7 +22,7 @@ def saved_rows(batch: Batch) -> dict[str, NDArray[Any]]:
 
 @contextlib.contextmanager
 def sharing_rows() -> Iterator[None]:
-    """A context manager in which `state()` methods refer to the rows of messages instead of copying them.
+    """A context manager in which `state()` methods return the original arrays of messages instead of copies.
 
     A checkpoint then stores the read-only arrays of a message only once, even if several players have received it.
     """

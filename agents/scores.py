@@ -35,8 +35,8 @@ class Scores:
             see, and the class if the model has a class variable. It is computed on at most 1,000 evenly spaced rows, or
             300 texts.
         bits_per_byte: the code length of the test texts under the model, in bits per byte.
-        untouched: `bits_per_byte` of the untrained model, at the first measurement; None if that model cannot score
-            texts.
+        untouched: the `bits_per_byte` of the model before any training. It is computed only before the player's first
+            move, and is None if the untrained model cannot score texts.
         by_part: the `accuracy` on each batch of test rows. It is empty unless the test rows come in several batches.
         by_byte: the log-probability of each byte of the test texts, for text models; see `HasByteDensity`.
     """
@@ -129,7 +129,7 @@ def score_model(
 
 
 def own_label(model: GenerativeModel) -> str | None:
-    """Returns the name of the variable that a built-in model classifies, or None if it is unknown.
+    """Returns the name of the class variable that a built-in model predicts, or None if the name cannot be found.
 
     This variable may differ from the label of the data set.
     """
@@ -173,10 +173,13 @@ def thinned(parts: Sequence[Batch], most: int) -> list[Batch]:
 
 
 def bits_per_byte(logs: NDArray[Any]) -> float:
-    """Returns −log₂ p of all texts divided by their number of bytes. The result is comparable across tokenizers.
+    """Returns the total negative log₂-probability of the texts, divided by their total number of bytes.
+
+    The result is comparable across tokenizers.
 
     Arguments:
-        logs: the result of `byte_log_density`, `[n, length + 1]`.
+        logs: the log-probabilities in nats that a model's `byte_log_density` returns, `[n, length + 1]`. There is one
+            row per text, one column per byte, and a last column for the end of the text. NaN entries are ignored.
 
     >>> bits_per_byte(np.log([[0.5, 0.25, np.nan, 0.5]]))
     2.0
@@ -225,7 +228,7 @@ def mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
 
 @contextmanager
 def model_failures(player: Player, method: str) -> Iterator[None]:
-    """Converts any exception into a `ModelError` that names the player, the move and the method."""
+    """A context manager that re-raises any exception as a `ModelError` naming the player, the move and `method`."""
     try:
         yield
     except Exception as error:

@@ -98,7 +98,7 @@ class Speaker:
         self._listeners, self._may_ask = dict(listeners), {**listeners, **(former or {})}
 
     def publish(self, number: int, neighbours: Iterable[Hashable], generate: Callable[[int], Batch] | None) -> Move:
-        """Returns the messages and requests of a move.
+        """Creates the messages that the player sends in one move, and chooses the neighbours to request messages from.
 
         Arguments:
             number: the number of moves that the player has made.
@@ -149,9 +149,9 @@ class Speaker:
         return self._address(speech.batch, [listener], speech.sequence)[listener]
 
     def state(self) -> dict[str, Any]:
-        """Returns the state for a checkpoint, without the random streams.
+        """Returns the sender's state for a checkpoint, without the random streams.
 
-        The state of a Byzantine player also has the entry `first`, with the rows of its first publication.
+        If the player is an attacker, the state also has the entry `first`, with the first batch of rows that it sent.
         """
         sampler = {} if self._sampler is None else self._sampler.state(self._name, self._move)
         return {

@@ -1,4 +1,4 @@
-"""The counters and mean parameters of a player. These values are read at every observation."""
+"""Snapshots of a player's counters and mean parameters. A snapshot is taken each time a run records its progress."""
 
 from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ from .player import Player
 @compatible
 @dataclass(frozen=True, eq=False)
 class PlayerView:
-    """The counters and mean parameters of one player at an observation.
+    """A snapshot of one player's counters and mean parameters, taken when a run records its progress.
 
     Arguments:
         moves: the number of moves made.
@@ -33,11 +33,11 @@ class PlayerView:
         bytes: the total size of the player's delivered messages, if the engine counts it per player.
         shares: the weight of each neighbour in the last move, if the player has a weighting rule or a defence.
         privacy: the privacy budget that the player has spent, or None if it has no budget.
-        heard: the log of the messages that each move used since the last observation (see `take_moves`); None if the
+        heard: the log of the messages that each move used since the previous snapshot (see `take_moves`); None if the
             engine does not report it.
-        name: the name of the player. It is set only in the report of an actor. Elsewhere, the position of the view in
-            its list identifies the player.
-        sent: the number of the player's delivered messages. It is set only in the report of an actor.
+        name: the name of the player. It is set only if the player runs as an actor and reports the snapshot itself.
+            Otherwise, the position of the snapshot in its list identifies the player.
+        sent: the number of the player's delivered messages. It is set only if the player runs as an actor.
         staleness_since_sent: like `staleness`, but the age is counted from the time when the message was sent. It is
             None if the engine does not know that time.
     """
@@ -124,7 +124,12 @@ def spending(player: Player) -> State:
 
 
 def take_moves(player: Player) -> NDArray[np.int32]:
-    """Returns and clears the player's log of moves, `[moves, 3 + heard]`; see `games.theory.replay.MoveLog`."""
+    """Returns the log of the messages that each of the player's moves trained on, and clears the log.
+
+    The result is an integer array with one row per move. A row starts with the move number, the graph index and the
+    sequence number of the player's next message. The remaining columns identify the received messages by their sequence
+    numbers, and are padded with -1. `games.theory.move_log.MoveLog` describes the layout.
+    """
     count, rows = len(player.log), player.logged
     for _ in range(count):  # a concurrent move may append a row
         player.log.popleft()

@@ -74,7 +74,7 @@ class WeightContext:
         return keyed_stream(*self._key, PURPOSES.index("weights"), self.move)
 
     def reject(self, sender: Hashable, message: Received, *, counted: bool = True) -> None:
-        """Excludes one message from this move. The other messages of the sender share its weight.
+        """Excludes one message from this move. The sender's weight is divided among its remaining messages.
 
         Arguments:
             sender: a key of `messages`.
@@ -90,7 +90,9 @@ class WeightContext:
 
 
 class WeightingRule(Protocol):
-    """Chooses the weights of a move. Any function of a `WeightContext` is a weighting rule.
+    """Chooses the training weights of a player's private rows and of its neighbours before each move.
+
+    Any function that takes a `WeightContext` and returns these weights is a weighting rule.
 
     If the rule has a method `resize(neighbours)`, that method is called with the names of the player's neighbours
     whenever the neighbours change.
@@ -107,7 +109,7 @@ class WeightingRule(Protocol):
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Weights:
-    """The weights of the sources of a move.
+    """The weights that one move gives to the player's private rows and to the messages of each neighbour.
 
     Arguments:
         own: the weight of the private rows.
@@ -121,7 +123,10 @@ class Weights:
 
 
 class Weighting(Protocol):
-    """The interface through which a `Player` changes its weights. `RuleWeighting` implements it for any rule."""
+    """The interface of objects that choose how a `Player` weights its private rows and its neighbours in training.
+
+    `RuleWeighting` implements this interface for any weighting rule.
+    """
 
     @property
     def shares(self) -> Mapping[Hashable, float]:
@@ -129,7 +134,7 @@ class Weighting(Protocol):
         ...
 
     def weigh(self, weights: Weights, *, commit: bool) -> Weights:
-        """Returns the weights that a move uses in place of α.
+        """Returns the training weights of a move. They replace the weights α that the graph gives.
 
         Arguments:
             weights: the weights α that the graph gives to the private rows and to each neighbour with a stored message.
@@ -138,11 +143,11 @@ class Weighting(Protocol):
         ...
 
     def resize(self, neighbours: Iterable[Hashable]) -> None:
-        """Sets the player's neighbours. If a player was already a neighbour, the state about that player is kept."""
+        """Sets the player's neighbours. Anything stored about a neighbour is kept if it remains a neighbour."""
         ...
 
     def state(self) -> Mapping[str, Any]:
-        """Returns everything that the next call depends on, as plain values and arrays."""
+        """Returns everything that the next call of `weigh` depends on, as plain values and arrays."""
         ...
 
     def load(self, state: Mapping[str, Any]) -> None:
@@ -177,7 +182,7 @@ class RuleWeighting:
         self.shares: dict[Hashable, float] = {}
 
     def weigh(self, weights: Weights, *, commit: bool) -> Weights:
-        """Applies the rule, and returns the weights that a move uses in place of α.
+        """Applies the rule, and returns the training weights of a move. They replace the graph's weights α.
 
         Raises:
             PluginError: the rule raised an exception or returned invalid weights.

@@ -164,7 +164,7 @@ class Flooder:
         require_count("`rows` of a flooder is", self.rows, error=AttackError)
 
     def __call__(self, occasion: Occasion) -> Speech:
-        """Returns repeated or enlarged messages."""
+        """Returns `messages` copies of one message, which has `rows` times as many rows as an honest message."""
         return Speech(occasion.rows(occasion.samples * self.rows), occasion.sequence, self.messages)
 
 
@@ -183,7 +183,7 @@ class Mute:
         require_count("`after` of a mute is", self.after, least=0, error=AttackError)
 
     def __call__(self, occasion: Occasion) -> Speech | None:
-        """Returns honest rows before the move `after`, and None from then on."""
+        """Returns an honest message if the player has made fewer than `after` moves, and otherwise None."""
         return occasion.honest() if occasion.move < self.after else None
 
 
@@ -396,9 +396,8 @@ class Verifier:
     def compares(self) -> bool:
         """Whether the score function uses real rows.
 
-        A score does not count if it uses only the receiver's trained model.
-
-        A custom score is assumed to use real rows, unless its attribute `compares` is False.
+        The value is False for a score that uses only the receiver's trained model. A custom score is assumed to use
+        real rows, unless its attribute `compares` is False.
         """
         return bool(getattr(self.score, "compares", True))
 

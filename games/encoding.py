@@ -39,12 +39,12 @@ def require_encoding(encoding: object) -> None:
 
 
 def is_lossy(space: Space, encoding: Encoding) -> bool:
-    """Returns whether the encoding rounds any published variable of the space."""
+    """Returns whether the message encoding rounds the values of any variable of `space` that players may send."""
     return _REAL_BYTES[encoding] < 8 and any(v.kind == "real" and v.publish for v in space)
 
 
 def message_bytes(space: Space, rows: int, encoding: Encoding, *, largest_count: int = 255) -> int:
-    """Returns the size of a message in bytes, including the header of a compact one.
+    """Returns the size of a message in bytes. The size includes the header, which every encoding but `plain` has.
 
     Arguments:
         space: the variables that are sent.

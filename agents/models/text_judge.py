@@ -138,7 +138,10 @@ class TextJudge:
         return np.asarray(self._projection.transform(self._letters.transform(decode_texts(texts))), np.float32)
 
     def _bits(self, texts: NDArray[Any]) -> Array:
-        """Returns the bits per byte of each text under the best of the per-class character models, `[n]`."""
+        """Returns the code length of each text in bits per byte, `[n]`.
+
+        There is one character model per class. Each text is scored by the model that gives it the highest probability.
+        """
         if not self._kinds or not len(texts):
             return np.zeros(len(texts))
         rows = self._kinds[0].space.batch({_TEXT: texts})
@@ -302,16 +305,17 @@ class LanguageIdentifier:
 
     @property
     def carrier(self) -> str | None:
-        """The name of the one variable from which the class is predicted. This name is always None here.
+        """Always None, because the language can be identified from a word in any script.
 
-        No single variable is needed, because the language can be identified from a word in any script.
+        For other evaluation classifiers, this property names the one variable from which the class is predicted.
         """
         return None
 
     def log_likelihoods(self, batch: Batch) -> Array:
-        """Returns log p_l(word) for each row and language, `[n, k]`, using the first known script in the batch.
+        """Returns the log-probability of each row's word under the model of each language, `[n, languages]`.
 
-        The value is −∞ for a language that has no model in that script.
+        The words are read from the first of the identifier's scripts that the batch contains. The value is −∞ for a
+        language that has no model in that script.
 
         Raises:
             IdentifierError: the batch has no script that the identifier knows.
@@ -339,14 +343,18 @@ class LanguageIdentifier:
         return _estimate(self.log_likelihoods(batch))
 
     def shares(self, batch: Batch) -> Array | None:
-        """Returns the language proportions of `estimate`, `[k]`, or None if no word is in a known script."""
+        """Estimates the proportion of each language among the words, `[languages]`, without standard errors.
+
+        The result is None if no word is in a known script.
+        """
         logs = self._usable_logs(batch)
         return None if logs is None else _estimate(logs).shares
 
     def classes(self, batch: Batch) -> NDArray[np.int64] | None:
-        """Returns the most probable language of each row under the estimated proportions, `[n]`.
+        """Returns the most probable language of each row, `[n]`.
 
-        The result is None if no word is in a known script.
+        The proportions of the languages are estimated from the batch, and serve as prior probabilities. The result is
+        None if no word is in a known script.
         """
         logs = self._usable_logs(batch)
         if logs is None:
@@ -371,7 +379,11 @@ def _respelled(
     written: Mapping[str, NDArray[np.bool_]],
     rng: np.random.Generator,
 ) -> Batch | None:
-    """Transliterates a language's words into another script, using a model of the rows that have both spellings."""
+    """Transliterates the words that the mask `rows` selects into the script `into`.
+
+    The transliteration is learned from the words of the batch that are written in both scripts. The result is None if
+    there are no such words.
+    """
     for name, here in written.items():
         both = np.flatnonzero(here & written[into.name])
         some = np.flatnonzero(rows & here)[:_RESPELLED]

@@ -98,7 +98,7 @@ class Column:
     def too_low(self, values: ArrayLike) -> float:
         """Returns the fraction of values that lie below the column's lower bound `least`.
 
-        The method `numbers` raises such values to the bound. The result is 0 if a schema declares the bounds.
+        The method `numbers` replaces these values with the bound. The result is 0 if a schema declares the bounds.
         """
         if self.kind != "real" or self.least is None or self.most is not None:
             return 0.0
@@ -432,7 +432,7 @@ class NumberReader:
     """Parses one column as numbers or dates. Each distinct text is parsed once.
 
     Arguments:
-        column: a pandas series, in which missing values are empty cells.
+        column: the cells as a pandas series. Empty cells are missing values in this series.
         place: a function that returns the location of a row for error messages.
         decimal: the decimal separator, if the user specifies it.
         legacy: whether version 1 of the reading rules applies; see `dataset_of`.
@@ -483,10 +483,10 @@ class NumberReader:
         self._is_number[[k for k, number in self._spelled.items() if number.unit in ("", self._units[0])]] = True
 
     def _without_false_units(self) -> dict[int, "Spelled"]:
-        """Returns the numbers that were parsed from texts, except those whose apparent unit is not a true unit.
+        """Returns the parsed numbers of the column, without the texts that only look like a number with a unit.
 
-        The result leaves out dates such as 05JAN2023, and codes such as 1a in a column of numbers. The keys of the
-        result are the indices of the texts.
+        The result leaves out dates such as 05JAN2023, and codes such as 1a in a column of numbers. Its keys are indices
+        into `texts`, the column's distinct texts.
         """
         spelled = {k: number for k, number in self._spelled.items() if not _MONTH.fullmatch(number.unit)}
         if not self._plain_count and len({number.pattern for number in spelled.values()}) == 1:
@@ -499,7 +499,10 @@ class NumberReader:
         return len(np.unique(numbers[~np.isnan(numbers)])) > _FEW
 
     def _markers(self, candidates: Iterable[int]) -> list[int]:
-        """Returns the indices of the candidate texts that are frequent enough to be markers of missing values."""
+        """Returns the candidates that occur often enough in the column to be markers of missing values, such as `N`.
+
+        The candidates and the result are indices into `texts`, the column's distinct texts.
+        """
         repeated = [k for k in candidates if self._counts[k] >= _REPEATED]
         return [] if self.legacy else sorted(repeated, key=lambda k: -self._counts[k])[:_MOST_MARKERS]
 
@@ -585,7 +588,7 @@ class NumberReader:
         return {str(self.texts[k]): int(self._counts[k]) for k in failed if self.texts[k] != ""}
 
     def _row_with(self, text: int) -> int:
-        """Returns the index of the first row that contains the distinct text with index `text`."""
+        """Returns the index of the first row whose cell is `self.texts[text]`."""
         return int(self._others[self._codes == text][0])
 
     def _unclear(self, row: int, why: str) -> DatasetCorrupt:
@@ -615,7 +618,10 @@ class NumberReader:
         return Numbers(values, 0, self._strange(days), date=form, capitals=capitals and not self.legacy)
 
     def _require_one_unit(self) -> None:
-        """Raises an error for numbers in mixed units, such as 180 cm and 1.8 m. The numbers would become categories."""
+        """Raises an error if the column has numbers in mixed units, such as 180 cm and 1.8 m.
+
+        Without this check, the column would be read as categories.
+        """
         units, with_unit = self._units, sum(" " in number.pattern for number in self._spelled.values())
         if with_unit > _FEW and with_unit >= _NEARLY_ALL * len(self.texts) and 1 < len(units) < with_unit / 4:
             raise self._unclear(
@@ -642,11 +648,11 @@ def _unanimous(values: Iterable[Any]) -> Any:
 
 
 def _plain_numbers(column: Any) -> tuple[NDArray[np.float64], NDArray[np.bool_], set[str]]:
-    """Parses the plain numbers among a column's cells.
+    """Parses the cells of a column that hold a plain number, such as `-1.5` or `2e3`, without a unit or commas.
 
     The result has three parts. The first is the values, with NaN for all other cells. The second is a mask of the
-    numbers in which the point could also separate thousands. The third is the set of decimal separators whose use is
-    evident from the cells.
+    numbers such as `1.234`, in which the point could also separate thousands. The third is the set `{"."}` if some cell
+    proves that the point is the decimal separator, and otherwise an empty set.
     """
     import pyarrow as pa
     import pyarrow.compute as pc

@@ -209,7 +209,10 @@ def with_same_words(datasets: Sequence[Dataset]) -> list[Dataset]:
 
 
 def _with_words(dataset: Dataset, words: Mapping[str, Sequence[str]]) -> Dataset:
-    """Recodes a data set to new lists of category labels. Each list contains its variable's current labels."""
+    """Renumbers the categories of a data set so that they follow new lists of category labels.
+
+    `words` maps each categorical variable to its new list, which must include all of the variable's current labels.
+    """
     space, arrays, notes = dataset.batch.space, dict(dataset.batch.arrays), list(dataset.notes)
     variables, columns = {v.name: v for v in space}, list(dataset.columns)
     for k, column in enumerate(columns):
@@ -257,7 +260,7 @@ def batch_with_gaps(parts: Sequence[Values]) -> tuple[Batch, NDArray[np.bool_] |
 def label_column(words: Sequence[str], called: str) -> Column:
     """Returns the metadata of a categorical column named `label`, whose classes have the names `words`.
 
-    `called` is the plural noun, such as `kinds`, by which the column's note refers to the classes.
+    `called` is the plural noun for the classes in the column's description, such as `kinds` in `label: 3 kinds`.
     """
     listed = ", ".join(f"{k} {word}" for k, word in enumerate(words))
     note = f"label: {len(words)} {called} ({listed}){alike(words)}"
@@ -265,7 +268,7 @@ def label_column(words: Sequence[str], called: str) -> Column:
 
 
 def numbered(words: Sequence[str]) -> str:
-    """Lists the first categories with their codes, as in `0 cold, 1 flu`."""
+    """Returns a text that lists up to six category labels with their indices, as in `0 cold, 1 flu`."""
     return abridged([f"{k} {word}" for k, word in enumerate(words)], 6)
 
 
@@ -472,7 +475,8 @@ def _add_gap_variables(
 ) -> None:
     """Appends a gap variable, which marks missing cells, for each column that can have missing values.
 
-    The function also gives each numeric variable its `Units`. Both `variables` and `described` are modified in place.
+    The function also records the resolution and scale (`Units`) of each numeric variable. Both `variables` and
+    `described` are modified in place.
     """
     for k, (variable, values, missing) in enumerate(list(variables)):
         name = variable.name
@@ -485,11 +489,10 @@ def _add_gap_variables(
 
 
 def with_lacking_columns(dataset: Dataset, groups: Sequence[NDArray[Any]]) -> Dataset:
-    """Returns the data set with lacking columns marked as unknown.
+    """Returns the data set with a column marked as unknown in each group of rows that has no values for it.
 
-    If a group of rows lacks a column entirely, the column is marked as unknown in that group.
-
-    A group consists of the rows of one owner or one file. A player then learns such a column from its neighbours.
+    `groups` holds the row indices of each owner or file. A player learns an unknown column from its neighbours, instead
+    of learning that the column is always empty.
     """
     if dataset.gaps is None:
         return dataset

@@ -61,10 +61,10 @@ def date_text(days: float, form: str) -> str:
 
 
 def coarsest_form(form: str, days: NDArray[np.float64]) -> str:
-    """Returns the date format, with the seconds or the whole time of day made constant if they are zero in all rows.
+    """Returns the date format `form`, with fixed text in place of time fields that are zero in all of `days`.
 
-    If all times are midnight, the whole time of day becomes constant. If they are whole minutes, only the seconds
-    become constant.
+    If all times are midnight, the whole time of day is replaced. If all times are whole minutes, only the seconds are
+    replaced.
 
     >>> coarsest_form("%Y-%m-%d %H:%M:%S", np.array([1.0, 2.0])), coarsest_form("%Y-%m-%d %H:%M:%S", np.array([0.5]))
     ('%Y-%m-%d 00:00:00', '%Y-%m-%d %H:%M:00')

@@ -34,7 +34,10 @@ rows.
 
 
 def with_units(variable: Variable, column: Column) -> Variable:
-    """Returns a copy of a numeric variable whose `Units` hold the resolution and the declared bounds of its column."""
+    """Returns a copy of a numeric variable that records the resolution, scale and bounds of its column as `Units`.
+
+    Other variables are returned unchanged.
+    """
     if variable.kind not in ("real", "count"):
         return variable
     if column.date is not None:
@@ -91,10 +94,10 @@ def gap_variable(
 
 
 def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
-    """Returns generated rows in which the missing cells of the given columns are marked as present.
+    """Returns a batch of generated rows with the missing cells of the given columns filled in.
 
-    These cells then show the value that the model generated for them. A cell stays as it is if it states a bound, such
-    as `<5`.
+    A model generates a value for every cell, and a separate marker for whether the cell is missing. This function
+    clears the markers, so that the values appear. A cell stays as it is if it states a bound, such as `<5`.
     """
     arrays = dict(batch.arrays)
     for column in columns:
@@ -107,11 +110,11 @@ def without_gaps(batch: Batch, columns: Sequence[Column]) -> Batch:
 def lacking_cells(
     space: Space, arrays: Any, groups: Sequence[NDArray[Any]], public: Collection[str]
 ) -> NDArray[np.bool_]:
-    """Returns a mask of the unknown values of gap variables, `[n, variables]`.
+    """Finds the columns that a group of rows lacks entirely. A group consists of the rows of one owner or one file.
 
-    If a group lacks a whole column, that column's gap variable is unknown in the group.
-
-    A gap variable indicates the missing cells of one column. A group consists of the rows of one owner or one file.
+    Each column with missing cells has a gap variable, which indicates these cells. If a group lacks the whole column,
+    the gap variable is treated as unknown in the group's rows. The result is a mask of these unknown values,
+    `[n, variables]`.
 
     Arguments:
         space, arrays: the variables of a table, and their values by name.

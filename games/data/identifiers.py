@@ -175,7 +175,10 @@ def _is_name(text: str) -> bool:
 
 
 def _are_serial(texts: Sequence[str]) -> bool:
-    """Returns whether texts are serial numbers with few prefixes, like `S-0012` but unlike the diagnosis `E11`."""
+    """Returns whether the texts are serial numbers, such as `S-0012`, that share one prefix or a few prefixes.
+
+    Classification codes, such as the diagnosis `E11`, do not count as serial numbers.
+    """
     matches = [_SERIAL.fullmatch(text) for text in texts]
     if not _nearly_all(matches):
         return False

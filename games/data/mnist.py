@@ -281,7 +281,7 @@ def load_medmnist(
 
 
 def _read_part(path: Path, arrays: dict[str, NDArray[Any]], part: str) -> tuple[NDArray[np.uint8], NDArray[np.int64]]:
-    """Returns the validated images and labels, `[n]`, of the part `train`, `val` or `test`."""
+    """Validates and returns the images and the labels of one part of a MedMNIST file: `train`, `val` or `test`."""
     names = f"{part}_images", f"{part}_labels"
     missing = [name for name in names if name not in arrays]
     if missing:
@@ -455,7 +455,10 @@ def invert_into(
 
 
 def load_photographs() -> list[NDArray[np.uint8]]:
-    """Returns the photographs of the five styles as bytes, `[rows, columns, 3]` each. Nothing is downloaded."""
+    """Returns the five photographs of scikit-image that serve as backgrounds in the locally built PolyMNIST.
+
+    Each photograph is an array of bytes, `[rows, columns, 3]`. Nothing is downloaded.
+    """
     try:
         import skimage.data
     except ModuleNotFoundError as error:
@@ -506,7 +509,10 @@ def _polymnist_dataset(name: str, arrays: Mapping[str, NDArray[Any]], chosen: Se
 
 
 def _published_files(part: Part, root: str | Path | None) -> list[tuple[Path, int, int]]:
-    """Returns the path, style and digit of each image, in an order that does not depend on the file system."""
+    """Returns the path, the background style (0 to 4) and the digit of each image of the published PolyMNIST.
+
+    The order does not depend on the file system.
+    """
     halves = ("train", "test") if part == "all" else (part,)
     styles = {f"{half}/m{style}": style for half in halves for style in range(_STYLES)}
     usual = [*own_folders("polymnist"), cache_folder("polymnist")]

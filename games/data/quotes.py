@@ -107,7 +107,10 @@ class _RowShape:
         return cells, stray
 
     def opens_cell(self, line: str) -> bool:
-        """Returns whether a line may start a multi-line cell: it has an unclosed quote that is not a ditto mark."""
+        """Returns whether a line has an unclosed quote that may start a multi-line cell.
+
+        A quote that stands alone in a cell of a complete row does not count, because it is a ditto mark.
+        """
         cells, stray = self.split(line)
         return stray is not None and (cells[stray] != '"' or len(cells) != self._width)
 
@@ -131,7 +134,7 @@ class _RowShape:
     def _is_typical(self, row: Sequence[str], quoted: int) -> bool:
         """Returns whether most cells of a row match the usual values of their columns.
 
-        The cell at `quoted` is ignored.
+        The cell with the index `quoted` is ignored.
         """
         filled = {k: cell for k, cell in enumerate(row) if k != quoted and not is_gap(cell.strip())}
         fits = [_NUMERIC.fullmatch(filled[k]) is not None for k in self._numeric if k in filled]

@@ -120,9 +120,10 @@ def _classes_named(dataset: Dataset, owned: Any) -> Any:
 
 
 def limit_training_rows(shard: Shard, rows: int, rng: np.random.Generator) -> Shard:
-    """Keeps a uniform random sample of at most `rows` training rows, and adds the others to the held-out rows.
+    """Returns one player's data (`shard`) with its training rows reduced to a random sample of at most `rows` rows.
 
-    If the shard holds out only complete rows, surplus rows with missing values are dropped instead.
+    The sample is uniform. The other training rows are added to the held-out rows. If the held-out rows must be
+    complete, rows with missing values are dropped instead of added.
     """
     order = rng.permutation(len(shard.train))
     kept, surplus = np.sort(order[:rows]), np.sort(order[rows:])
@@ -221,10 +222,10 @@ def split_by_owner(
 
 
 def owners_of(dataset: Dataset, players: Sequence[str]) -> list[str]:
-    """Returns each player's name in `Dataset.owners`.
+    """Matches each player to an owner of rows in `Dataset.owners`, and returns the owners in the players' order.
 
-    The comparison ignores case, surrounding spaces and Unicode normalisation. If no name matches at all, the owners are
-    assigned to the players in natural sort order (clinic 9 before clinic 10).
+    Players and owners are matched by name. The comparison ignores case, surrounding spaces and Unicode normalisation.
+    If no name matches at all, the owners are assigned to the players in natural sort order (clinic 9 before clinic 10).
 
     Raises:
         SplitError: only some players match an owner, several players match the same owner, or no name matches and the
@@ -566,7 +567,7 @@ def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None =
 
 
 def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> list[list[int]]:
-    """Validates an assignment, and returns the players that own each class."""
+    """Validates `assignment`, which lists the classes of each player, and returns the players that own each class."""
     if len(assignment) != players:
         raise SplitError(f"assignment lists the classes of {len(assignment)} players, expected {players}")
     empty = [player for player, owned in enumerate(assignment) if not len(owned)]

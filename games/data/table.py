@@ -139,7 +139,9 @@ _ROOM = 12
 def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
-    `how` takes the options of `_File`: header, encoding, sheet, wide, declared and legacy.
+    `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. `wide` is whether the
+    file may have more columns than models can handle. `declared` is whether the table has a schema. `legacy` is whether
+    version 1 of the reading rules applies; see `dataset_of`.
     """
     where = Path(file)
     packed = where.suffix.lower() == ".gz"
@@ -238,7 +240,10 @@ class _File:
     """Whether a line is skipped if it begins with `#`."""
 
     def found_encoding(self) -> str | None:
-        """Returns the given encoding or the detected one, or None if the content is not text."""
+        """Returns the file's text encoding as the user specified it, or else as detected from the content.
+
+        The result is None if no encoding was specified and the content is not text.
+        """
         encoding = self.encoding or encoding_of(self.data)
         if self.declared and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
             raise DatasetOptionError(
@@ -427,7 +432,10 @@ def _has_row_names(names: Sequence[str], rows: Sequence[_Row], separator: str, s
 
 
 def _units_in(row: Sequence[Any], below: Sequence[Sequence[Any]]) -> dict[int, str]:
-    """Returns a dictionary from column index to unit. The dictionary is empty unless the row holds only units."""
+    """Reads a table row that gives the units of the columns, such as `kg`, and returns the units by column index.
+
+    The result is empty if the row holds anything other than units.
+    """
     kinds = column_kinds(below, len(row), _kind)
     units = {k: clean(cell_text(cell)) for k, cell in enumerate(row) if not is_blank(cell)}
     if set(map(_kind, row)) - {"gap"} != {"word"} or any(kinds[k] != "number" for k in units):

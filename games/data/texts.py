@@ -235,7 +235,10 @@ def _from_hugging_face(name: str, *, stored: bool) -> Table:
 
 
 def _cells_of(part: Any) -> Any:
-    """Converts one split of a Hugging Face data set to a pandas frame. The class -1 becomes a missing value."""
+    """Converts one split of a Hugging Face data set to a pandas frame.
+
+    Hugging Face marks unlabelled rows with the class -1, which becomes a missing value.
+    """
     frame = part.to_pandas()
     for name, feature in part.features.items():
         if hasattr(feature, "int2str"):

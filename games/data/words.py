@@ -221,7 +221,7 @@ class Lexicon:
 
     @classmethod
     def read(cls, languages: Sequence[str], *, length: int = 12, top: int = 5000) -> "Lexicon":
-        """Reads the lexicon of these languages from wordfreq; see `read_word_list`."""
+        """Reads the word lists of the given languages from the package wordfreq; see `read_word_list`."""
         require_option("languages", languages, not isinstance(languages, str), "a list of codes, such as [en, de]")
         return cls(tuple(read_word_list(code, length=length, top=top) for code in languages), length)
 
@@ -299,7 +299,7 @@ def _frequent(language: str, most: int) -> tuple[list[str], list[float]]:
 
 
 def _letters(words: Sequence[str], frequencies: Sequence[float]) -> dict[str, float]:
-    """Returns the frequency of each letter in running text."""
+    """Returns how often each letter occurs in ordinary text, given words and the frequencies of these words."""
     totals: dict[str, float] = defaultdict(float)
     for word, frequency in zip(words, frequencies, strict=False):
         for letter in word:

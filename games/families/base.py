@@ -90,14 +90,15 @@ class ExponentialFamily(ABC):
 
     @abstractmethod
     def natural(self, mu: Array) -> Array:
-        """Returns the natural parameters θ(μ) = ∇A*(μ), `[..., size]`.
+        """Converts mean parameters μ to natural parameters θ(μ) = ∇A*(μ), `[..., size]`.
 
-        The natural parameters are infinite on the boundary of the mean-parameter set; see `require_interior`.
+        A* is the convex conjugate of the log-partition function. The natural parameters are infinite on the boundary of
+        the mean-parameter set; see `require_interior`.
         """
 
     @abstractmethod
     def mean(self, theta: Array) -> Array:
-        """Returns the mean parameters μ(θ) = ∇A(θ), `[..., size]`."""
+        """Converts natural parameters θ to mean parameters μ(θ) = ∇A(θ), `[..., size]`. A is `log_partition`."""
 
     @abstractmethod
     def log_partition(self, theta: Array) -> Array:
@@ -109,9 +110,11 @@ class ExponentialFamily(ABC):
 
     @abstractmethod
     def kl(self, mu: Array, other: Array) -> Array:
-        """Returns KL(p_μ ‖ p_other) = A*(μ) − A*(other) − ⟨θ(other), μ − other⟩ in nats, `[...]`.
+        """Returns the Kullback-Leibler divergence KL(p_μ ‖ p_other) in nats, `[...]`.
 
-        The divergence is infinite if `other` gives probability 0 to rows that are possible under p_μ.
+        `mu` and `other` are mean parameters. The divergence equals A*(μ) − A*(other) − ⟨θ(other), μ − other⟩, where A*
+        is `conjugate` and θ is `natural`. It is infinite if `other` gives probability 0 to rows that are possible under
+        p_μ.
         """
 
     @abstractmethod
@@ -203,15 +206,21 @@ class ExponentialFamily(ABC):
         return self.statistics(batch) @ theta - self.log_partition(theta) + self.log_base(batch)
 
     def conjugate(self, mu: Array) -> Array:
-        """Returns the convex conjugate A*(μ) = ⟨θ, μ⟩ − A(θ), the negative entropy relative to h, `[...]`."""
+        """Returns the convex conjugate of the log-partition function A, A*(μ) = ⟨θ, μ⟩ − A(θ), `[...]`.
+
+        Here θ holds the natural parameters that correspond to μ. A*(μ) is the negative entropy of the distribution,
+        relative to the family's base measure h.
+        """
         theta = self.natural(mu)
         value: Array = np.einsum("...d,...d->...", theta, mu) - self.log_partition(theta)
         return value
 
     def smooth(self, mu: Array, rows: int, pseudo_count: float) -> Array:
-        """Applies conjugate smoothing, (rows·μ + λ·reference) / (rows + λ) with λ = `pseudo_count`, `[..., size]`.
+        """Shrinks the mean parameters μ towards the family's reference distribution (conjugate smoothing).
 
-        This is equivalent to giving the reference distribution a fraction λ/(rows + λ) of the self-weight α_ii.
+        The result is (rows·μ + λ·reference) / (rows + λ), `[..., size]`. Here `rows` is the number of rows from which μ
+        was estimated, and λ is `pseudo_count`. For a player, this is equivalent to moving a fraction λ/(rows + λ) of
+        the weight α_ii of its private rows to the reference distribution.
         """
         return (rows * mu + pseudo_count * self.reference) / (rows + pseudo_count)
 
@@ -277,7 +286,10 @@ class IndependentValues(SingleVariable):
 
 
 def stratified_means(family: ExponentialFamily, mu: Array, n: int, rng: np.random.Generator) -> Array:
-    """Returns the mean statistics of one stratified message of n rows from each distribution in `mu`, `[m, size]`."""
+    """Draws a stratified sample of n rows from each distribution in `mu`, and returns each sample's mean statistics.
+
+    `mu` holds the mean parameters of m distributions. Both `mu` and the result have the shape `[m, size]`.
+    """
     means, at_once = np.empty(mu.shape), max(1, 2**18 // (n * family.size))
     for begin in range(0, len(mu), at_once):
         members = mu[begin : begin + at_once]

@@ -158,8 +158,9 @@ class ClassConditional(ExponentialFamily):
     def class_probabilities(self, batch: Batch, mu: Array) -> Array:
         """Returns the posterior p_μ(c | x) of each row by Bayes' rule, `[n, k]`. A label in the rows is ignored.
 
-        Class means on the boundary are moved slightly towards the reference, so that a row is classified even if it is
-        impossible under every class. A class with prior probability 0 has posterior probability 0.
+        If a class has degenerate mean parameters, such as a binary value that is always 0, the mean parameters of all
+        classes are moved slightly towards the reference distribution. A row is thus classified even if it is impossible
+        under every class. A class with prior probability 0 has posterior probability 0.
         """
         shares, means = self.members(mu)
         for share in _INWARDS:  # large values lose a small step to rounding

@@ -236,7 +236,7 @@ _TINY = float(np.finfo(np.float64).tiny)
 
 
 class TableSizeError(ValueError):
-    """A joint probability table would have too many cells, or a matrix over a game's cells would be too large.
+    """A joint probability table has too many cells, or a game's tables together have too many for a prediction.
 
     It differs from `SpaceError`, because each individual variable is valid.
     """
@@ -279,11 +279,11 @@ class Cells:
         self.count = int(space.cells)
 
     def codes(self, batch: Batch) -> NDArray[np.intp]:
-        """Returns the cell index of each row, `[n]`."""
+        """Returns the index of the joint table's cell into which each row falls, `[n]`."""
         return _cell_codes(batch.matrix(self.space.names).T.astype(np.intp), self._sizes)
 
     def rows(self, codes: NDArray[np.intp]) -> Batch:
-        """Returns a batch with the row that corresponds to each cell index."""
+        """Converts cell indices of the joint table to a batch with one row per index. This inverts `codes`."""
         numbers = np.stack(np.unravel_index(codes, self._sizes), axis=1)
         return self.space.batch(
             {v.name: numbers[:, self._axes[v.name]].reshape(len(codes), *v.shape) for v in self.space}

@@ -145,7 +145,7 @@ def normal_shares(n: Any) -> tuple[Array, Array]:
 
 
 def exponential_share(n: Any) -> Array:
-    """Returns the variance of an exponential value within its n strata, as a fraction of its total variance."""
+    """Returns the fraction of an exponential distribution's variance that lies within n equally probable strata."""
     return _shares(n)[..., 2]
 
 

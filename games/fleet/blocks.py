@@ -78,9 +78,9 @@ class BlockStreams:
         self._streams: list[np.random.Generator] = []
 
     def upto(self, rows: int) -> list[np.random.Generator]:
-        """Returns the random generator of each block of an array with `rows` rows.
+        """Returns a list of random generators, one for each block into which an array with `rows` rows is split.
 
-        Call this method before the threads use the generators.
+        Missing generators are created here, so call this method before the threads start to use them.
         """
         for number in range(len(self._streams), -(-rows // BLOCK)):
             sequence = np.random.SeedSequence(self._seed, spawn_key=(self._purpose, number))

@@ -45,13 +45,16 @@ class FleetClosedForm:
 
     @cached_property
     def equilibrium(self) -> Array:
-        """The equilibrium μ* = (I − W)⁻¹ D μ̂, `[N, d]`, accurate to 1e-8 of the largest entry of Dμ̂.
+        """The mean parameters of all players at the equilibrium, μ* = (I − W)⁻¹ D μ̂, `[players, statistics]`.
 
-        The iteration is X ← X + R with the residual R = Dμ̂ + WX − X. A term 1δᵀ is added so that the next residual
-        sums to 0 over the players. If all self-weights α_ii are equal, this removes the slowest mode, like a coarse
-        correction in multigrid. The stopping rule uses the bound ‖X + R − μ*‖ ≤ r/(1 − r) ‖R‖ in the maximum norm,
-        where r < 1 is the largest row sum of W. If r is above 0.97, because some players have small self-weights,
-        `topology.solve_listening` is used instead.
+        W holds the weights of the neighbours, D is the diagonal matrix of the self-weights α_ii, and μ̂ holds the mean
+        statistics of the private data. The result is accurate to 1e-8 of the largest entry of Dμ̂.
+
+        It is computed by the iteration X ← X + R with the residual R = Dμ̂ + WX − X. A vector δ is added to every row
+        of X so that the next residual sums to 0 over the players. If all self-weights α_ii are equal, this removes the
+        slowest mode, like a coarse correction in multigrid. The stopping rule uses the bound ‖X + R − μ*‖ ≤ r/(1 − r)
+        ‖R‖ in the maximum norm, where r < 1 is the largest row sum of W. If r is above 0.97, because some players have
+        small self-weights, `topology.solve_listening` is used instead.
         """
         game = self.game
         w, anchored = game.listening.astype(np.float64), game.self_weights[:, None] * game.anchors
@@ -68,9 +71,10 @@ class FleetClosedForm:
         before = np.inf
 
         def sweep(number: int, rows: slice) -> None:
-            """Applies one step of the iteration to a block of rows, in place to save memory traffic.
+            """Updates the estimate X of the equilibrium for one block of players, in place to save memory traffic.
 
-            The new value is X + 1δᵀ + R, with the residual R = Dμ̂ + (W − I)(X + 1δᵀ).
+            The new value is X + 1δᵀ + R, with the residual R = Dμ̂ + (W − I)(X + 1δᵀ). Here δ is `shift`, Dμ̂ is
+            `anchored`, and W holds the weights of the neighbours.
             """
             residual = parts[number] @ x
             residual += (row_sums[rows, None] - 1) * shift
@@ -96,7 +100,9 @@ class FleetClosedForm:
     def regrets(self, mu: NDArray[Any]) -> Array:
         """Returns each player's regret KL(p_{m_i} ‖ p_{μ_i}) in nats, `[N]`.
 
-        Here m_i = α_ii μ̂_i + Σ_j α_ij μ_j is the player's best response. Negative results are clipped to 0.
+        Here μ_i holds the mean parameters of player i, and m_i = α_ii μ̂_i + Σ_j α_ij μ_j is its best response. μ̂_i
+        holds the mean statistics of its private data, and α holds the weights of the graph. Negative results are
+        clipped to 0.
         """
         game = self.game
 
@@ -108,7 +114,10 @@ class FleetClosedForm:
         return self._by_blocks(regret)
 
     def errors(self, mu: NDArray[Any]) -> Array:
-        """Returns each player's error, which is the root mean square of μ_i − μ*_i over the statistics, `[N]`."""
+        """Returns each player's distance from its equilibrium mean parameters μ*_i, `[N]`.
+
+        The distance is the root mean square of the entries of μ_i − μ*_i.
+        """
         target = self.equilibrium
         return self._by_blocks(lambda rows: row_rms(mu[rows] - target[rows]))
 

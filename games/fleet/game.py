@@ -128,7 +128,7 @@ class FleetGame:
     def row_bytes(self) -> int:
         """The size of one row of a message in bytes.
 
-        A fleet generates no rows, so this is the size a row would have.
+        A `FleetGame` generates no rows, so this is the size a row would have.
         """
         return self.family.sample(self.family.reference, 1, np.random.default_rng(0)).nbytes
 
@@ -153,9 +153,10 @@ class FleetGame:
         return float(np.average(np.mean(each, axis=1), weights=players))
 
     def step(self, moves: NDArray[np.int64] | int, rows: Any = slice(None)) -> float | Array:
-        """Returns the step size η_t after `moves` moves. `rows` selects the players.
+        """Returns the step size η of the players after `moves` moves.
 
-        The result is a scalar if all players have the same step size, and otherwise an array `[n]`.
+        `rows` is an index or a slice that selects players; the default selects all. The result is a scalar if all
+        players have the same step size, and otherwise an array with one entry per selected player.
         """
         sizes = self.step_sizes if np.ndim(self.step_sizes) == 0 else np.asarray(self.step_sizes)[rows]
         horizons = self.horizons if np.ndim(self.horizons) == 0 else np.asarray(self.horizons)[rows]

@@ -20,13 +20,15 @@ into `out`, `[m, d]`. The number n is a scalar or an array `[m]`.
 
 
 def law_of(family: ExponentialFamily, dtype: DTypeLike, *, stratified: bool = False) -> Law:
-    """Returns a sampler of the family's sample means. The sampler writes into arrays of the given precision.
+    """Returns a function that samples the mean statistics of n rows from a distribution of the family.
 
-    The mean is μ + σξ/√n for a Gaussian of known variance, μ·Gamma(n)/n for the exponential distribution, and
-    Poisson(nμ)/n for the Poisson distribution. All other families use `family.sample_mean` in float64. That method
-    draws Binomial or Multinomial(n, μ)/n for Bernoulli and categorical variables, and a mean with an independent χ²
-    (Wishart) variable for a Gaussian of unknown variance. Products and class-conditional families are sampled block by
-    block.
+    The function takes the mean parameters μ, the number n, a random generator and an output array of type `dtype`.
+
+    The mean is μ + σξ/√n with a standard normal ξ for a Gaussian of known variance σ², μ·Gamma(n)/n for the exponential
+    distribution, and Poisson(nμ)/n for the Poisson distribution. All other families use `family.sample_mean` in
+    float64. That method draws Binomial or Multinomial(n, μ)/n for Bernoulli and categorical variables, and a mean with
+    an independent χ² (Wishart) variable for a Gaussian of unknown variance. Products and class-conditional families are
+    sampled block by block.
 
     The distribution is exact up to the rounding of `dtype`. In float32 the relative resolution is 2⁻²⁴.
 

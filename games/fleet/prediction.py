@@ -66,7 +66,7 @@ class FleetSchedule:
             raise ValueError("delay, loss and fan_out belong to asynchronous play; set mode to asynchronous")
 
     def played(self, listeners: Collection[int]) -> Schedule:
-        """Converts this schedule to the `Schedule` that predictions for ordinary games use.
+        """Converts this schedule to a `Schedule`, the type that predictions use for games other than a `FleetGame`.
 
         Arguments:
             listeners: the distinct out-degrees of the players.
@@ -82,7 +82,11 @@ class FleetSchedule:
 
 @dataclass(frozen=True)
 class Floor:
-    """An estimate of the noise floor (root mean square over players and statistics), with its standard error."""
+    """An estimate of the noise floor, with its standard error.
+
+    The noise floor is the distance from the equilibrium that remains in the long run because messages are random
+    samples. It is a root mean square over all players and sufficient statistics.
+    """
 
     rms: float
     standard_error: float
@@ -94,6 +98,10 @@ def predict_fleet(
 ) -> tuple[Prediction, Floor | None]:
     """Predicts the convergence rate and the noise floor of a `FleetGame`. Values without a formula are None.
 
+    The noise floor is the long-run root mean square distance from the equilibrium. Below, W holds the weights of the
+    neighbours, η is the step size, V_j is the variance of the statistics of player j, and n_j is the number of rows in
+    its messages.
+
     In rounds, the stationary covariance is S = Σ_t W_η^t Q W_η^tᵀ with W_η = (1 − η)I + ηW. Here Q = η² W diag(V/n) Wᵀ
     for broadcast batches, and Q = η² diag(Σ_j w_ij² V_j/n_j) for batches that are generated separately for each
     receiver. Hutchinson's estimator gives tr S = E Σ_t ‖W_η^t Q^½ z‖² from 4 to 64 random sign vectors z.
@@ -102,8 +110,8 @@ def predict_fleet(
     Both walks start at the same player and move one at a time, or together when they meet. Each meeting at player j
     adds V_j/n_j to the variance.
 
-    The convergence rates (slopes) come from `mode_rates` with λ = ρ(W). They are unknown if the step sizes decrease or
-    differ, or if there is a fan-out and the out-degrees differ.
+    The convergence rates (slopes) come from `mode_rates` with λ = ρ(W), the spectral radius of W. They are unknown if
+    the step sizes decrease or differ, or if there is a fan-out and the out-degrees differ.
 
     Arguments:
         closed_form: the closed form of the game, if it has been computed already.
@@ -134,7 +142,10 @@ def predict_fleet(
 def _rounds_floor(
     game: FleetGame, eta: float, noise: Array, fresh: bool, rng: np.random.Generator, threads: int | None
 ) -> Floor:
-    """Estimates the noise floor √(tr S / N) in rounds, without forming the N × N matrix S = Σ_t W_η^t Q W_η^tᵀ.
+    """Estimates the noise floor √(tr S / N) of N players that move in rounds, without forming the N × N matrix S.
+
+    S = Σ_t W_η^t Q W_η^tᵀ is the stationary covariance of the players' parameters. Q is the covariance of the noise
+    that one round adds, and W_η = (1 − η)I + ηW for the step size η and the weights W of the neighbours.
 
     A random sign vector z has E zzᵀ = I, so tr W_η^t Q W_η^tᵀ = E ‖W_η^t Q^½ z‖². A few such vectors are multiplied by
     W_η repeatedly. The sum stops when less than 10⁻⁴ of it remains, and the remainder is added as a geometric tail.
@@ -173,12 +184,15 @@ def _rounds_floor(
 def _clocks_floor(game: FleetGame, noise: Array, rng: np.random.Generator) -> Floor:
     """Estimates the noise floor √(tr S / N) under Poisson clocks, for step size 1 and messages without delay.
 
+    S is the stationary covariance of the parameters of the N players, and W holds the weights of the neighbours. v_i =
+    V_i/n_i is the variance of the mean of a message of player i, which has n_i rows of variance V_i.
+
     The covariance T of the players' latest messages solves 2T_ik = (WT)_ik + (TWᵀ)_ik for i ≠ k and T_ii = (WTWᵀ)_ii +
-    v_i, with v_i = V_i/n_i, and S_ii = T_ii − v_i. Forming T would need N² entries, but T_ik is also the expected
-    reward of two random walks that start at i and k. While they are apart, one of them, chosen by a fair coin, takes a
-    step according to W. When both are at i, they earn v_i and both take a step. A walk at i stops with probability
-    α_ii, which ends the pair. Both walks of a pair start at the same random player, and this first meeting earns
-    nothing. The mean reward of such pairs is tr S / N.
+    v_i, and S_ii = T_ii − v_i. Forming T would need N² entries, but T_ik is also the expected reward of two random
+    walks that start at i and k. While they are apart, one of them, chosen by a fair coin, takes a step according to W.
+    When both are at i, they earn v_i and both take a step. A walk at i stops with probability α_ii, which ends the
+    pair. Both walks of a pair start at the same random player, and this first meeting earns nothing. The mean reward of
+    such pairs is tr S / N.
     """
     w = game.listening
     sums = np.concatenate([[0.0], np.cumsum(w.data, dtype=np.float64)])  # one search then finds an edge of any row
@@ -218,11 +232,14 @@ def _estimate(squares: Array) -> Floor:
 def _slowest_mode(
     game: FleetGame, closed_form: FleetClosedForm, noise: Array, rho: float, slope: float, schedule: FleetSchedule
 ) -> Mode | None:
-    """Returns the slowest mode, or None if its initial amplitude is too close to the noise to be measured.
+    """Returns the slowest mode, which is the component of the players' error that decays most slowly.
 
-    The mode is vᵀ(μ − μ*) for the left eigenvector v of ρ(W). The noise of the mode can be computed without the full
-    covariance. Each step multiplies the mode by `kept` and adds noise of variance `drive`, so the stationary variance
-    is drive / (1 − kept²).
+    The result is None if the mode's initial amplitude is too close to the noise to be measured.
+
+    The mode is vᵀ(μ − μ*), where μ − μ* is the deviation from the equilibrium, and v is the left eigenvector of the
+    weight matrix W for its largest eigenvalue `rho`. The noise of the mode can be computed without the full covariance.
+    Each step multiplies the mode by `kept` and adds noise of variance `drive`, so the stationary variance is
+    `drive / (1 − kept²)`.
     """
     vector = left_eigenvector(game.listening, rho)
     if vector is None:

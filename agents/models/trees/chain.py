@@ -67,8 +67,9 @@ class Link:
     def probabilities(self, codes: Codes, leaves: Codes | None = None) -> tuple[Array, NDArray[np.bool_]]:
         """Returns the distribution of this column's code in each row, given the earlier columns.
 
-        The first array, `[n, codes]`, has the probabilities. The second array, `[n]`, is False for rows in which the
-        masks exclude every code. The masks are ignored for these rows.
+        A code is the index of a category, a bin or a kind of missing value. The result is a pair of arrays. The first,
+        `[n, codes]`, has the probabilities. The second, `[n]`, is False for rows in which the constraints from earlier
+        columns (`masks`) exclude every code. The constraints are ignored for these rows.
         """
         leaves = self.tree.leaves(codes) if leaves is None else leaves
         free = self.tree.table[leaves] if self.logistic is None else self.logistic.probabilities(codes, leaves)
@@ -89,7 +90,8 @@ class Drawn(NamedTuple):
     Arguments:
         cells: the complete rows.
         log_weights: `[n]`, the logarithm of each row's importance weight.
-        possible: a mask, `[n]`, of the rows that satisfy all rules and whose given cells have a positive probability.
+        possible: a mask, `[n]`, of the valid rows. A valid row satisfies all constraints that the model learned, and
+            its given cells have a positive probability.
     """
 
     cells: Cells
@@ -320,10 +322,11 @@ def _drawing_order(codings: Sequence[Coding], strength: Sequence[Mapping[int, fl
 
 
 def _calibrated(link: Link, data: Coded) -> Link:
-    """Returns a copy of the link whose marginal distribution matches that of the training rows.
+    """Adjusts a column's conditional distribution, `link`, so that each code is as frequent as in the training rows.
 
     Iterative proportional fitting finds a factor for each code, so that the expected weight of the code equals its
-    weight in the data. The function also estimates `novelty`, the probability of a value outside the model.
+    weight in the data. The result is a copy of `link` with these factors. The copy also has an estimate of `novelty`,
+    the probability of a value that the model would never generate.
     """
     j, coding = link.column, data.codings[link.column]
     rows = np.flatnonzero(data.observed[:, j])

@@ -68,21 +68,20 @@ class Coding:
 
     @cached_property
     def groups(self) -> Array:
-        """Sets of this column's codes.
+        """The sets of codes that are tested for combinations that never occur, as a 0/1 matrix `[sets, codes]`.
 
-        The model tests whether each set ever occurs together with codes of another column.
-
-        The sets are given as indicators, `[sets, codes]`. A set is a single code, or a union of codes such as all
-        non-zero values.
+        A code is the index of a category, a bin or a kind of missing value. A set is a single code of this column, or a
+        union of codes such as all non-zero values. The model tests whether each set ever occurs in the same row as the
+        codes of another column.
         """
         codes, alone = np.arange(len(self)), self.apart
         unions = [~alone, *([codes < self.filled, codes >= self.filled] if self.gaps else [])]
         return np.vstack([np.eye(len(self))[alone], *(one for one in unions if one.sum() > 1)], dtype=np.float64)
 
     def reference(self, x: Array, states: Codes) -> Array:
-        """Returns the values to subtract from another column that has this column as its `base`.
+        """Returns this column's values, with its median in place of missing values and sentinels such as −999.
 
-        They are this column's own values, with its median in place of missing values and sentinels.
+        If another column is modelled as a difference from this column, these are the values that are subtracted.
         """
         return np.where(self.is_amount(x, states), x, self.summary[1])
 
@@ -99,7 +98,10 @@ class Coding:
         return np.where(states >= EMPTY, self.filled + states - EMPTY, codes)
 
     def decode(self, codes: Codes, uniform: Array, offset: Any = 0.0) -> Array:
-        """Samples a value for each code. The codes must not include the codes of missing values."""
+        """Converts codes (indices of categories or bins) back to values. A value within a bin is drawn at random.
+
+        The codes of missing values are not allowed.
+        """
         if self.marginal is None:
             return codes.astype(np.float64)
         x = self.marginal.draw(np.minimum(codes, self.values - 1), uniform) + offset

@@ -25,14 +25,14 @@ _RAREST = 2e-5
 
 
 class ConditionError(ValueError):
-    """The model gives a condition no probability, or too little to draw rows that satisfy it.
+    """Rows with the requested values cannot be sampled, because the model makes them impossible or too rare.
 
     Unlike `SpaceError`, this error does not mean that a column is unknown or a value has the wrong type.
     """
 
 
 def sample(chain: Chain, n: int, rng: np.random.Generator) -> Cells:
-    """Samples n rows, and resamples those that violate a rule."""
+    """Samples n rows from the model. Rows that violate a constraint learned from the data are sampled again."""
     cells = _unknown(n, len(chain.codings))
     pending = np.arange(n)
     for _ in range(_ATTEMPTS):

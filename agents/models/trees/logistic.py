@@ -26,7 +26,10 @@ interactions.
 @final
 @dataclass(frozen=True, eq=False)
 class Logistic:
-    """A logistic regression for the label, whose log-odds are a sum of one effect for each other column.
+    """A logistic regression that predicts the label of a table's row from the other columns.
+
+    The log-odds are a sum of effects. Each column contributes the effect of its code, which is the index of the row's
+    category or bin. A decision tree for the label contributes the effect of the leaf into which the row falls.
 
     Arguments:
         effects: the log-odds effect of each code on each class, `[codes of all columns + leaves + 1, classes]`. The

@@ -80,7 +80,7 @@ def _stands_out(values: Array, counts: NDArray[Any]) -> NDArray[np.bool_]:
 
 
 def inner_range(x: Array, *, stepped: bool) -> tuple[float, float]:
-    """Returns a lower and an upper bound for a column. The bounds avoid storing the single most extreme values.
+    """Returns a lower and an upper bound for a column, so that the model need not store its exact minimum and maximum.
 
     The lower bound is the mean of the two smallest values, and the upper bound is the mean of the two largest values.
     """
@@ -232,7 +232,7 @@ class Marginal:
 
 
 def _after(x: Array, *, stepped: bool) -> Array:
-    """Returns the next larger value, which is the next integer for a stepped column and otherwise the next float."""
+    """Returns the next larger integer if `stepped` is True, and otherwise the next larger float."""
     following = np.nextafter(x, np.inf)
     return np.maximum(x + 1, following) if stepped else following
 

@@ -27,10 +27,10 @@ class TreeModel:
     """A model of tables. It draws each column from a decision tree, conditional on the columns drawn before.
 
     It supports categorical, binary, count and real-valued columns, weighted rows, and missing values. Generated numbers
-    stay within the range of the training rows, and frequent values are reproduced exactly. If a rule holds in the
-    training rows, it also holds in the generated rows. The label is drawn last, from a logistic regression. Trees are
-    pruned by likelihood, so the model grows with the number of rows. Each call of `learn` refits it from scratch.
-    docs/table-model.md describes the method and its limits.
+    stay within the range of the training rows, and frequent values are reproduced exactly. If the model detects a rule
+    in the training rows, such as that one date never precedes another, the generated rows follow it too. The label is
+    drawn last, from a logistic regression. Trees are pruned by likelihood, so the model grows with the number of rows.
+    Each call of `learn` refits it from scratch. docs/table-model.md describes the method and its limits.
 
     Arguments:
         space: the variables. To model the missing values and decimals of a table too, pass `model_gaps=True` when you
@@ -179,7 +179,8 @@ class TreeModel:
     def _batch(self, cells: Cells) -> Batch:
         """Converts sampled cells to a batch.
 
-        Columns never seen in training are marked, so that receivers ignore them.
+        If a column had no known cell in the training rows, its cells are marked `UNKNOWN`, so that receivers ignore
+        them.
         """
         cells.states[:, [not coding.known for coding in self._fitted.codings]] = UNKNOWN
         return self._grid.batch(cells)

@@ -121,7 +121,8 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
 def _noise_stream(cells: Cells, budget: Privacy) -> np.random.Generator:
     """Returns the random generator for the privacy noise. The generator is seeded from the private rows and the budget.
 
-    Different releases must have different noise, because equal noise would cancel if they were subtracted.
+    Statistics that are published for different rows or budgets must have different noise. Otherwise, subtracting one
+    statistic from the other would cancel the noise.
     """
     digest = blake2b(np.array([budget.epsilon, budget.delta]).tobytes(), digest_size=32)
     for array in cells:
@@ -168,8 +169,8 @@ def _histogram(codes: NDArray[np.int64], columns: Sequence[int], sizes: Sequence
 def _denoised(noisy: Array, count: int, noise: float) -> Array:
     """Converts a noisy histogram into probabilities.
 
-    The noisy counts are projected onto the non-negative counts whose total is plausible for `count` rows, and are then
-    normalised.
+    The noisy counts are replaced by the nearest non-negative counts, and are then normalised. The total of the new
+    counts is limited to `count`, the number of private rows.
     """
     total = float(np.clip(noisy.sum(), 1.0, count)) if noise * np.sqrt(len(noisy)) < count / 10 else float(count)
     ordered = np.sort(noisy)[::-1]
@@ -222,7 +223,7 @@ def _fitted(table: Array, rows: Array, columns: Array) -> Array:
 
 
 def _draw(table: Array, context: NDArray[Any], rng: np.random.Generator) -> NDArray[np.int64]:
-    """Samples a code for each row from the distribution `table[context]`, by systematic sampling."""
+    """Samples an integer code for each row, by systematic sampling. Row i uses the distribution `table[context[i]]`."""
     drawn = np.zeros(len(context), np.int64)
     for value in np.unique(context):
         rows, ends = rng.permutation(np.flatnonzero(context == value)), np.cumsum(table[value])

@@ -129,7 +129,7 @@ def _stump(total: Array) -> Tree:
 
 
 def _normal_scores(counts: Array) -> Array:
-    """Returns the standard normal quantile at the middle of each bin."""
+    """Returns the standard normal quantile of the cumulative probability at the middle of each bin of a histogram."""
     return np.asarray(ndtri(np.clip((np.cumsum(counts) - counts / 2) / (counts.sum() or 1.0), 1e-3, 1 - 1e-3)))
 
 

@@ -23,9 +23,9 @@ from .weighting import RuleWeighting, Weighting, Weights
 
 @runtime_checkable
 class HasPrivacy(Protocol):
-    """Deprecated: use `agents.models.Accountant` instead.
+    """Use `agents.models.Accountant` instead.
 
-    This is the protocol of models that report how much of their privacy budget they have spent.
+    This deprecated protocol describes models that report how much of their privacy budget they have spent.
     """
 
     def privacy_spent(self) -> PrivacySpent | None:
@@ -35,9 +35,9 @@ class HasPrivacy(Protocol):
 
 @runtime_checkable
 class KeepsSpending(Protocol):
-    """Deprecated: use `agents.models.Accountant` instead.
+    """Use `agents.models.Accountant` instead.
 
-    This is the protocol of models whose spent privacy budget is not refunded when an earlier state is restored.
+    This deprecated protocol describes models whose spent privacy budget is not refunded when an earlier state is restored.
     """
 
     def spending(self) -> tuple[float, ...]:
@@ -57,9 +57,9 @@ class KeepsSpending(Protocol):
 
 @runtime_checkable
 class LiftsPrivacy(Protocol):
-    """Deprecated: use `agents.models.Accountant` instead.
+    """Use `agents.models.Accountant` instead.
 
-    This is the protocol of models whose differential privacy can be disabled in a copy that is used for evaluation.
+    This deprecated protocol describes models whose differential privacy can be disabled in a copy that is used for evaluation.
     """
 
     def lift_privacy(self) -> None:
@@ -132,9 +132,9 @@ def lift_privacy(model: Any) -> None:
 
 
 def way_of(conduct: Attack, space: Space) -> Attack:
-    """Deprecated: call the attack directly with an `Occasion` instead.
+    """Call the attack directly with an `Occasion` instead.
 
-    This function returns the attack `conduct` unchanged.
+    This deprecated function returns the attack `conduct` unchanged.
     """
     return conduct
 
@@ -159,7 +159,7 @@ def player(
     way: Attack | None = None,
     guard: Weighting | None = None,
 ) -> None:
-    """Deprecated: pass a `PlayerSpec` to `Player` and then call `connect` instead.
+    """Pass a `PlayerSpec` to `Player` and then call `connect` instead.
 
     This function initialises a `Player` from the arguments that earlier releases accepted. `clone` creates a model of
     the same kind, for regret estimates.
@@ -189,7 +189,7 @@ def guard(
     seed: int,
     index: int,
 ) -> None:
-    """Deprecated: call `Guard.resize` to set the neighbours instead.
+    """Call `Guard.resize` to set the neighbours instead.
 
     This function initialises a `Guard` with the argument `neighbours`, which earlier releases accepted.
     """
@@ -199,7 +199,7 @@ def guard(
 
 
 def weigh(guard: Guard, weights: Weights, *, commit: bool) -> Weights:
-    """Deprecated: call the guard with a `WeightContext` instead, like any weighting rule.
+    """Call the guard with a `WeightContext` instead, like any weighting rule.
 
     This function implements the former method `Guard.weigh`. It applies the guard's defence to the training weights of
     one move, and returns the new weights.
@@ -214,7 +214,7 @@ Defence = Weighting
 
 
 def judge(call: Callable[..., Any], *arguments: Any, folder: object = None, **options: Any) -> Any:
-    """Deprecated: omit the argument `folder`, which is ignored.
+    """Omit the argument `folder`, which is ignored.
 
     This function calls `Judge.cached` without `folder`. Evaluation classifiers are stored as pickles, which can run
     code when loaded, so they are kept only in the user's cache.

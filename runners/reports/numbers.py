@@ -30,6 +30,8 @@ def with_error(value: Any, error: float | None, digits: int) -> str:
 
     >>> with_error(0.0007024, 2.6e-07, 2), with_error(3.21e8, 4e6, 1), with_error(0.0, 3e-9, 1)
     ('(7.0240 ± 0.0026)e-04', '(3.21 ± 0.04)e+08', '(0 ± 3)e-09')
+    >>> with_error(-8e-05, 0.003, 1)
+    '0.000 ± 0.003'
     """
     if not (error and error > _ROUNDING * abs(value)):
         return number_text(value)
@@ -37,10 +39,10 @@ def with_error(value: Any, error: float | None, digits: int) -> str:
     if places > _MOST_PLACES or abs(value) >= _LARGE:
         exponent = math.floor(math.log10(max(abs(value), error)))
         scale, places = 10.0**exponent, places + exponent
-        return f"({value / scale:.{places}f} ± {error / scale:.{places}f})e{exponent:+03d}"
+        return f"({value / scale:z.{places}f} ± {error / scale:.{places}f})e{exponent:+03d}"
     if places < 0:
-        return f"{round(value, places):,.0f} ± {round(error, places):,.0f}"
-    return f"{value:,.{places}f} ± {error:.{places}f}"
+        return f"{round(value, places):z,.0f} ± {round(error, places):,.0f}"
+    return f"{value:z,.{places}f} ± {error:.{places}f}"
 
 
 def with_interval(share: float | None, interval: Sequence[float] | None, spec: str = ".1%") -> str:

@@ -313,9 +313,9 @@ def fit(times: Array, values: Array, *, slowest: float | None = None) -> Fit:
     """Fits a line to a time series, `[T]`, with standard errors that allow for autocorrelation.
 
     The residuals are modelled as an AR(1) process, so n values have the effective sample size n (1 − φ)/(1 + φ). φ is
-    the lag-1 autocorrelation of the residuals. The optional argument `slowest` is the slope of the slowest mode. If it
-    is given, φ is at least e^(2·slope·Δ), where Δ is the time between records. This bound is the autocorrelation of the
-    squared noise of that mode.
+    the lag-1 autocorrelation of the residuals. The optional argument `slowest` is the (negative) convergence rate of
+    the game's slowest mode. If it is given, φ is raised to at least e^(2·slowest·Δ), where Δ is the time between
+    records. The squared error would have this autocorrelation if it came from that mode alone.
 
     Source: Geweke, *Evaluating the accuracy of sampling-based approaches to the calculation of posterior moments*,
     1992, for the problem; Cochrane & Orcutt, *Application of least squares regression to relationships containing

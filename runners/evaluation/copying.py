@@ -235,10 +235,11 @@ def _tests_without_holdout(
 
     Like `_tests`, it yields the p-value, the copied share, the baseline share and a description for each test.
 
-    The share of duplicated rows is an estimate of how often a new real row equals a training row. The estimate needs
-    rows with the same columns, so only the most frequent pattern of missing values is used. The test is conservative:
-    it takes at most as many generated rows as training rows, counts repeated copies once, and halves all counts,
-    because duplicates come in pairs.
+    The baseline is the share of training rows that equal another training row. It estimates how often a new real row
+    would equal a training row by chance. Only rows with the most frequent pattern of missing values are used.
+
+    To be conservative, the test for exact copies uses no more generated rows than training rows, and counts repeated
+    copies once. It also halves all counts, because duplicates come in pairs.
     """
     held, group = max(_patterns(training), key=lambda pattern: len(pattern[1]), default=(None, np.arange(0)))
     if held is None or len(group) < _ENOUGH:

@@ -468,7 +468,7 @@ class Monitor:
     def window(self) -> Sequence[Record]:
         """The records over which stationary metrics are averaged.
 
-        These are the records of the last quarter of the run, without any from before a player last joined or left.
+        These are the records of the last quarter of the run. If a player joined or left, only later records count.
         """
         if not self.trace:
             return []

@@ -187,9 +187,9 @@ def _denoised(noisy: Array, count: int, noise: float) -> Array:
 def _grouping(marginal: Array, ordered: int, most: int, rare: float) -> NDArray[np.int64]:
     """Merges the codes of a column into coarser groups for the contingency tables, and returns each code's group.
 
-    Neighbouring bins are merged by quantiles, and all rare categories are merged into one group.
-
-    The first `ordered` codes are bins. If there are only a few bins, the bins are treated like categories.
+    The integer codes 0 to `ordered` − 1 stand for numeric bins, and the other codes for categories. Neighbouring bins
+    are merged by quantiles, and all rare categories form one group. If there are only a few bins, they are treated
+    like categories.
     """
     keys = np.where(marginal >= 3 * rare, np.arange(len(marginal)), -1)
     if ordered > _MOST_GROUPS or (ordered and most < 4):

@@ -37,7 +37,7 @@ class HasPrivacy(Protocol):
 class KeepsSpending(Protocol):
     """Use `agents.models.Accountant` instead.
 
-    This deprecated protocol describes models whose spent privacy budget is not refunded when an earlier state is restored.
+    This deprecated protocol describes models whose spent privacy budget is not refunded by a rollback.
     """
 
     def spending(self) -> tuple[float, ...]:
@@ -59,7 +59,7 @@ class KeepsSpending(Protocol):
 class LiftsPrivacy(Protocol):
     """Use `agents.models.Accountant` instead.
 
-    This deprecated protocol describes models whose differential privacy can be disabled in a copy that is used for evaluation.
+    This deprecated protocol describes models whose differential privacy can be disabled in a copy for evaluation.
     """
 
     def lift_privacy(self) -> None:

@@ -491,8 +491,11 @@ def study(
         term.say(f"written to {result.path}: table.parquet, points.parquet{curves}")
         for name in result.figures:
             try:
-                for file in figures.draw_study(result, [name]):
+                files = figures.draw_study(result, [name])
+                for file in files:
                     term.say(f"figure: {file}")
+                if not files and name in result.file.figures:
+                    term.say(f"no figure {name}: no trial has values for it", "yellow")
             except StudyError as error:  # A failed plot is only a warning, because all trials have been played.
                 term.say(f"no figure {name}: {error}", "yellow")
     if result.failed:

@@ -12,7 +12,7 @@ from typing import Any, ParamSpec
 import numpy as np
 from matplotlib import rc_context
 from matplotlib.axes import Axes
-from matplotlib.axis import Axis
+from matplotlib.axis import Axis, XAxis
 from matplotlib.figure import Figure
 from matplotlib.text import Text
 from matplotlib.ticker import Formatter, FuncFormatter, LogLocator, NullFormatter
@@ -47,6 +47,9 @@ _LONGEST = 200
 """The largest number of characters of a text in a figure. Matplotlib takes minutes to draw a very long text."""
 
 _MARKERS_PER_CURVE = 8
+
+_DIGIT = 0.64
+"""The width of a digit, as a fraction of the font size."""
 
 _SUPERSCRIPTS = str.maketrans("-0123456789", "⁻⁰¹²³⁴⁵⁶⁷⁸⁹")
 
@@ -165,12 +168,25 @@ def round_ticks(axis: Axis, *, sparse: bool = False) -> None:
 
 
 class _RoundNumbers(LogLocator):
-    """Places ticks at 1, 2 and 5 in each decade, or only at powers of ten if the axis spans over three decades."""
+    """Places ticks at 1, 2 and 5 in each decade. On a crowded axis, it places them at 1 and 3, or only at 1."""
 
     def tick_values(self, vmin: float, vmax: float) -> Any:
         """Returns the tick positions between two limits; see `matplotlib.ticker.Locator`."""
-        self.set_params(subs=(1.0,) if vmin > 0 and vmax / vmin > 1000 else (1.0, 2.0, 5.0))
+        ratio = vmax / vmin if vmin > 0 else 1.0
+        steps = {(1.0, 2.0, 5.0): 2.0, (1.0, 3.0): 3.0} if ratio <= 1000 else {}
+        subs = next((subs for subs, step in steps.items() if self._has_room(step, ratio, vmax)), (1.0,))
+        self.set_params(subs=subs, numticks=9)
         return super().tick_values(vmin, vmax)
+
+    def _has_room(self, step: float, ratio: float, largest: float) -> bool:
+        """Returns whether the labels of two ticks that differ by the factor `step` fit side by side."""
+        axis = self.axis
+        if not isinstance(axis, XAxis) or ratio <= step:
+            return True
+        points = 72 * axis.axes.bbox.width / axis.axes.figure.dpi * math.log(step) / math.log(ratio)
+        ends = (10.0 ** math.floor(math.log10(end)) * step for end in (largest, largest / ratio))
+        characters = max(len(_tick_label(axis, end, None)) for end in ends) + 1
+        return points >= _DIGIT * characters * float(axis.majorTicks[0].label1.get_fontsize())
 
 
 def _tick_label(axis: Axis, value: float, _: int | None) -> str:
@@ -256,8 +272,10 @@ def draw_curves(curves: Curves, timeline: Timeline) -> Picture | None:
         since = max(changes, default=times[0])
         left.plot([since, times[-1]], [curves.floor] * 2, color="black", linestyle="--", label="predicted floor")
     if curves.mode is not None and curves.rate is not None and (positive := curves.mode > 0).any():
+        # The amplitude is a norm over all players, not an RMS. Only its slope can be compared with the error.
         mode_times, sizes = times[positive], curves.mode[positive]
-        left.plot(mode_times, sizes, color=COLOURS[2], linewidth=1, linestyle="-.", label="slowest excited mode")
+        sizes = sizes * ((errors[positive][0] / sizes[0]) or 1.0)
+        left.plot(mode_times, sizes, color=COLOURS[2], linewidth=1, linestyle="-.", label="slowest mode (rescaled)")
         line = sizes[0] * np.exp(curves.rate * (curves.times[positive] - curves.times[positive][0]))
         shown = line > 0.3 * np.min([*sizes, *errors[errors > 0]])
         label = (

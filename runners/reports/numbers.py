@@ -9,8 +9,11 @@ from typing import Any
 
 MISSING = "–"
 
-_MOST_PLACES, _LARGE = 6, 1e7
-"""The maximum number of decimal places, and the maximum magnitude, for fixed-point notation."""
+_SMALL, _LARGE = 1e-3, 1e7
+"""Magnitudes between these limits are always written in fixed-point notation."""
+
+_MOST_PLACES = 6
+"""The maximum number of decimal places with which a value below `_SMALL` is written in fixed-point notation."""
 
 _ROUNDING = 1e-6
 """The relative standard error below which the error is omitted as rounding noise."""
@@ -30,13 +33,13 @@ def with_error(value: Any, error: float | None, digits: int) -> str:
 
     >>> with_error(0.0007024, 2.6e-07, 2), with_error(3.21e8, 4e6, 1), with_error(0.0, 3e-9, 1)
     ('(7.0240 ± 0.0026)e-04', '(3.21 ± 0.04)e+08', '(0 ± 3)e-09')
-    >>> with_error(-8e-05, 0.003, 1)
-    '0.000 ± 0.003'
+    >>> with_error(-8e-05, 0.003, 1), with_error(0.01267, 1.9e-06, 2)
+    ('0.000 ± 0.003', '0.0126700 ± 0.0000019')
     """
     if not (error and error > _ROUNDING * abs(value)):
         return number_text(value)
     places = digits - 1 - math.floor(math.log10(error))
-    if places > _MOST_PLACES or abs(value) >= _LARGE:
+    if (places > _MOST_PLACES and abs(value) < _SMALL) or abs(value) >= _LARGE:
         exponent = math.floor(math.log10(max(abs(value), error)))
         scale, places = 10.0**exponent, places + exponent
         return f"({value / scale:z.{places}f} ± {error / scale:.{places}f})e{exponent:+03d}"

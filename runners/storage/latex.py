@@ -2,9 +2,13 @@
 
 import re
 import textwrap
+from typing import Any
 
 _HEADING_WIDTH = 16
 """The number of characters after which a column heading continues on a new line."""
+
+_CHARACTER, _COLUMN_GAP = 5.0, 12.0
+"""The width of a digit in a font of 10 points, and the space that `tabular` adds to each column, in points."""
 
 _MATHEMATICS = {
     "α": "alpha",
@@ -52,8 +56,26 @@ def typeset(table: str, note: str = "") -> str:
     return (f"% {note}\n" if note else "") + table.translate(_SIGNS)
 
 
+def fitting_columns(frame: Any, inches: float, *, at_least: int) -> Any:
+    """Returns the first columns of a pandas frame whose estimated width in print is at most `inches`.
+
+    The first `at_least` columns are kept in any case.
+    """
+    width = 0.0
+    for number, (heading, values) in enumerate(frame.items()):
+        cells = [format(value, ".4g") if isinstance(value, float) else str(value) for value in values]
+        width += _COLUMN_GAP + _CHARACTER * max(map(len, [*cells, *_heading_lines(str(heading))]), default=0)
+        if number >= at_least and width > 72 * inches:
+            return frame.iloc[:, :number]
+    return frame
+
+
+def _heading_lines(heading: str) -> list[str]:
+    return textwrap.wrap(heading, _HEADING_WIDTH, break_long_words=False, break_on_hyphens=False)
+
+
 def _wrapped(heading: str) -> str:
-    lines = textwrap.wrap(heading, _HEADING_WIDTH, break_long_words=False, break_on_hyphens=False)
+    lines = _heading_lines(heading)
     if len(lines) < 2:
         return heading
     return r"\begin{tabular}[b]{@{}l@{}}" + r"\\{}".join(lines) + r"\end{tabular}"

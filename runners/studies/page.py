@@ -1,6 +1,7 @@
 """The HTML report of a study, and the export of a study's or a run's figures and tables for a paper."""
 
 import json
+import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
@@ -8,7 +9,6 @@ from typing import Any
 
 import pyarrow as pa
 from markupsafe import Markup, escape
-from matplotlib.text import Text
 
 from ..engines.clocks import Axis, mixed_clocks_note
 from ..evaluation.columns import PLAYER_COLUMNS
@@ -27,10 +27,11 @@ from ..reports.numbers import MISSING
 from ..reports.weights_figure import draw_weights
 from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
+from ..storage.latex import fitting_columns
 from ..storage.paths import RunPath, run_path
 from .clock_columns import RATES, clocks_of
 from .figures import caption_of, draw_figure
-from .plots.layout import scale_for_print
+from .plots.printing import PAGE, fit_for_print
 from .results import (
     FAILED,
     MAIN_COLUMNS,
@@ -205,18 +206,12 @@ def _cell(row: dict[str, Any], name: str) -> dict[str, str]:
 
 # --- files for a paper ------------------------------------------------------------------------------------------------
 
-_COLUMN, _PAGE = 3.35, 6.9
-"""The widths of a one-column and a two-column figure in a paper, in inches."""
-
-_LETTERS = 7.0
-"""The target font size of the largest text in a figure that is exported for a paper, in points."""
-
-_MOST_COLUMNS = 8
-"""The maximum number of columns in a LaTeX table."""
+_MOST_PLAYERS = 50
+"""The maximum number of players in a LaTeX table. More do not fit on a page."""
 
 _LATEX_NOTES = {
-    "points": "Needs the package booktabs. Each row is a setting, with means +- standard errors over its seeds.",
-    "players": "Needs the package booktabs. Each row is a player at the end of the run.",
+    "points": "Needs booktabs. Each row is a setting, with means +- standard errors over seeds. See also points.csv.",
+    "players": f"Needs booktabs. Each row is a player at the end, for at most {_MOST_PLAYERS}. See also players.csv.",
 }
 
 _Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]
@@ -229,8 +224,9 @@ Each table is a pair of pandas frames: the full table for CSV, and an excerpt fo
 def save_for_paper(source: RunPath | str | Run, folder: RunPath | str, *, axis: Axis | None = None) -> list[RunPath]:
     """Exports every figure as PDF, SVG and PNG, and every table as CSV and LaTeX.
 
-    Each figure has the width of one or two columns of a paper. Text is escaped so that it cannot become a spreadsheet
-    formula or a LaTeX command. A warning is logged if escaping changes how a text reads.
+    Each figure has the width of one or two columns of a paper. A CSV file has the whole table, and a LaTeX file has
+    the main columns that fit across a page. Text is escaped so that it cannot become a spreadsheet formula or a LaTeX
+    command. A warning is logged if escaping changes how a text reads.
 
     Arguments:
         source: the directory or URL of a run or a study, or a `Run`.
@@ -253,7 +249,7 @@ def save_for_paper(source: RunPath | str | Run, folder: RunPath | str, *, axis: 
     where.mkdir(parents=True, exist_ok=True)
     for name, figure in figures.items():
         if figure is not None:
-            _fit(figure)
+            fit_for_print(figure)
             written += save_figure(figure, where, name, ["pdf", "svg", "png"], dpi=300)
     for name, (everything, excerpt) in tables.items():
         csv, latex = where / f"{name}.csv", where / f"{name}.tex"
@@ -267,15 +263,17 @@ def _of_study(study: Study) -> _Material:
     import pandas as pd  # slow to import, and pages need none of it
 
     figures = {name: draw_figure(study, name) for name in study.figures}
+    for name in (name for name, figure in figures.items() if figure is None and name in study.file.figures):
+        logging.getLogger(__name__).warning("figure %r is left out: no trial has values for it", name)
     points = study.points.to_pylist()
-    names = dict.fromkeys([*study.varied, *leading_columns(study), *MAIN_COLUMNS])
+    names = dict.fromkeys([*study.varied, *(leading_columns(study) or MAIN_COLUMNS)])
     shown = [name for name in names if any(row.get(name) is not None for row in points)]
-    shown = shown[: max(_MOST_COLUMNS, len(study.varied))]
     words = pd.DataFrame([[mean_words(row, name) for name in shown] for row in points], columns=shown)
     clocks, reference = clocks_of(trials := successful_trials(study)), reference_of(trials)
     # The measured and the predicted slope share the label of their axis, but need different headings.
     heads = {name: (column_title if name in RATES else axis_title)(name, clocks, reference) for name in shown}
-    return figures, {"points": (study.frame("points"), words.rename(columns=heads))}
+    excerpt = fitting_columns(words.rename(columns=heads), PAGE, at_least=len(study.varied) + 1)
+    return figures, {"points": (study.frame("points"), excerpt)}
 
 
 def _of_run(run: Run, axis: Axis | None) -> _Material:
@@ -293,20 +291,6 @@ def _of_run(run: Run, axis: Axis | None) -> _Material:
         return figures, {}
     frame = run.frame("outcome").dropna(axis="columns", how="all")
     meanings = {column.name: column.meaning for column in PLAYER_COLUMNS}
-    numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"][:_MOST_COLUMNS]
-    return figures, {"players": (frame, frame[numbers].rename(columns=meanings))}
-
-
-def _fit(figure: Picture) -> None:
-    """Resizes a figure to the width of one column of a paper, and scales its text.
-
-    A figure with panels side by side gets the width of two columns.
-    """
-    width, height = figure.get_size_inches()
-    wide = _PAGE if len({round(panel.get_position().x0, 2) for panel in figure.axes}) > 1 else _COLUMN
-    figure.set_size_inches(wide, height * wide / width)
-    largest = max((float(text.get_fontsize()) for text in figure.findobj(Text) if text.get_text()), default=_LETTERS)
-    for text in figure.findobj(Text):
-        size = float(text.get_fontsize())
-        text.set_fontsize(max(5.0, min(size, _LETTERS * size / largest + 1.0)))
-    scale_for_print(figure, wide / width)
+    numbers = [name for name in frame if name == "player" or frame[name].dtype.kind in "if"]
+    excerpt = fitting_columns(frame[numbers].head(_MOST_PLAYERS).rename(columns=meanings), PAGE, at_least=2)
+    return figures, {"players": (frame, excerpt)}

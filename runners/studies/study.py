@@ -58,14 +58,15 @@ class FigureSection(Section):
     whose colour is given by the second column. The third column is a prediction, and a contour line shows where it
     equals `level`.
 
-    `where` maps columns to the values that a trial must have to be shown. `best` maps a varied key to a column. For
-    each combination of the other varied keys, `best` keeps only one value of this key: the value with the largest mean
-    in the column. `labels` maps columns to the texts that replace their default names on axes and in legends.
+    `where` maps columns to the value, or to a list of the values, that a trial must have to be shown. `best` maps a
+    varied key to a column. For each combination of the other varied keys, `best` keeps only one value of this key: the
+    value with the largest mean in the column. `labels` maps columns to the texts that replace their default names on
+    axes and in legends.
     """
 
     kind: Literal["lines", "scatter", "dots", "curves", "map"] = "lines"
     x: str = ""
-    y: list[str] = Field(min_length=1)
+    y: Annotated[list[str], BeforeValidator(lambda y: [y] if isinstance(y, str) else y)] = Field(min_length=1)
     by: str | None = None
     where: dict[str, Any] = Field(default_factory=dict)
     best: dict[str, str] = Field(default_factory=dict)

@@ -80,7 +80,8 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
         note = intervals.describe(f"the line {drawn[intervals.reference or 0][1]:.{LONGEST}}")
     warning = _WORK if over == "moves" and mixed_clocks_note(clocks) else ""
     shows = describe_means([sample for *_, sample in drawn], log)
-    describe(figure, shows, [note, warning, omitted_series(rows, section.by)])
+    unpredicted = "these trials have no predicted band" if banded and not bands else ""
+    describe(figure, shows, [note, unpredicted, warning, omitted_series(rows, section.by)])
     labels, is_clock = Labels.of(found, section, rows), over in get_args(Axis) and over not in section.labels
     panel.set(xlabel=next(iter(clocks)).label(over) if is_clock else labels.axis(over), ylabel=labels.axis(y))
     add_legend(panel, entries, labels.setting(section.by, rows))

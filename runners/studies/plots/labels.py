@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from typing import Any
 
@@ -13,7 +13,7 @@ from ...plain_values import flat
 from ..clock_columns import clocks_of
 from ..results import Rows, Study
 from ..study import FigureSection
-from ..titles import axis_title, reference_of
+from ..titles import axis_title, is_prediction, reference_of
 
 _PREPOSITIONS = ("to", "of", "on", "with", "since")
 
@@ -61,10 +61,15 @@ class Labels:
         ('variance of the models', ['measured', 'predicted'])
         >>> Labels({}).shared(["distance_own_data", "distance_all_data"])
         ('distance (RMS)', ['own data', "all players' data"])
+        >>> Labels({"measured_rate": "slope"}).shared(["measured_rate", "predicted_rate"])
+        ('slope', ['measured', 'predicted'])
         """
         titles = [self.axis(column) for column in columns]
         if len(titles) == 1:
             return titles[0], titles
+        first, *others = columns
+        if first in self.custom and all(is_prediction(other) and other not in self.custom for other in others):
+            return titles[0], replace(self, custom={}).shared(columns)[1]
         names, units = zip(*(split_unit(title.removeprefix("predicted ")) for title in titles), strict=True)
         if len(set(units)) > 1:
             return "value (units in the legend)", titles

@@ -4,10 +4,7 @@ import textwrap
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-import numpy as np
 from matplotlib.axes import Axes
-from matplotlib.collections import PathCollection
-from matplotlib.lines import Line2D
 from matplotlib.ticker import MaxNLocator, ScalarFormatter
 
 from ...evaluation.pictures import BESIDE, Picture, new_picture, round_ticks
@@ -22,9 +19,6 @@ _UPRIGHT = 48
 
 _LEGEND_TITLE = 24
 """The number of characters after which the title of a legend is wrapped."""
-
-_PRINTED_LABEL = 34
-"""In a figure for print, the y-axis label is wrapped after this many characters."""
 
 
 def new_panel(section: FigureSection, size: tuple[float, float] = (6.4, 4.4)) -> tuple[Picture, Axes]:
@@ -88,15 +82,3 @@ def add_note(figure: Picture, note: str) -> None:
     notes = [*figure.get_supxlabel().splitlines(), note]
     figure.supxlabel("\n".join(notes), fontsize=8, color="0.35", wrap=True)
     figure.set_label("; ".join(notes))
-
-
-def scale_for_print(figure: Picture, factor: float) -> None:
-    """Adapts a figure that was resized by `factor`: scales its lines and markers, and wraps long y-axis labels."""
-    factor = min(1.0, max(0.65, factor))
-    for line in figure.findobj(Line2D):
-        line.set(linewidth=factor * line.get_linewidth(), markersize=factor * line.get_markersize())
-        line.set_markeredgewidth(factor * line.get_markeredgewidth())
-    for dots in figure.findobj(PathCollection):
-        dots.set(sizes=factor**2 * dots.get_sizes(), linewidth=factor * np.asarray(dots.get_linewidth()))
-    for panel in figure.axes:
-        panel.yaxis.label.set_text(textwrap.fill(panel.get_ylabel(), _PRINTED_LABEL))

@@ -81,8 +81,15 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     notes = {label: column.note for label, column in zip(y_labels, means, strict=True) if column.note}
     texts = [*notes.values()][:1] if len(set(notes.values())) == 1 else [f"{y}: {note}" for y, note in notes.items()]
     shows = describe_means([sample for column in means for sample in column.samples], section.y_scale == "log")
-    describe(figure, shows, [*texts, omitted_series(rows, section.by)])
+    describe(figure, shows, [*texts, _omitted_points(series, section), omitted_series(rows, section.by)])
     return figure
+
+
+def _omitted_points(series: Sequence[tuple[str, Rows]], section: FigureSection) -> str:
+    """Returns a note on the points that are not drawn because only some of their trials have a value."""
+    points = [trials for _, rows in series for trials in rows_by(rows, section.x).values()]
+    count = sum(len({row[y] is None for row in trials}) > 1 for trials in points for y in section.y)
+    return f"points left out because some of their trials lack a value: {count}" if count else ""
 
 
 def _style(section: FigureSection, series: int, column: int, *, joined: bool) -> dict[str, Any]:

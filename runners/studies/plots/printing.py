@@ -1,0 +1,104 @@
+"""Adapts a figure to the width of a column or a page of a paper."""
+
+import textwrap
+
+import numpy as np
+from matplotlib.axes import Axes
+from matplotlib.axis import Axis
+from matplotlib.collections import PathCollection
+from matplotlib.legend import Legend
+from matplotlib.lines import Line2D
+from matplotlib.text import Text
+from matplotlib.transforms import offset_copy
+
+from ...evaluation.pictures import Picture
+
+COLUMN, PAGE = 3.35, 6.9
+"""The widths of a one-column and a two-column figure in a paper, in inches."""
+
+_LETTERS = 7.0
+"""The target font size of the largest text, in points."""
+
+_Y_AXIS = 0.6
+"""The width that is reserved for the ticks and the label of the y-axis, in inches."""
+
+_LEGEND_ENTRY = 48
+"""The number of characters after which a legend entry is wrapped."""
+
+
+def fit_for_print(figure: Picture) -> None:
+    """Resizes a figure to the width of one column of a paper, and adapts its text, lines and legend.
+
+    A figure with panels side by side gets the width of two columns. The legend of a single panel moves below the panel,
+    so that the data gets the whole width.
+    """
+    width, height = figure.get_size_inches()
+    wide = PAGE if len({round(panel.get_position().x0, 2) for panel in figure.axes}) > 1 else COLUMN
+    figure.set_size_inches(wide, height * wide / width)
+    _scale_text(figure)
+    _scale_lines(figure, min(1.0, max(0.65, wide / width)))
+    legend = figure.axes[0].get_legend() if len(figure.axes) == 1 else None
+    if legend is not None:
+        legend.remove()
+    figure.draw_without_rendering()
+    for panel in figure.axes:
+        _wrap(panel.yaxis.label, panel.bbox.height, panel.yaxis.label.get_window_extent().height)
+    figure.draw_without_rendering()  # A wrapped y-axis label makes its panel narrower.
+    for panel in figure.axes:
+        _wrap(panel.xaxis.label, panel.bbox.width, panel.xaxis.label.get_window_extent().width)
+    if legend is not None:
+        _add_below(figure, legend)
+
+
+def _scale_text(figure: Picture) -> None:
+    largest = max((float(text.get_fontsize()) for text in figure.findobj(Text) if text.get_text()), default=_LETTERS)
+    for text in figure.findobj(Text):
+        size = float(text.get_fontsize())
+        text.set_fontsize(max(5.0, min(size, _LETTERS * size / largest + 1.0)))
+    for axis in figure.findobj(Axis):  # The resized axis may show ticks that are hidden now.
+        axis.set_tick_params(labelsize=axis.get_major_ticks(1)[0].label1.get_fontsize())
+
+
+def _scale_lines(figure: Picture, factor: float) -> None:
+    for line in figure.findobj(Line2D):
+        line.set(linewidth=factor * line.get_linewidth(), markersize=factor * line.get_markersize())
+        line.set_markeredgewidth(factor * line.get_markeredgewidth())
+    for dots in figure.findobj(PathCollection):
+        dots.set(sizes=factor**2 * dots.get_sizes(), linewidth=factor * np.asarray(dots.get_linewidth()))
+
+
+def _add_below(figure: Picture, legend: Legend) -> None:
+    """Draws a legend's entries below the x-axis, in as many columns as fit, and makes the figure taller for them."""
+    panel: Axes = figure.axes[0]
+    handles = [handle for handle in legend.legend_handles if handle is not None]
+    texts = [textwrap.fill(text.get_text(), _LEGEND_ENTRY) for text in legend.get_texts()]
+    title, size = " ".join(legend.get_title().get_text().split()), legend.get_texts()[0].get_fontsize()
+    figure.draw_without_rendering()
+    x_axis = panel.xaxis.get_tightbbox()
+    gap = 0.0 if x_axis is None else (panel.get_window_extent().y0 - x_axis.y0) / figure.dpi
+    width, height = figure.get_size_inches()
+    for columns in range(min(len(texts), 6), 0, -1):
+        legend = panel.legend(
+            handles,
+            texts,
+            title=textwrap.fill(title, _LEGEND_ENTRY),
+            loc="upper center",
+            bbox_to_anchor=(0.5, 0.0),
+            bbox_transform=offset_copy(panel.transAxes, figure, y=-gap),
+            ncols=columns,
+            columnspacing=1.2,
+            fontsize=size,
+            title_fontsize=size,
+            frameon=False,
+        )
+        for text in legend.findobj(Text):
+            text.set_parse_math(False)
+        if legend.get_window_extent().width / figure.dpi <= width - _Y_AXIS:
+            break
+    figure.set_size_inches(width, height + legend.get_window_extent().height / figure.dpi)
+
+
+def _wrap(label: Text, room: float, length: float) -> None:
+    """Wraps an axis label whose `length` exceeds the length `room` of its axis."""
+    if length > room and (text := label.get_text()):
+        label.set_text(textwrap.fill(text, max(12, int(len(text) * room / length)), break_long_words=False))

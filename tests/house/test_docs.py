@@ -8,9 +8,10 @@ from pathlib import Path
 from types import ModuleType
 
 import pytest
+import yaml
 from typer.testing import CliRunner
 
-from nashgossip import games
+from nashgossip import games, runners
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import Experiment, PlaySection, TopologySection
 
@@ -60,6 +61,18 @@ def test_a_page_runs_from_top_to_bottom(page: Path, tmp_path: Path, monkeypatch:
             for line in shell_lines(code):
                 if line.startswith("nashgossip "):
                     run_command(line)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["asynchrony.md", "cluster.md", "topology.md"])
+def test_study_of_a_start_page_gives_its_figures(name, tmp_path):
+    code = next(code for _, code in blocks(ROOT / "docs" / name, "yaml") if code.startswith("# "))
+    file = yaml.safe_load(code) | {"seeds": 1}
+    found = runners.study(file, out=tmp_path / "study", jobs=1)
+    assert not found.failed
+    assert not found.notes
+    written = runners.save_for_paper(found.path, tmp_path / "figures")
+    assert {path.stem for path in written if path.suffix == ".pdf"} == set(file["figures"])
 
 
 @pytest.mark.parametrize("page", [ROOT / "README.md", *(ROOT / "docs" / name for name in WALKED)], ids=lambda p: p.name)

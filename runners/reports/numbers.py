@@ -10,7 +10,7 @@ from typing import Any
 MISSING = "–"
 
 _SMALL, _LARGE = 1e-3, 1e7
-"""Magnitudes between these limits are always written in fixed-point notation."""
+"""A value with a standard error is written in fixed-point notation if its magnitude is between these limits."""
 
 _MOST_PLACES = 6
 """The maximum number of decimal places with which a value below `_SMALL` is written in fixed-point notation."""

@@ -211,7 +211,7 @@ _MOST_PLAYERS = 50
 
 _LATEX_NOTES = {
     "points": "Needs booktabs. Each row is a setting, with means +- standard errors over seeds. See also points.csv.",
-    "players": f"Needs booktabs. Each row is a player at the end, for at most {_MOST_PLAYERS}. See also players.csv.",
+    "players": f"Needs booktabs. Up to {_MOST_PLAYERS} players at the end of the run. See also players.csv.",
 }
 
 _Material = tuple[dict[str, Picture | None], dict[str, tuple[Any, Any]]]

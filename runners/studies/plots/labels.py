@@ -13,7 +13,7 @@ from ...plain_values import flat
 from ..clock_columns import clocks_of
 from ..results import Rows, Study
 from ..study import FigureSection
-from ..titles import axis_title, is_prediction, reference_of
+from ..titles import axis_title, reference_of
 
 _PREPOSITIONS = ("to", "of", "on", "with", "since")
 
@@ -67,9 +67,10 @@ class Labels:
         titles = [self.axis(column) for column in columns]
         if len(titles) == 1:
             return titles[0], titles
-        first, *others = columns
-        if first in self.custom and all(is_prediction(other) and other not in self.custom for other in others):
-            return titles[0], replace(self, custom={}).shared(columns)[1]
+        if [column for column in columns if column in self.custom] == [columns[0]]:
+            defaults = replace(self, custom={}).shared(columns)[1]
+            if defaults == ["measured", "predicted"]:  # The label names the quantity, and not one of the two series.
+                return titles[0], defaults
         names, units = zip(*(split_unit(title.removeprefix("predicted ")) for title in titles), strict=True)
         if len(set(units)) > 1:
             return "value (units in the legend)", titles

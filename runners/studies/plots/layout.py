@@ -25,7 +25,7 @@ def new_panel(section: FigureSection, size: tuple[float, float] = (6.4, 4.4)) ->
     """Returns an empty figure and its single panel, with the title and the axis scales that `section` defines."""
     figure, (panel,) = new_picture(*size)
     panel.set(xscale=section.x_scale, yscale=section.y_scale)
-    panel.set_title(section.title, pad=14, wrap=True)  # leaves room for the power of ten of the y-axis
+    panel.set_title(section.title, pad=14, wrap=_can_wrap(section.title))  # The pad is for the y-axis's power of ten.
     for axis, scale in ((panel.xaxis, section.x_scale), (panel.yaxis, section.y_scale)):
         if scale == "log":
             round_ticks(axis)
@@ -80,5 +80,10 @@ def describe(figure: Picture, shows: str, notes: Sequence[str] = ()) -> None:
 def add_note(figure: Picture, note: str) -> None:
     """Adds a line to the notes below a figure's axes. The caption of the figure repeats these notes."""
     notes = [*figure.get_supxlabel().splitlines(), note]
-    figure.supxlabel("\n".join(notes), fontsize=8, color="0.35", wrap=True)
+    figure.supxlabel("\n".join(notes), fontsize=8, color="0.35", wrap=all(map(_can_wrap, notes)))
     figure.set_label("; ".join(notes))
+
+
+def _can_wrap(text: str) -> bool:
+    """Returns whether Matplotlib can wrap a text. To measure it, Matplotlib parses `$…$` even in literal text."""
+    return "$" not in text

@@ -86,10 +86,11 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
 
 
 def _omitted_points(series: Sequence[tuple[str, Rows]], section: FigureSection) -> str:
-    """Returns a note on the points that are not drawn because only some of their trials have a value."""
+    """Returns a note that counts the measured points for which no mean can be drawn."""
     points = [trials for _, rows in series for trials in rows_by(rows, section.x).values()]
-    count = sum(len({row[y] is None for row in trials}) > 1 for trials in points for y in section.y)
-    return f"points left out because some of their trials lack a value: {count}" if count else ""
+    measured, log = [y for y in section.y if not is_prediction(y)], section.y_scale == "log"
+    count = sum(_sample(trials, y, log) is None for trials in points for y in measured)
+    return f"points left out because a trial has no {'positive ' * log}value: {count}" if count else ""
 
 
 def _style(section: FigureSection, series: int, column: int, *, joined: bool) -> dict[str, Any]:

@@ -37,9 +37,12 @@ def fit_for_print(figure: Picture) -> None:
     figure.set_size_inches(wide, height * wide / width)
     _scale_text(figure)
     _scale_lines(figure, min(1.0, max(0.65, wide / width)))
-    legend = figure.axes[0].get_legend() if len(figure.axes) == 1 else None
-    if legend is not None:
-        legend.remove()
+    legend = None
+    if len(figure.axes) == 1:
+        if (legend := figure.axes[0].get_legend() or next(iter(figure.legends), None)) is not None:
+            legend.remove()
+        ticks = max((label.get_window_extent().height for label in figure.axes[0].get_xticklabels()), default=0.0)
+        figure.set_figheight(figure.get_figheight() + ticks / figure.dpi)  # Slanted names can be very tall.
     figure.draw_without_rendering()
     for panel in figure.axes:
         _wrap(panel.yaxis.label, panel.bbox.height, panel.yaxis.label.get_window_extent().height)

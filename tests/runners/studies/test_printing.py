@@ -65,9 +65,22 @@ def test_where_accepts_a_list_of_values():
 
 
 def test_points_with_missing_values_are_counted_in_a_note():
-    note = "points left out because some of their trials lack a value"
+    note = "points left out because a trial has no value"
     assert f"{note}: 2" in draw_lines(made(), FigureSection(x="x", y=["y", "some"])).get_label()
     assert note not in draw_lines(made(), FigureSection(x="x", y="y")).get_label()
+
+
+def test_dollar_signs_in_a_title_are_not_parsed():
+    figure, panel = printed(FigureSection(x="x", y="y", by="kind", title=r"cost $\unknown$ x"))
+    assert figure.encoded("svg")
+    assert panel.get_title() == r"cost $\unknown$ x"
+
+
+def test_long_category_names_leave_room_for_the_data():
+    study = made()
+    names = pa.array([f"{kind}: a rather long name of a graph" for kind in study.table["kind"].to_pylist()])
+    _, panel = printed(FigureSection(x="name", y="y"), replace(study, table=study.table.append_column("name", names)))
+    assert panel.bbox.height / panel.figure.dpi > 1.4
 
 
 def test_missing_predicted_band_is_noted():

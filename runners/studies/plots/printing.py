@@ -25,6 +25,9 @@ _Y_AXIS = 0.6
 _LEGEND_ENTRY = 48
 """The number of characters after which a legend entry is wrapped."""
 
+_SHORTEST_LINE = 12
+"""The number of characters below which the lines of an axis label are not shortened."""
+
 
 def fit_for_print(figure: Picture) -> None:
     """Resizes a figure to the width of one column of a paper, and adapts its text, lines and legend.
@@ -45,10 +48,10 @@ def fit_for_print(figure: Picture) -> None:
         figure.set_figheight(figure.get_figheight() + ticks / figure.dpi)  # Slanted names can be very tall.
     figure.draw_without_rendering()
     for panel in figure.axes:
-        _wrap(panel.yaxis.label, panel.bbox.height, panel.yaxis.label.get_window_extent().height)
+        _wrap(panel.yaxis.label, panel.bbox.height)
     figure.draw_without_rendering()  # A wrapped y-axis label makes its panel narrower.
     for panel in figure.axes:
-        _wrap(panel.xaxis.label, panel.bbox.width, panel.xaxis.label.get_window_extent().width)
+        _wrap(panel.xaxis.label, panel.bbox.width)
     if legend is not None:
         _add_below(figure, legend)
 
@@ -101,7 +104,10 @@ def _add_below(figure: Picture, legend: Legend) -> None:
     figure.set_size_inches(width, height + legend.get_window_extent().height / figure.dpi)
 
 
-def _wrap(label: Text, room: float, length: float) -> None:
-    """Wraps an axis label whose `length` exceeds the length `room` of its axis."""
-    if length > room and (text := label.get_text()):
-        label.set_text(textwrap.fill(text, max(12, int(len(text) * room / length)), break_long_words=False))
+def _wrap(label: Text, room: float) -> None:
+    """Wraps an axis label until it is no longer than its axis, whose length is `room` pixels."""
+    text = label.get_text()
+    for characters in range(len(text) - 1, _SHORTEST_LINE, -2):
+        if max(label.get_window_extent().size) <= room:
+            break
+        label.set_text(textwrap.fill(text, characters, break_long_words=False))

@@ -55,7 +55,7 @@ def held_out_density(context: MetricContext) -> float | None:
     return sum(shares) if parts and len(shares) == len(parts) else None
 
 
-MEASURES: Final = (Measure("held_out", "held-out log-density", held_out_density, "nats a row"),)
+MEASURES: Final = (Measure("held_out", "held-out log-density", held_out_density, "nats per row"),)
 """The built-in metrics, in the order of their columns."""
 
 

@@ -115,7 +115,7 @@ def _table_quality(outcome: Outcome) -> list[Table | Text]:
 
 def _speed(outcome: Outcome, predicted: float | None) -> str:
     """Formats the measured and the predicted convergence rate, as the reduction of the distance per unit of time."""
-    shrinks = f"the distance shrinks by {_shrinks(outcome.rate)} a {outcome.clock.step}"
+    shrinks = f"the distance shrinks by {_shrinks(outcome.rate)} per {outcome.clock.step}"
     if predicted is None:
         return "not predicted" if outcome.rate is None else shrinks
     prediction = f"predicted {_shrinks(predicted)}"
@@ -167,14 +167,14 @@ _CLASSES_SHOWN = 12
 _HEADS = {
     "conduct": ("conduct", "the attack of a Byzantine player"),
     "error_ratio": ("ratio", "distance to the equilibrium, measured/predicted"),
-    "gain": ("gain", "over training alone, on own held-out or else test rows (nats a row)"),
+    "gain": ("gain", "over training alone, on own held-out or else test rows (nats per row)"),
     "regret_estimate": ("regret >", "lower bound, from training a copy of the model further (nats)"),
     "epsilon": ("epsilon", "differential privacy budget spent"),
     "accuracy": ("accuracy", "on test rows, or else on the held-out rows of all players"),
     "auc": ("AUC", "area under the ROC curve, on the same rows as accuracy"),
     "regret": ("regret", "utility that a best response would add (nats)"),
     "total_variation": ("TV", "total variation between measured and predicted shares"),
-    "held_out": ("held-out", "log-density of its own held-out rows (nats a row)"),
+    "held_out": ("held-out", "log-density of its own held-out rows (nats per row)"),
     "frechet_all": ("FD", "Fréchet distance between generated and real rows"),
 }
 _HEADS |= {m.name: (m.name.replace("_", " "), m.title) for m in MEASURES if m.name not in _HEADS}

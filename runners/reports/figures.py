@@ -344,7 +344,8 @@ def _heat_map(
     """Draws a square matrix whose rows and columns have the same names."""
     figure = Picture(figsize=size, layout="constrained")
     panel = figure.subplots()
-    image = panel.imshow(values, cmap="cividis", interpolation="nearest", vmin=0, vmax=vmax)
+    # With a fixed aspect ratio, the layout can push the axis labels off the figure.
+    image = panel.imshow(values, cmap="cividis", interpolation="nearest", vmin=0, vmax=vmax, aspect="auto")
     if names:
         panel.set_xticks(range(len(names)), [name[:20] for name in names], rotation=90, fontsize=8)
         panel.set_yticks(range(len(names)), [name[:20] for name in names], fontsize=8)

@@ -1,6 +1,7 @@
 """Adapts a figure to the width of a column or a page of a paper."""
 
 import textwrap
+from itertools import chain
 
 import numpy as np
 from matplotlib.axes import Axes
@@ -47,13 +48,13 @@ def fit_for_print(figure: Picture) -> None:
         ticks = max((label.get_window_extent().height for label in figure.axes[0].get_xticklabels()), default=0.0)
         figure.set_figheight(figure.get_figheight() + ticks / figure.dpi)  # Slanted names can be very tall.
     figure.draw_without_rendering()
-    for panel in figure.axes:
-        _wrap(panel.yaxis.label, panel.bbox.height)
-    figure.draw_without_rendering()  # A wrapped y-axis label makes its panel narrower.
-    for panel in figure.axes:
-        _wrap(panel.xaxis.label, panel.bbox.width)
+    for panel in figure.axes:  # The margin is needed because a wrapped y-axis label makes its panel narrower.
+        _wrap(panel.xaxis.label, 0.9 * panel.bbox.width)
     if legend is not None:
         _add_below(figure, legend)
+    figure.draw_without_rendering()
+    for panel in figure.axes:
+        _wrap(panel.yaxis.label, panel.bbox.height)
 
 
 def _scale_text(figure: Picture) -> None:
@@ -107,7 +108,8 @@ def _add_below(figure: Picture, legend: Legend) -> None:
 def _wrap(label: Text, room: float) -> None:
     """Wraps an axis label until it is no longer than its axis, whose length is `room` pixels."""
     text = label.get_text()
-    for characters in range(len(text) - 1, _SHORTEST_LINE, -2):
+    filled = (textwrap.fill(text, length, break_long_words=False) for length in range(len(text), _SHORTEST_LINE, -2))
+    for wrapped in chain(["\n(".join(text.rsplit(" (", 1))], filled):  # The best place to break is before the unit.
         if max(label.get_window_extent().size) <= room:
             break
-        label.set_text(textwrap.fill(text, characters, break_long_words=False))
+        label.set_text(wrapped)

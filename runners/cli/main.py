@@ -445,6 +445,8 @@ def study(
         total = pending
         already = "" if not finished else f", {finished if pending else 'all'} are finished already"
         progress.say(f"{finished + pending} trials in {path}{already}")
+        if pending:
+            progress(0, total, f"0 of {total} trials")
 
     def on_trial(row: dict[str, Any]) -> None:
         nonlocal done, failed

@@ -99,6 +99,8 @@ class ProgressDisplay:
         task = self._bar.tasks[0]
         if total != task.total or done < task.completed:
             self._bar.reset(self._task, total=total)
+            if not done:  # Otherwise the speed is measured only from the first finished unit onwards.
+                self._bar.advance(self._task, 0)
         self._bar.update(self._task, completed=done, description=words)
         if not self._drawn and self._clock() - self._last >= _SECONDS:
             self._last = self._clock()

@@ -24,7 +24,7 @@ def test_a_log_has_a_line_from_time_to_time_with_the_time_left() -> None:
             now += 6.0
             progress(done, 10, f"{done} of 10 trials")
         progress.say("trial 3 failed: it is [hot]", warning=True)
-        progress(0, 3, "another kind of work")  # whose speed is not known
+        progress(0, 3, "another kind of work")  # which has its own speed
         now += 10.0
         progress(1, 3, "one of 3")
     assert out.getvalue().splitlines() == [
@@ -32,8 +32,19 @@ def test_a_log_has_a_line_from_time_to_time_with_the_time_left() -> None:
         "20%, about 0:00:48 left: 2 of 10 trials",
         "40%, about 0:00:36 left: 4 of 10 trials",
         "trial 3 failed: it is [hot]",
-        "33%: one of 3",
+        "33%, about 0:00:20 left: one of 3",
     ]
+
+
+def test_time_left_counts_the_wait_for_parallel_trials():
+    now, out = 0.0, io.StringIO()
+    with ProgressDisplay(Console(file=out, width=200), clock=lambda: now) as progress:
+        progress(0, 10, "start")
+        now = 290.0
+        progress(1, 10, "first")
+        now = 300.0
+        progress(2, 10, "second")
+    assert out.getvalue().splitlines()[-1] == "20%, about 0:20:00 left: second"
 
 
 def test_a_terminal_has_a_bar() -> None:

@@ -1,7 +1,7 @@
 """Predicts the convergence rate and the noise floor of a `FleetGame`. The floor is a Monte Carlo estimate."""
 
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 import numpy as np
@@ -12,7 +12,7 @@ from ...topology.matrices import left_eigenvector
 from ...topology.old_names import compatible
 from ..families.base import Array
 from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
-from ..theory.schedule import Schedule, mode_rates
+from ..theory.schedule import Schedule, mode_rates, settling_time
 from .blocks import Blocks
 from .closed_form import FleetClosedForm
 from .game import FleetGame
@@ -136,6 +136,7 @@ def predict_fleet(
         floor = _clocks_floor(game, noise, rng)
     slope = next(iter(mode_rates(rho, eta, played)), None)
     mode = None if slope is None else _slowest_mode(game, closed_form, noise, rho, slope, schedule)
+    mode = mode and replace(mode, after=settling_time(rho, eta, played))
     return Prediction(played, rho, slope, slope, noise_floor_rms=floor.rms if floor else None, mode=mode), floor
 
 

@@ -121,3 +121,24 @@ def mode_rates(value: complex, eta: float, schedule: Schedule) -> list[float]:
             return [float(-c)]
         slopes = lambertw(c * value * delay * np.exp(c * delay), np.array([0, -1, 1])).real / delay - c
     return [float(slope) for slope in np.sort(slopes)[::-1]]
+
+
+_TRANSIENT = 1 / 30
+"""The relative change of the slope below which the faster components of the error count as having decayed."""
+
+
+def settling_time(value: complex, eta: float, schedule: Schedule) -> float:
+    """Returns the time after which the error along an eigenvector decays at the slowest of its `mode_rates`.
+
+    With delay or loss, the error first falls faster, because every player starts with a message from each neighbour.
+    If the slowest rate is s and the next rate is s − g, the second component changes the slope by about g e^(−gt). The
+    arguments are those of `mode_rates`.
+    """
+    rates = mode_rates(value, eta, schedule)
+    if schedule.prompt or not rates or rates[0] > -_ROUNDING:
+        return 0.0
+    if schedule.clock == "poisson":
+        rates.append(-1.0)  # The fraction of players that have not moved yet decays at this rate.
+    gaps = [rates[0] - rate for rate in rates if rates[0] - rate > _ROUNDING]
+    times = [float(np.log(gap / (_TRANSIENT * -rates[0]))) / gap for gap in gaps]
+    return schedule.delay + max([0.0, *times])

@@ -28,7 +28,7 @@ from ...games.theory.long_run import LongRun
 from ...games.theory.mixtures import expected_mixtures, total_variation
 from ...games.theory.prediction import MOST_SOLVED, Mode, game_radius
 from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
-from ...games.theory.schedule import Schedule
+from ...games.theory.schedule import Schedule, settling_time
 from ...topology import GraphSequence
 from ...topology.machine_limits import usable_cpus
 from ...topology.old_names import compatible
@@ -515,15 +515,15 @@ class Monitor:
         The result includes the replay, and has the noise floors and the convergence rate of that actual schedule.
 
         If the rounds are synchronous and every message arrives, the noise floors predicted before the run are exact.
-        These floors are then kept, unless the game was too large to compute them. The prediction is returned unchanged
-        if the moves are unknown or the theory does not cover them.
+        These floors are then kept, unless the game was too large to compute them. If the moves are unknown or the
+        theory does not cover them, the values come from the formulas for the schedule.
         """
         prediction, mode, times = self.prediction, self.prediction.mode, self._times
         try:
             expected = self._replay()
         except (NoClosedFormError, ReplayError) as error:
             logging.getLogger(__name__).info("the run is not replayed: %s", error)
-            return prediction
+            return replace(prediction, mode=self._delayed_mode())
         prediction = replace(prediction, replay=expected)
         if prediction.long_run is not None:
             return prediction  # The long run is compared with what was predicted before play.
@@ -538,6 +538,20 @@ class Monitor:
         # If the equilibrium moves with the graph, the players always lag behind it, so the floor includes this lag.
         squares = (expected.squares if self.changing and self.phases is None else expected.variances)[late].mean(axis=0)
         return replace(prediction, floors=np.sqrt(squares), noise_floor_rms=float(np.sqrt(np.nanmean(squares))))
+
+    def _delayed_mode(self) -> Mode | None:
+        """Returns the predicted mode with the rate that delay and loss give it, for a run without a replay.
+
+        The result is None if no formula gives that rate.
+        """
+        mode, rate, schedule = self.prediction.mode, self.prediction.rate, self.prediction.schedule
+        if mode is None or schedule.prompt or self._game is None:  # `predict_fleet` includes delay and loss already.
+            return mode
+        if rate is None:
+            return None
+        eta = self._game.specs[self.players[0]].step.size  # The rate is known only if all step sizes are equal.
+        kept = np.exp(mode.rate) if schedule.clock == "rounds" else 1 + mode.rate
+        return replace(mode, rate=rate, after=mode.after + settling_time((kept - 1 + eta) / eta, eta, schedule))
 
     def _replay(self) -> Replay:
         """Replays the moves of the run, and compares each record with the equilibrium that applied at its time."""

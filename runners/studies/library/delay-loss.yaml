@@ -11,8 +11,8 @@ vary:
   network.latency.mean: [0.0, 0.5, 1.0, 2.0, 3.0]
   network.loss: [0.0, 0.25, 0.5, 0.75]
 seeds: 3
-measure: [{reach: {floors: 2.0}}]
+measure: [{reach: {error: 0.0005}}]
 figures:
   speed: {x: network.latency.mean, y: [measured_rate, predicted_rate], by: network.loss, labels: {network.latency.mean: latency (mean compute times)}, title: convergence with latency and message loss}
   rates: {kind: scatter, x_scale: log, y_scale: log, x: predicted_rate, y: [measured_rate], by: network.loss, title: convergence rate}
-  floors: {kind: scatter, x: predicted_noise_floor_rms, y: [equilibrium_error_rms], by: network.loss, title: noise floor}
+  floors: {x: network.latency.mean, y: [equilibrium_error_rms], by: network.loss, labels: {network.latency.mean: latency (mean compute times)}, title: noise floor}

@@ -1,30 +1,39 @@
 """A fleet has no replay, so its convergence rate is compared with the formula for delay and loss."""
 
+import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip import play
-from nashgossip.games.fleet import FleetSchedule
+from nashgossip import Game, Gaussian, PlayerSpec, attach_alpha, play
+from nashgossip.games.fleet import FleetSchedule, array_graph, synthetic_fleet
 from nashgossip.games.fleet.game import FleetGame
-from nashgossip.runners import Fleet, load_experiment
-from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners import Fleet
 
-EXPERIMENT = [
-    "topology={generator: regular, arguments: {n: 200, d: 4}, seed: 1}",
-    "play={runner: fleet, mode: asynchronous, samples: 100000, measure: 0}",
-    "network.compute={kind: exponential}",
-]
+RATES = [(1.0, 0.0, -0.1702), (0.0, 0.5, -0.15), (0.5, 0.75, -0.0689)]
+"""The delay, the loss, and the root s of s + p = 0.7 p exp(−s delay) with p = 1 − loss."""
 
 
-@pytest.mark.parametrize("as_arrays", [False, True])
-@pytest.mark.parametrize(("delay", "loss", "rate"), [(1.0, 0.0, -0.1702), (0.0, 0.5, -0.15), (0.5, 0.75, -0.0689)])
-def test_measured_and_predicted_rate_include_delay_and_loss(as_arrays, delay, loss, rate):
-    game = prepare(load_experiment("ring", EXPERIMENT)).game
-    game = FleetGame.of(game) if as_arrays else game
-    engine = Fleet(FleetSchedule("poisson", delay=delay, loss=loss), precision="float64")
-    outcomes = [play(game, engine, moves=40, seed=seed) for seed in range(6)]
-    assert [outcome.prediction.rate for outcome in outcomes] == pytest.approx([rate] * 6, abs=1e-4)
-    measured = [outcome.rate for outcome in outcomes]
+def engine(delay, loss):
+    return Fleet(FleetSchedule("poisson", delay=delay, loss=loss), precision="float64")
+
+
+@pytest.mark.parametrize(("delay", "loss", "rate"), RATES)
+def test_measured_rate_leaves_out_the_faster_start(delay, loss, rate):
+    rng = np.random.default_rng(0)
+    game = synthetic_fleet(
+        Gaussian((2,)), array_graph("array_k_out", rng, n=2000, k=8), rng, start="common", spread=4.0
+    )
+    measured = [play(game, engine(delay, loss), moves=30, seed=seed).rate for seed in range(6)]
     error = np.std(measured, ddof=1) / np.sqrt(len(measured))
     assert error < 0.05 * -rate
     assert np.mean(measured) == pytest.approx(rate, abs=4 * error)
+
+
+@pytest.mark.parametrize(("delay", "loss", "rate"), RATES)
+def test_game_of_player_objects_has_the_rates_of_its_arrays(delay, loss, rate):
+    graph, rng = attach_alpha(nx.complete_graph(20), self_weight=0.3), np.random.default_rng(0)
+    data = {i: rng.normal(100.0, 1.0, (20, 2)) for i in graph}
+    game = Game(graph, {i: PlayerSpec(Gaussian((2,)), data=data[i], start="reference") for i in graph})
+    objects, arrays = (play(one, engine(delay, loss), moves=20, seed=0) for one in (game, FleetGame.of(game)))
+    assert [objects.prediction.rate, arrays.prediction.rate] == pytest.approx([rate, rate], abs=1e-4)
+    assert objects.rate == pytest.approx(arrays.rate)

@@ -104,7 +104,10 @@ def test_a_table_that_goes_on_says_so_until_it_is_scrolled(browser: Any, report:
     page, _ = opened(browser, report, viewport={"width": 390, "height": 844})
     box = page.locator(".scroll:has(#table)")
     hint = page.locator(".hint:has(+ .scroll > #table)")
-    assert hint.text_content() == f"{page.locator('#table thead th').count()} columns: scroll sideways →"
+    expected = f"{page.locator('#table thead th').count()} columns: scroll sideways →"
+    if box.evaluate("(e) => e.scrollHeight > e.clientHeight + 1"):  # This depends on how the headings wrap.
+        expected += "; 10 rows: scroll down ↓"
+    assert hint.text_content() == expected
     assert "right" in box.get_attribute("class").split()
     box.evaluate("(e) => { e.scrollLeft = e.scrollWidth; }")
     page.wait_for_function("!document.querySelector('.scroll:has(#table)').classList.contains('right')")

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
-from ...games import Batch, Space, Variable
+from ...games import Batch, Space, SpaceError, Variable
 from ...games.space import is_text
 from .estimators import copied_arrays
 from .protocol import GenerativeModel, HasLogDensity, HasMeanParameters, HasParameters, Source
@@ -40,7 +40,7 @@ _REMEDIES = {
     "torch.Generator with int(rng.integers(2**63)); a synthesizer should use the global generators, which are seeded",
     "sources-unchanged": "copy the rows before modifying them: source.batch[name].copy()",
     "global-randomness": "use `rng` in place of np.random, random and the global generator of torch, and do not seed "
-    "these",
+    "these; for Dropout, derive from agents.models.neural.TorchModel, or seed from `rng` inside torch.random.fork_rng",
     "generate-is-pure": "do not modify the model in generate; with torch, call the network in eval mode",
     "learns": "train for longer, or call check_model with learn_calls=20 if the model takes small steps",
     "weights": "multiply the loss of each source by source.weight, or draw rows in proportion to it, as "
@@ -52,6 +52,8 @@ _REMEDIES = {
     "and let load restore all of it",
     "abilities": "return one number for each row from log_density, a vector from mean_parameters, and from "
     "get_parameters copies that set_parameters accepts",
+    "scoring-is-pure": "score each row by itself, and do not modify the model in log_density or class_probabilities; "
+    "with torch, call the network in eval mode, which matters for BatchNorm and Dropout",
     "completes": "keep the values that are given, draw the others from `rng`, do not modify the model, and let "
     "learn take rows that lack a variable",
     "stratifies": "draw the random numbers of all rows at once, in arrays whose first axis indexes the rows, as in "
@@ -246,6 +248,34 @@ class _Bench:
                 return "get_parameters after set_parameters does not return the values that were set"
         return None
 
+    def scoring_is_pure(self) -> str | None:
+        """Checks that the score of a row depends neither on chance nor on the other rows, and changes no state.
+
+        The compared rows keep their positions, so that a Monte Carlo estimate with a fixed seed passes.
+        """
+        model, rows = self._model, self._low.select(slice(0, 8))
+        kept = len(rows) // 2
+        mixed = rows.space.batch(
+            {name: np.concatenate([rows[name][:kept], self._high[name][kept:8]]) for name in rows.space.names}
+        )
+        before = repr(_frozen(model.state()))
+        for name in ("log_density", "class_probabilities"):
+            if not callable(score := getattr(model, name, None)):
+                continue
+            try:
+                first = np.atleast_1d(score(rows))
+            except SpaceError:  # A model without a label cannot classify.
+                continue
+            if len(first) != len(rows):  # There is no score per row to compare; see `abilities`.
+                continue
+            if repr(_frozen(model.state())) != before:
+                return f"{name} changed the state of the model"
+            if not _close(first, score(rows)):
+                return f"two calls of {name} on the same rows gave different results"
+            if not _close(first[:kept], score(mixed)[:kept]):
+                return f"{name} of a row depends on the other rows in its batch"
+        return None
+
     def completes(self) -> str | None:
         """Checks that a model with a `complete` method can impute missing variables and train on incomplete rows.
 
@@ -289,6 +319,11 @@ class _Bench:
 
     def _sample(self, model: GenerativeModel, key: int = 0) -> Batch:
         return model.generate(50, self._rng(key))
+
+
+def _close(first: NDArray[Any], second: NDArray[Any]) -> bool:
+    """Returns whether two arrays of scores agree up to the rounding of networks with low precision."""
+    return bool(np.allclose(first, second, rtol=1e-3, atol=1e-4, equal_nan=True))
 
 
 def _copied(batch: Batch) -> Batch:

@@ -14,6 +14,7 @@ from torch.nn import functional
 
 from ....games import Batch, Space, SpaceError, Variable
 from ..protocol import require_at_least, require_choice
+from .modes import inference
 from .steps import RowLosses, has_secret_gaps, use_threads
 from .tensors import (
     HALF_LOG_TAU,
@@ -160,7 +161,7 @@ class DependencyNetwork(TorchModel["Gibbs"]):
             if lessons := [net.lesson_alone(label, rows, stream) for rows in groups if label in rows]:
                 yield RowLosses(partial(net.losses, label), joined(lessons), label, counted(label))
             return
-        with torch.no_grad():
+        with inference(self.network):
             whole = [
                 (net.taught(rows), net.complete(rows, length(rows), stream, self._sweeps, self.chunk))
                 for rows in groups

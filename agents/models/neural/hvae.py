@@ -15,6 +15,7 @@ from torch.nn import functional
 
 from ....games import Batch, Space, SpaceError, Variable
 from ..protocol import require_at_least, require_choice
+from .modes import inference
 from .steps import RowLosses, has_secret_gaps, use_threads
 from .tensors import (
     HALF_LOG_TAU,
@@ -171,7 +172,7 @@ class HVAE(TorchModel["Hierarchy"]):
         groups, generated = grouped(rows), Rows()
         if self._learns == "all":
             public = grouped(r for r, part in zip(rows, minibatch, strict=True) if not part.private)
-            with torch.no_grad():
+            with inference(net):
                 whole = [net.complete(group, stream, self.chunk, self._sweeps) for group in groups]
                 given = sum(length(group) for group in public if net.holds_latents(group))
                 generated = net.generate(max(self.batch - given, 1), stream, self.chunk)

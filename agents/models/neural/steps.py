@@ -389,7 +389,7 @@ class PrivateSteps:
             alone = {name: values[None] for name, values in row.items()}
             return weight * call_with_weights(self._module, parameters, lambda: losses.loss(alone)).sum()
 
-        row_gradients = vmap(grad(row_loss), in_dims=(None, 0))
+        row_gradients = vmap(grad(row_loss), in_dims=(None, 0), randomness="different")  # for dropout
         chunk = max(1, min(_MOST_ROWS, _MOST_NUMBERS // sum(p.numel() for p in parameters.values())))
         for rows in cut(losses.rows, chunk):
             gradients = list(row_gradients(parameters, rows).values())

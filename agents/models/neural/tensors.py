@@ -15,6 +15,7 @@ from torch.func import functional_call, stack_module_state, vmap
 
 from ....games import Batch, Space, Variable
 from ....games.stratified import Stratified
+from .modes import global_seed
 
 # --- rows -------------------------------------------------------------------------------------------------------------
 
@@ -127,8 +128,7 @@ def initial_weights(seed: int) -> Iterator[None]:
     >>> bool((first.weight == second.weight).all())
     True
     """
-    with torch.random.fork_rng(devices=[]):
-        torch.default_generator.manual_seed(seed)  # torch.manual_seed would also seed GPUs, which are not restored
+    with global_seed(seed, torch.device("cpu")):
         yield
 
 

@@ -22,6 +22,7 @@ from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
 from .devices import choose_device
+from .modes import TrainingMode
 from .steps import (
     LossError,
     MemoryLimitError,
@@ -47,7 +48,16 @@ _STACKED = 64
 _ALONE: set[type] = set()
 """The model classes for which stacking has failed, and which are therefore called separately."""
 
-_CHANGING = {"network", "accountant", "_trainer", "_private", "_settings", "_stands_for_others", "_requested_device"}
+_CHANGING = {
+    "network",
+    "accountant",
+    "_mode",
+    "_trainer",
+    "_private",
+    "_settings",
+    "_stands_for_others",
+    "_requested_device",
+}
 """The attributes that are ignored when the settings of two models are compared."""
 
 _COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
@@ -87,6 +97,9 @@ class TorchModel(ABC, Generic[Net]):
     A subclass provides the network, its losses on a minibatch (`losses`), and sampling (`draw` or `generate`). One call
     of `learn` takes `steps` Adam steps, each on a minibatch that is sampled from the sources in proportion to their
     weights.
+
+    The network is in training mode only during these steps, and its random layers, such as dropout, are seeded from the
+    `rng` of `learn`. Layers that `make` returns in evaluation mode stay in that mode.
 
     Arguments:
         space: the variables.
@@ -202,6 +215,7 @@ class TorchModel(ABC, Generic[Net]):
             self.accountant = GradientAccountant(privacy, None if plan is None else plan.schedule(batch, steps))
             self._private = PrivateSteps(self.network, parts or {"all": ("",)}, self.accountant)
             self._require_rows_apart()
+        self._mode = TrainingMode(self.network)
 
     @abstractmethod
     def losses(self, minibatch: Sequence[SourceRows], stream: Any) -> Iterator[RowLosses]:
@@ -289,12 +303,12 @@ class TorchModel(ABC, Generic[Net]):
                 yield from each.sums(self.batch, self.chunk)
 
         if self._first is None:
-            self._trainer.take(losses, steps)
+            self._train(losses, steps, stream)
             return
         before = self._trainer.state()  # a failed call would otherwise restore only the initial weights
         self._trainer.load(self._first)
         try:
-            self._trainer.take(losses, steps)
+            self._train(losses, steps, stream)
         except Exception:
             self._trainer.load(before)
             raise
@@ -346,8 +360,8 @@ class TorchModel(ABC, Generic[Net]):
         steps in their next call of `learn`.
 
         A key of None disables stacking. The key is None if the model has a privacy budget, uses `epochs` or lacks
-        `draw`. It is also None if the model has attributes that cannot be compared, or if stacking has failed before
-        for its class.
+        `draw`. It is also None if the model has dropout, batch normalisation or attributes that cannot be compared, or
+        if stacking has failed before for its class.
         """
         mine = type(self)
         stackable = mine.draw is not TorchModel.draw and mine.generate is TorchModel.generate and mine not in _ALONE
@@ -358,7 +372,7 @@ class TorchModel(ABC, Generic[Net]):
     @cached_property
     def _settings(self) -> Hashable:
         own = {name: value for name, value in vars(self).items() if name not in _CHANGING}
-        if not all(isinstance(value, _COMPARED) for value in own.values()):
+        if not self._mode.stackable or not all(isinstance(value, _COMPARED) for value in own.values()):
             return None
         shapes = tuple((name, tuple(p.shape), p.requires_grad) for name, p in self.network.named_parameters())
         settings = tuple(sorted(own.items())), str(self.network), shapes, self._trainer.pace
@@ -391,6 +405,10 @@ class TorchModel(ABC, Generic[Net]):
         """The number of gradient steps in the next call of `learn`."""
         return self._steps if self._trainer.steps and self._first is None else self._warmup
 
+    def _train(self, losses: Callable[[int], Iterator[Tensor]], steps: int, stream: torch.Generator) -> None:
+        with self._mode.seeded(stream):
+            self._trainer.take(losses, steps)
+
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes DP-SGD steps. They are charged to the budget in advance, and a failed step is not refunded."""
         filled = PrivateMinibatches(sources, self.batch)
@@ -405,7 +423,7 @@ class TorchModel(ABC, Generic[Net]):
             minibatch = self._minibatch(sources, picks[k], expected=filled.size)
             return private.losses(self.losses(minibatch, stream), filled.size, self.chunk, stream)
 
-        self._trainer.take(losses, steps)
+        self._train(losses, steps, stream)
 
     def _minibatch(
         self, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], *, expected: int = 0
@@ -539,7 +557,8 @@ def _learn_stacked(models: Sequence[TorchModel[Any]], requests: _Requests) -> li
         for kinds, parts_of in groups.items():
             players = list(parts_of)
             rows = [_stacked(part) for part in zip(*parts_of.values(), strict=True)]
-            loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
+            with first._mode.enabled():
+                loss = stack.compute(partial(_loss, first, kinds), rows, players).sum()
             loss.backward()  # type: ignore[no-untyped-call]
             total += loss.detach()
             stack.step([trainers[p].rate_at(trainers[p].steps + k) for p in players], players)

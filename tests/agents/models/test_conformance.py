@@ -26,6 +26,7 @@ CHECKS = [
     "state-is-a-copy",
     "resumes",
     "abilities",
+    "scoring-is-pure",
     "completes",
 ]
 

@@ -26,7 +26,17 @@ from nashgossip.games import Game, PlayerSpec, split_dataset
 from nashgossip.games.data import load_digits
 from nashgossip.games.families.registry import family_for
 from nashgossip.runners import build_game, load_experiment, play
+from nashgossip.runners.engines.cluster import loopback
 from nashgossip.topology import attach_alpha, generate_graph, influence, listening_matrix, self_weights
+
+
+def start_ray() -> None:
+    """Starts a Ray session that is confined to this machine."""
+    import ray
+
+    with loopback():
+        cpus = len(os.sched_getaffinity(0))
+        ray.init(num_cpus=cpus, include_dashboard=False, log_to_driver=False, logging_level="ERROR")
 
 
 def digits_game(players: int, samples: int) -> Game:
@@ -78,7 +88,7 @@ def bench_ray(seconds: float) -> dict[str, Any]:
     from nashgossip.runners import Deployment, cluster, rounds
 
     game = digits_game(100, 16)
-    ray.init(num_cpus=len(os.sched_getaffinity(0)), log_to_driver=False, logging_level="ERROR")
+    start_ray()
     begun = None
     for observed in cluster(
         game, seed=0, moves=10**9, every=0.5, deployment=Deployment(rate=None, players_per_actor=50)
@@ -140,7 +150,7 @@ def bench_start() -> dict[str, Any]:
     from nashgossip.runners import cluster
 
     began = time.perf_counter()
-    ray.init(num_cpus=len(os.sched_getaffinity(0)), log_to_driver=False, logging_level="ERROR")
+    start_ray()
     session = time.perf_counter() - began
 
     class Bare:

@@ -10,9 +10,12 @@ are times of the three programs, not of the same work.
 """
 
 import argparse
+import os
 import subprocess
 import sys
+import tempfile
 import time
+from pathlib import Path
 from types import ModuleType
 from typing import Any
 
@@ -99,6 +102,14 @@ def flower(players: int) -> tuple[float, float]:
     return asked[0] - began, players * MOVES / (time.perf_counter() - asked[0])
 
 
+def run_without_telemetry(command: list[str]) -> subprocess.CompletedProcess[str]:
+    """Runs a command so that neither Flower nor its Ray contacts another host; see docs/cluster-access.md."""
+    with tempfile.TemporaryDirectory() as home:
+        Path(home, "ray_bootstrap_config.yaml").write_text("{}")
+        variables = os.environ | {"HOME": home, "FLWR_TELEMETRY_ENABLED": "0", "RAY_USAGE_STATS_ENABLED": "0"}
+        return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+
+
 def main() -> None:
     """Runs each program in a separate process, and prints a line for each."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -116,7 +127,7 @@ def main() -> None:
             python = sys.executable if name == "nashgossip" else asked.peers
             began = time.perf_counter()
             command = [python, __file__, "--only", name, "--players", str(players)]
-            ended = subprocess.run(command, capture_output=True, text=True, check=False)
+            ended = run_without_telemetry(command)
             line = next((line for line in ended.stdout.splitlines() if line.startswith("figures: ")), None)
             if line is None:
                 print(f"{players:8,} {name:12s}failed: {ended.stderr.strip()[-200:]}", flush=True)

@@ -27,11 +27,6 @@ HEALTH = {
 START_S = 120.0
 
 
-class _Node(ray_node.Node):
-    def start_api_server(self, **options: Any) -> None:
-        """Starts nothing. Even without a dashboard, Ray would start its process, which takes 2 s of CPU time."""
-
-
 class Raylets:
     """A head and `workers` more raylets on loopback; this process has joined them, connected to the head.
 
@@ -160,7 +155,7 @@ class Raylets:
                 else {"gcs_address": self.address, "redis_address": self._nodes[self._head].redis_address}
             ),
         )
-        node = patiently(lambda: _Node(settings(), head=head, shutdown_at_exit=False, spawn_reaper=True))
+        node = patiently(lambda: ray_node.Node(settings(), head=head, shutdown_at_exit=False, spawn_reaper=True))
         self._nodes[str(node.node_id)] = node
         return str(node.node_id)
 

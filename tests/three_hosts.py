@@ -12,6 +12,12 @@ from typing import Any
 import pytest
 
 ADDRESSES = {1: "10.77.0.1", 2: "10.77.0.2", 3: "10.77.0.3"}
+RAY_COMMAND = """
+from ray.scripts.scripts import main
+from nashgossip.runners.engines.cluster.telemetry import without_telemetry
+with without_telemetry():
+    main()
+"""
 SETTINGS = {
     "RAY_AUTH_MODE": "token",
     "RAY_AUTH_TOKEN": "6b" * 32,  # nobody else has a way to these hosts
@@ -136,6 +142,6 @@ class ThreeHosts:
             if host == 1:
                 place = ["--head", "--port=6379", "--include-dashboard=false", f"--temp-dir={self.disk}"]
             size = ["--num-cpus=1", "--object-store-memory=100000000", "--disable-usage-stats"]
-            start = [sys.executable, "-m", "ray.scripts.scripts", "start", f"--node-ip-address={address}"]
+            start = [sys.executable, "-c", RAY_COMMAND, "start", f"--node-ip-address={address}"]
             status, said = self.told(host, *start, *place, *size)
             assert status == 0, f"Ray did not start on host {host}: {said}"

@@ -30,6 +30,7 @@ from .deployment import Deployment
 from .errors import LoopbackError, StartError, named
 from .nodes import Node, Request
 from .provisioning import provide
+from .telemetry import without_telemetry
 
 
 @contextlib.contextmanager
@@ -169,7 +170,7 @@ def start_head(
     size: dict[str, Any] = {"num_cpus": cpus or usable_cpus()}
     if (memory := limited_memory()) is not None:
         size |= {"_memory": memory[0], "object_store_memory": memory[1]}
-    with contextlib.nullcontext() if joinable else loopback(), _environment(variables):
+    with without_telemetry() if joinable else loopback(), _environment(variables):
         patiently(lambda: ray.init(include_dashboard=False, **size, **options))
 
 
@@ -349,6 +350,7 @@ def loopback() -> Iterator[None]:
     restores them after the block.
 
     No other node can join such a session, and this process cannot join a cluster on other machines inside the block.
+    With `include_dashboard=False`, the session also sends no usage report and queries no cloud metadata service.
 
     Raises:
         LoopbackError: this version of Ray does not have the switch.
@@ -365,7 +367,7 @@ def loopback() -> Iterator[None]:
     before = getattr(ray_constants, _SWITCH)
     setattr(ray_constants, _SWITCH, False)
     try:
-        with _environment({name: "0"}):
+        with _environment({name: "0"}), without_telemetry():
             yield
     finally:
         setattr(ray_constants, _SWITCH, before)

@@ -12,10 +12,11 @@ from nashgossip.runners.engines.cluster.session import LoopbackError, loopback
 
 # Starts a session and an actor in a process of its own, and prints the addresses on which its processes listen.
 SESSION = """
-import contextlib, json, logging, os, sys, tempfile
+import json, logging, os, sys, tempfile
 os.environ["RAY_USAGE_STATS_ENABLED"] = "0"
 import ray
 from nashgossip.runners.engines.cluster.session import loopback, patiently
+from nashgossip.runners.engines.cluster.telemetry import without_telemetry
 import psutil  # Ray's own copy
 
 class Somebody:
@@ -23,7 +24,7 @@ class Somebody:
         return os.getpid()
 
 with tempfile.TemporaryDirectory(prefix="ray-", dir="/tmp") as folder:
-    with loopback() if sys.argv[1] == "loopback" else contextlib.nullcontext():
+    with loopback() if sys.argv[1] == "loopback" else without_telemetry():
         patiently(lambda: ray.init(num_cpus=1, object_store_memory=100 * 2**20, include_dashboard=False,
                                    log_to_driver=False, logging_level=logging.ERROR, _temp_dir=folder))
     somebody = ray.remote(Somebody).remote()

@@ -16,6 +16,8 @@ Each entry gives the assumption, its place in the source of Ray 2.60, and what d
   session unreachable from other machines.
 - `ray.init` writes a token to ~/.ray if it finds none (_private/authentication). The package sets RAY_AUTH_TOKEN, so
   that the home folder may be read-only.
+- Without a dashboard, `Node.start_api_server` starts only the usage reporter (_private/services.py), so the package
+  can omit that process; see test_telemetry.py.
 - `ray.init` installs signal handlers that exit at once (_private/worker.py). The package keeps its own, which saves.
 - The kernel ends Ray's servers with their parent (_private/utils.py), so a killed run leaves no process.
 - `print_to_stdstream` prints the warnings of servers (_private/worker.py), which the package sends to the journal.

@@ -1,4 +1,4 @@
-"""Rules that hold in all rows of a table: one column determines another, or never exceeds another."""
+"""Rules that hold in all rows of a table: one column determines another, varies with it, or never exceeds it."""
 
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
@@ -28,6 +28,9 @@ _MOST_BANDS = 20
 _TOLERATED = 0.05
 """The fraction of received rows that may break a rule, as their sender may have had too few rows to detect the rule."""
 
+_SLACK = 0.02
+"""How far a generated number may be from a monotone rule, as a fraction of its column's interquartile range."""
+
 
 class Rule(NamedTuple):
     """A rule between two columns. It applies to the rows in which both have a value.
@@ -35,15 +38,21 @@ class Rule(NamedTuple):
     Arguments:
         kind: the type of the rule. `determines` means that equal values of `first` imply equal values of `second`.
             `bands` means that `second` names intervals of the number `first`, as an age group does for age. `precedes`
-            means that `first` is never above `second`.
+            means that `first` is never above `second`. `rises` and `falls` mean that the number `second` is a monotone
+            function of the number `first`, up to rounding.
         first, second: the positions of the columns.
         significant: whether the rule is unlikely to hold by chance. Only `precedes` rules can be insignificant.
     """
 
-    kind: Literal["determines", "bands", "precedes"]
+    kind: Literal["determines", "bands", "precedes", "rises", "falls"]
     first: int
     second: int
     significant: bool = True
+
+    @property
+    def monotone(self) -> bool:
+        """Whether the rule is of the kind `rises` or `falls`."""
+        return self.kind in ("rises", "falls")
 
 
 def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -> list[Rule]:
@@ -65,6 +74,7 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
         )
         distinct[j], agreement[j] = len(counts), ((counts / max(counts.sum(), 1)) ** 2).sum()
     rules: list[Rule] = []
+    varied = (distinct > _MOST_BANDS) & np.array([not field.categories for field in fields], bool)
     for i, field in enumerate(fields):
         if distinct[i] < 2:
             continue
@@ -81,7 +91,12 @@ def find_rules(fields: Sequence[Field], cells: Cells, real: int | None = None) -
                 both = rows[present[rows, j]]
                 significant = _order(cells.values[both, i], cells.values[both, j], both < real)
                 rules += [] if significant is None else [Rule("precedes", i, j, significant)]
-    return rules
+        for j, sign in _trends(ranks, present, rows, i, near[varied[near] & (near > i)]) if varied[i] else ():
+            both = rows[present[rows, j]]
+            if _rises(cells.values[both, i], sign * cells.values[both, j], both < real):
+                rules.append(Rule("rises" if sign > 0 else "falls", i, j))
+    exact = {frozenset(rule[1:3]) for rule in rules if rule.kind == "determines"}
+    return [rule for rule in rules if not (rule.monotone and frozenset(rule[1:3]) in exact)]
 
 
 def comparable(first: Field, second: Field) -> bool:
@@ -102,6 +117,11 @@ def breaks(rule: Rule, reference: Cells, cells: Cells) -> NDArray[np.bool_]:
     if rule.kind == "precedes":
         return np.asarray(applies & (a > b))
     known = reference.values[(reference.states[:, columns] == PRESENT).all(axis=1)][:, columns]
+    if rule.monotone:
+        sign = 1 if rule.kind == "rises" else -1
+        x, y = np.sort(known[:, 0]), np.r_[-np.inf, np.sort(sign * known[:, 1]), np.inf]
+        low, high = y[np.searchsorted(x, a)], y[np.searchsorted(x, a, "right") + 1]
+        return np.asarray(applies & (np.maximum(low - sign * b, sign * b - high) > _slack(known[:, 1])))
     known = known[np.argsort(known[:, 0])]
     above = np.minimum(np.searchsorted(known[:, 0], a), len(known) - 1)
     seen = known[above, 0] == a
@@ -151,6 +171,39 @@ def _dependency(
         return "bands"
     enough = repeated.sum() - repeated.max() >= 4 and 2 * new.sum() <= len(b) and new.sum() <= _MOST_VALUES
     return "determines" if enough and (len(b) - new.sum()) * surprise > EVIDENCE else None
+
+
+def _trends(
+    ranks: NDArray[np.int64], present: NDArray[np.bool_], rows: NDArray[np.intp], i: int, others: NDArray[np.intp]
+) -> list[tuple[int, int]]:
+    """Returns the columns that mostly rise (1) or fall (−1) with column i in a sample of rows, as a quick filter."""
+    rows = rows[np.diff(ranks[rows, i], prepend=-1) > 0]
+    sample = np.ix_(rows[:: max(1, len(rows) // 40)], others)
+    steps = np.sign(np.diff(ranks[sample], axis=0)) * (present[sample][1:] & present[sample][:-1])
+    net, total = steps.sum(axis=0), np.abs(steps).sum(axis=0)
+    return [(int(j), sign) for sign in (1, -1) for j in others[sign * net >= total / 2]]
+
+
+def _rises(a: NDArray[np.float64], b: NDArray[np.float64], real: NDArray[np.bool_]) -> bool:
+    """Returns whether column b never falls as column a rises.
+
+    This must hold exactly in the real rows. If they are too few to decide, it must nearly hold in the others too.
+    """
+    order = np.lexsort((b, a))
+    a, b, real = a[order], b[order], real[order]
+    if (np.diff(b[real]) < 0).any() or np.count_nonzero((np.diff(a) > 0) & (np.diff(b) > 0)) < _MOST_BANDS:
+        return False
+    if np.count_nonzero((np.diff(a[real]) > 0) & (np.diff(b[real]) > 0)) >= _MOST_BANDS:
+        return True
+    wrong = np.abs(b - np.sort(b)) > _slack(b)
+    # Where the curve is steep, a small error in a is a large error in b.
+    by_b = np.argsort(b, kind="stable")
+    wrong[by_b] &= np.abs(a[by_b] - a) > _slack(a)
+    return len(np.unique(b)) > _MOST_BANDS and bool(wrong.mean() <= _TOLERATED)
+
+
+def _slack(values: NDArray[np.float64]) -> float:
+    return _SLACK * float(np.ptp(np.quantile(np.unique(values), [0.25, 0.75])))
 
 
 def _order(a: NDArray[np.float64], b: NDArray[np.float64], real: NDArray[np.bool_]) -> bool | None:

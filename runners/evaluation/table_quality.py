@@ -36,7 +36,13 @@ _SHIFT = 0.05
 The difference is measured as a total variation distance.
 """
 
-_SENTENCES = {"determines": "{0} determines {1}", "bands": "{1} names intervals of {0}", "precedes": "{0} ≤ {1}"}
+_SENTENCES = {
+    "rises": "{1} rises as {0} rises",
+    "falls": "{1} falls as {0} rises",
+    "determines": "{0} determines {1}",
+    "bands": "{1} names intervals of {0}",
+    "precedes": "{0} ≤ {1}",
+}
 
 
 class BrokenRule(NamedTuple):

@@ -212,6 +212,8 @@ def _rules(dataset: Dataset) -> list[str]:
         if kind == "precedes":
             later = "after" if grid.fields[i].units.unit == "date" else "above"
             sentence = f"{first} equals {second}" if mutual else f"{first} is never {later} {second}"
+        elif kind in ("rises", "falls"):
+            sentence = f"{second} {kind} as {first} rises"
         elif kind == "bands":
             sentence = f"{second} names intervals of {first}"
         else:

@@ -13,6 +13,7 @@ from ....games.rules import find_rules
 from ....games.stratified import stratify_by
 from ..protocol import Array
 from .coding import Codes, Coding, fit_codings
+from .curves import Curve
 from .logistic import Logistic
 from .marginal import Marginal
 from .pairs import Coded, analyse_pairs
@@ -174,6 +175,14 @@ class Chain:
             density: whether to compute the weights as smoothed densities. If a row is drawn repeatedly, its mean weight
                 then estimates the density of its given cells.
         """
+        inputs, log_slopes = _through_curves(self, given, rng)
+        cells, log_weights, possible = self._draw(inputs, rng, density=density)
+        if inputs is not given:
+            present = given.states == PRESENT
+            cells.values[present], cells.states[present] = given.values[present], PRESENT
+        return Drawn(cells, log_weights + log_slopes * density, possible)
+
+    def _draw(self, given: Cells, rng: np.random.Generator, *, density: bool) -> Drawn:
         values, states = given.values.copy(order="F"), given.states.copy(order="F")
         n, fixed = len(values), given.states != UNKNOWN
         codes = _encode(self.codings, given) if fixed.any() else np.zeros(values.shape, np.int64, order="F")
@@ -233,6 +242,7 @@ class Chain:
 
         The label is the last column of the chain. Cells that are unknown do not affect the prediction.
         """
+        cells, _ = _through_curves(self, cells, None)
         link, codes = self.links[-1], _encode(self.codings, cells)
         assert link.logistic is not None  # the model has checked that there is a label
         used = (cells.states != UNKNOWN) & [coding.known for coding in self.codings]
@@ -254,7 +264,14 @@ class Chain:
     def load(state: Mapping[str, Any]) -> "Chain":
         """Restores a chain from a result of `state()`."""
         codings = [
-            Coding(**{**one, "marginal": one["marginal"] and Marginal(**one["marginal"])}) for one in state["codings"]
+            Coding(
+                **{
+                    **one,
+                    "marginal": one["marginal"] and Marginal(**one["marginal"]),
+                    "curve": one.get("curve") and Curve(**one["curve"]),
+                }
+            )
+            for one in state["codings"]
         ]
         links = [
             Link(**{**one, "tree": Tree(**one["tree"]), "logistic": one["logistic"] and Logistic(**one["logistic"])})
@@ -278,7 +295,32 @@ class Chain:
 
 def _offset(codings: Sequence[Coding], coding: Coding, cells: Cells) -> Any:
     base = coding.base
-    return 0.0 if base < 0 else codings[base].reference(cells.values[:, base], cells.states[:, base])
+    if base < 0:
+        return 0.0
+    reference = codings[base].reference(cells.values[:, base], cells.states[:, base])
+    return reference if coding.curve is None else coding.curve(reference)
+
+
+def _through_curves(chain: Chain, cells: Cells, rng: np.random.Generator | None) -> tuple[Cells, Array]:
+    """Replaces each given result of a curve by the curve's input, if that input is unknown.
+
+    A sampled input would almost never lead to the given result. Returns the new cells, and the log-Jacobian of this
+    change of variables, `[n]`.
+    """
+    log_slopes = np.zeros(len(cells.values))
+    for link in reversed(chain.links):
+        j, coding = link.column, chain.codings[link.column]
+        if coding.curve is None:
+            continue
+        rows = coding.is_amount(cells.values[:, j], cells.states[:, j]) & (cells.states[:, coding.base] == UNKNOWN)
+        if rows.any():
+            x, slopes = coding.curve.invert(cells.values[rows, j], 0.5 if rng is None else rng.random(rows.sum()))
+            marginal = chain.codings[coding.base].marginal
+            cells = Cells(cells.values.copy(), cells.states.copy())
+            cells.values[rows, coding.base] = x.round() if marginal is not None and marginal.stepped else x
+            cells.states[rows, coding.base], cells.states[rows, j] = PRESENT, UNKNOWN
+            log_slopes[rows] += np.log(np.maximum(slopes, _NEGLIGIBLE))
+    return cells, log_slopes
 
 
 def _encode(codings: Sequence[Coding], cells: Cells) -> Codes:

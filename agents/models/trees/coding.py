@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.rules import WINDOW, Rule, comparable
 from ..protocol import Array
+from .curves import Curve, derives_from, fit_curves
 from .marginal import Marginal, holds_codes, inner_range, isolate
 
 Codes = NDArray[np.int64]
@@ -37,6 +38,7 @@ class Coding:
             For example, an admission date may be subtracted from a discharge date.
         summary: the lowest value, the median, the highest value and the scale of the column.
         known: whether any training row had information about the column.
+        curve: the function that is applied to the base column before it is subtracted, if any.
     """
 
     values: int
@@ -46,6 +48,7 @@ class Coding:
     base: int = -1
     summary: tuple[float, float, float, float] = (0.0, 0.0, 0.0, 1.0)
     known: bool = True
+    curve: Curve | None = None
 
     def __len__(self) -> int:
         return self.values + len(self.sentinels) + self.gaps
@@ -146,6 +149,8 @@ def fit_codings(
             values[present[:, j], j], sentinels[j] = isolate(values[present[:, j], j])
             amounts[:, j] &= ~np.isin(values[:, j], sentinels[j])
     summaries = [_summary(field, values[amounts[:, j], j]) for j, field in enumerate(fields)]
+    curves = fit_curves(fields, cells, amounts, rules, exact | banded, real)
+    bases = {j: base for j, (base, _) in curves.items()}
 
     codings = []
     for j, field in enumerate(fields):
@@ -155,7 +160,13 @@ def fit_codings(
             continue
         x, w = (values[rows, j], weights[rows]) if rows.any() else (np.array(summaries[j][1:2]), np.ones(1))
         base = -1 if j in exact or j in banded else _base(j, fields, values, amounts, summaries, rules)
-        if base >= 0:
+        base, curve = curves.get(j, (-1 if derives_from(base, j, bases) else base, None))
+        if curve is not None:
+            inputs = np.where(amounts[:, base], cells.values[:, base], summaries[base][1])
+            rows = rows & (cells.states[:, base] != UNKNOWN) & (curve.covers(inputs) | ~amounts[:, base])
+            x, w = cells.values[rows, j] - curve(inputs[rows]), weights[rows]
+        elif base >= 0:
+            bases[j] = base
             x = x - np.where(amounts[rows, base], values[rows, base], summaries[base][1])
         cuts = [_band_starts(values, present, *rule[1:3]) for rule in rules if rule[:2] == ("bands", j)]
         marginal = Marginal.fit(
@@ -167,7 +178,9 @@ def fit_codings(
             exact=j in exact,
             real=int(rows[:real].sum()),
         )
-        codings.append(Coding(len(marginal), sentinels[j], field.gap_states, marginal, base, summaries[j], known))
+        codings.append(
+            Coding(len(marginal), sentinels[j], field.gap_states, marginal, base, summaries[j], known, curve)
+        )
     return codings, Cells(values, cells.states)
 
 

@@ -62,7 +62,7 @@ def analyse_pairs(
     count = len(data.codings)
     strength: list[dict[int, float]] = [{} for _ in range(count)]
     allowed = {}
-    dependencies = {frozenset(rule[1:3]): rule for rule in rules if rule.kind != "precedes"}
+    dependencies = {frozenset(rule[1:3]): rule for rule in rules if rule.kind in ("determines", "bands")}
     for j in range(count):
         for i in range(count):
             if i >= j or (j - i > WINDOW and label not in (i, j)):

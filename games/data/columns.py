@@ -20,7 +20,7 @@ from numpy.typing import ArrayLike, NDArray
 from ...topology import require_name
 from ..grid import EMPTY, UNKNOWN
 from ..space import Batch, SpaceError
-from .dates import DAY_OR_MONTH_FIRST, date_text, days_of, parse_dates
+from .dates import DAY_OR_MONTH_FIRST, date_text, days_of, parse_dates, parse_zoned_dates
 from .dates import EPOCH as EPOCH
 from .errors import DatasetCorrupt
 
@@ -435,16 +435,25 @@ class NumberReader:
         column: the cells as a pandas series. Empty cells are missing values in this series.
         place: a function that returns the location of a row for error messages.
         decimal: the decimal separator, if the user specifies it.
-        legacy: whether version 1 of the reading rules applies; see `dataset_of`.
+        legacy: whether kinds are inferred as in version 1 of the reading rules; see `dataset_of`.
+        corrected: whether the corrections of version 3 apply.
     """
 
-    def __init__(self, column: Any, place: Callable[[int], str], decimal: str | None, *, legacy: bool = False) -> None:
+    def __init__(
+        self,
+        column: Any,
+        place: Callable[[int], str],
+        decimal: str | None,
+        *,
+        legacy: bool = False,
+        corrected: bool = True,
+    ) -> None:
         import pandas as pd
 
         kinds = pd.api.types
         if kinds.is_bool_dtype(column) or isinstance(column.dtype, pd.CategoricalDtype):
             column = column.astype(object)
-        self.column, self._place, self.legacy = column, place, legacy
+        self.column, self._place, self.legacy, self.corrected = column, place, legacy, corrected
 
         # Numbers in plain notation are parsed first, in one vectorised step.
         self._uncertain = np.zeros(len(column), bool)  # numbers such as 1.234
@@ -544,7 +553,10 @@ class NumberReader:
         words = [k for k in np.flatnonzero(counts).tolist() if not re.search(r"\d", str(self.texts[k]))]
         if np.count_nonzero(counts) - len(words) > _FEW:
             counts[self._markers(words)] = 0
-        return parse_dates(self.texts, counts, legacy=self.legacy) if counts.any() else {}
+        if not counts.any():
+            return {}
+        dates = parse_dates(self.texts, counts, legacy=self.legacy)
+        return parse_zoned_dates(self.texts, counts, str(self.column.name)) if self.corrected and not dates else dates
 
     def numbers(self, table: Conventions, *, asked: bool = False) -> Numbers | None:
         """Returns the column as numbers or dates if nearly all its cells parse that way, and None otherwise.

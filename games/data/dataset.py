@@ -341,7 +341,8 @@ def dataset_of(
     name: str = "table",
     schema: Mapping[str, Any] | None = None,
     model_gaps: bool = False,
-    rules_version: int = 2,
+    rules_version: int = 3,
+    simple_kinds: bool = False,
 ) -> Dataset:
     """Converts a pandas frame, or any input of `pandas.DataFrame`, to a data set with one variable per column.
 
@@ -383,8 +384,10 @@ def dataset_of(
         model_gaps: whether to add what a model needs to reproduce missing values and decimal places. Each column with
             missing values then gets a second variable that indicates them, and each numeric variable records its
             resolution. `agents.TreeModel` uses both, and experiments set this option for that model.
-        rules_version: the version of the rules that infer the kinds of columns. If a stored run began under version 1,
-            it uses that version automatically, so that it keeps its variables.
+        rules_version: the version of the rules for reading tables. A stored run automatically uses the version under
+            which it began, so that it keeps its variables.
+        simple_kinds: whether to infer kinds by the simpler rules of version 1, which for example read codes as numbers.
+            Experiments set this option for models that need numbers.
 
     Raises:
         UnknownNameError: a column or a kind is unknown.
@@ -397,8 +400,8 @@ def dataset_of(
     """
     import pandas as pd
 
-    require_option("rules_version", rules_version, rules_version in (1, 2), "1 or 2")
-    legacy = rules_version == 1
+    require_option("rules_version", rules_version, rules_version in (1, 2, 3), "1, 2 or 3")
+    legacy, corrected = rules_version == 1 or simple_kinds, rules_version == 3
     if isinstance(frame, Table):
         table = frame
     else:
@@ -434,13 +437,13 @@ def dataset_of(
     index = [] if legacy else [c for c in cells if c in table.index or is_saved_index(c, cells[c])]
     index = [c for c in index if c not in asked and c not in declared]
     inferred = [c for c in cells if c not in declared and c not in index]
-    readers = {c: NumberReader(cells[c], table.place, decimal, legacy=legacy) for c in inferred}
+    readers = {c: NumberReader(cells[c], table.place, decimal, legacy=legacy, corrected=corrected) for c in inferred}
     conventions = conventions_of(readers.values(), day_first)
     kinds = dict.fromkeys(table.codes, "categorical") | kinds
     variables, changes = [], []
     for c in cells:
         if c in declared:
-            described[c], data, change = _as_declared(declared[c], cells[c], decimal)
+            described[c], data, change = _as_declared(declared[c], cells[c], decimal, corrected)
             changes += [change] if change else []
         elif c in index:
             note = f"{c}: left out, as it is the index of a pandas frame; name it in the option columns to keep it"
@@ -549,7 +552,9 @@ def _declared_columns(
     return declared
 
 
-def _as_declared(declared: DeclaredColumn, cells: Any, decimal: str | None) -> tuple[Column, Values | None, str]:
+def _as_declared(
+    declared: DeclaredColumn, cells: Any, decimal: str | None, corrected: bool
+) -> tuple[Column, Values | None, str]:
     """Encodes the cells of a column as the schema declares it.
 
     Returns the column's metadata, its encoded values, and a note on the cells that were changed. The values are None if
@@ -558,7 +563,7 @@ def _as_declared(declared: DeclaredColumn, cells: Any, decimal: str | None) -> t
     column = declared.column
     if column.variable is None:
         return column, None, ""
-    values, missing, note = declared.encode(cells, decimal)
+    values, missing, note = declared.encode(cells, decimal, corrected=corrected)
     categories = max(len(column.words), 2) if column.words else None
     variable = Variable(column.name, column.kind, categories=categories)  # type: ignore[arg-type]
     return column, Values(variable, values.astype(variable.dtype), missing), note
@@ -617,7 +622,11 @@ def _convert(
         different = np.unique(present)
         first = name == str(table.frame.columns[0])
         measured = bool(numbers.unit) and not reader.legacy
-        if not asked and not measured and (why := why_numbers_identify(name, present, len(different), first)):
+        if (
+            not asked
+            and not measured
+            and (why := why_numbers_identify(name, present, len(different), first, corrected=reader.corrected))
+        ):
             return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
         if len(different) > _FEW:
             poisson = present.min() >= 0 and 1 / _STEADY <= present.var() / present.mean() <= _STEADY
@@ -631,7 +640,7 @@ def _convert(
     words = words_of(reader.column)
     if not words.words:
         return Column(name, None, "empty", note=f"{name}: left out, as it is empty"), None
-    if not asked and (why := why_texts_identify(name, words)):
+    if not asked and (why := why_texts_identify(name, words, corrected=reader.corrected)):
         return Column(name, None, "identifier", note=f"{name}: left out, as {why}"), None
     if codes:  # they are written as numbers only if that keeps every digit
         whole = all(word.isdecimal() and str(int(word)) == word and int(word) < 2**63 for word in words.words)

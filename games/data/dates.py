@@ -8,6 +8,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from .errors import DatasetCorrupt
+from .time_zones import split_zone, utc_offset
+
 EPOCH = datetime(1970, 1, 1)
 
 DAY_OR_MONTH_FIRST = (
@@ -112,6 +115,32 @@ def parse_dates(texts: Sequence[Any], counts: NDArray[np.int64], *, legacy: bool
             if best >= _NEARLY_ALL:
                 return {form: days for form, days in readings if share(days) == best}
     return {}
+
+
+def parse_zoned_dates(texts: Sequence[Any], counts: NDArray[np.int64], name: str) -> dict[str, NDArray[np.float64]]:
+    """Parses the times of the column `name` like `parse_dates`, but allows a time zone after each.
+
+    If all times have the same zone, it becomes part of the format. Otherwise they are converted to UTC.
+
+    Raises:
+        DatasetCorrupt: the zones differ, and one of them is unknown.
+    """
+    times, zones = zip(*(split_zone(text) if isinstance(text, str) else (text, "") for text in texts), strict=True)
+    if list(times) == list(texts):
+        return {}
+    readings = {}
+    for form, local in parse_dates(times, counts, legacy=False).items():
+        days, zoned = local.copy(), [k for k in np.flatnonzero(np.isfinite(local)) if zones[k]]
+        used = {zones[k] for k in zoned}
+        for k in zoned if len(used) > 1 else ():
+            if (offset := utc_offset(zones[k], EPOCH + timedelta(days=local[k]))) is None:
+                raise DatasetCorrupt(
+                    f"column {name!r} has several time zones, and {zones[k].strip()!r} is unknown or ambiguous; write "
+                    "offsets such as +05:30, or leave the column out with the option drop"
+                )
+            days[k] -= offset / timedelta(days=1)
+        readings[form + (" UTC" if len(used) > 1 else "".join(used))] = days
+    return readings
 
 
 def compact_dates(numbers: NDArray[np.float64]) -> NDArray[np.float64] | None:

@@ -50,6 +50,28 @@ _PERHAPS_PEOPLE = re.compile(
 """Matches column names that may denote people but could also name a categorical column, such as `patient` (yes or no).
 """
 
+_UNIT = rf"{_PERSON}|pers|resp|pat|emp|cust|case|rec|record|row|obs|hh|household"
+_COMPOUND_ID = re.compile(
+    rf"(?:.* )?(?:(?:id|ident|identification|serial) ?(?:{_NUMBER}|code)|id ?(?:{_UNIT})|(?:{_UNIT}) ?id"
+    r"|ident|identifier|seqn)"
+)
+"""Matches names of identifiers such as `idcode` and `hhid`, whose words need not be separated."""
+
+_PERHAPS_ID = re.compile(
+    rf"id(?!le|eal).*|.*(?:{_NUMBER}|code|serial|seq)(?<!paid)(?<!acid)(?<!bid)(?<!lipid)(?<!fluid)"
+)
+"""Matches names that denote an identifier if the numbers are also distinct and sorted."""
+
+_OF_AN_AXIS = re.compile(r"\b(?:t|x|time\w*|date|age|depth|(?:second|minute|hour|day|week|month|year|step)s?)\b")
+"""Matches the names of quantities that are distinct and sorted in a series of measurements."""
+
+_CONSECUTIVE = 14
+"""The number of consecutive pairs, such as 41 and 42, from which distinct numbers are unlikely to be measurements.
+
+Independent measurements are equal about half as often as they are consecutive. With 14 such pairs, the probability of
+no tie is about exp(−7), or 0.001.
+"""
+
 _ABOUT_THINGS = re.compile(
     r"\b(?:countr|nation|state|region|province|count[yi]|district|city|cities|town|place|location|site|hospital|"
     r"ward|school|universit|department|team|club|compan|brand|product|item|model|occupation|job|profession|role|"
@@ -103,10 +125,13 @@ def is_saved_index(name: str, cells: Any) -> bool:
     )
 
 
-def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int, first: bool) -> str:
+def why_numbers_identify(
+    name: str, numbers: NDArray[np.float64], different: int, first: bool, *, corrected: bool
+) -> str:
     """Returns the reason why an integer column is an identifier, or an empty string if it is data.
 
     `different` is the number of distinct values, and `first` is whether the column is the first of its table.
+    `corrected` is whether version 3 of the reading rules applies.
     """
     low, high = numbers.min(), numbers.max()
     years = low >= 1800 and high <= 2100
@@ -119,10 +144,14 @@ def why_numbers_identify(name: str, numbers: NDArray[np.float64], different: int
     # People number rows from 1. Programs number them from 0, and put the number in the first column.
     if running and different > _FEW and not years and (first or low >= 1):
         return f"it numbers the rows; {_KEEP}"
-    return _why_name_identifies(name, len(numbers), different)
+    if corrected and different > _FEW and not years and len(np.unique(np.sign(steps := np.diff(numbers)))) == 1:
+        title, dense = _in_words(name), (np.abs(steps) == 1).sum() >= _CONSECUTIVE
+        if _PERHAPS_ID.fullmatch(title) or (first and dense and not _OF_AN_AXIS.search(title)):
+            return f"it holds {different:,} identifiers; {_KEEP}"
+    return _why_name_identifies(name, len(numbers), different, corrected)
 
 
-def why_texts_identify(name: str, words: Words) -> str:
+def why_texts_identify(name: str, words: Words, *, corrected: bool) -> str:
     """Returns the reason why a text column is an identifier, or an empty string if it is data."""
     filled, different = int((words.rows >= 0).sum()), len(words.words)
     if (different >= 0.9 * filled and filled >= _FEW / 2) or different > max(filled / 2, _FEW):
@@ -143,16 +172,17 @@ def why_texts_identify(name: str, words: Words) -> str:
         map(str.isdecimal, "".join(words.words))
     ):  # a school subject, not a study participant
         return ""
-    return _why_name_identifies(name, filled, different)
+    return _why_name_identifies(name, filled, different, corrected)
 
 
-def _why_name_identifies(name: str, filled: int, different: int) -> str:
+def _why_name_identifies(name: str, filled: int, different: int, corrected: bool) -> str:
     """Returns the reason why a column with a name such as `patient_id` is an identifier, or an empty string."""
     title, few_rows = _in_words(name), filled <= _ROWS_OF_ONE * different
     if (
         (_ABOUT_PEOPLE.fullmatch(title) and different > 2)
         or (re.fullmatch(_PERSON, title) and different > _FEW)
         or ((_OF_IDENTIFIERS.fullmatch(name) or _PERHAPS_PEOPLE.fullmatch(title)) and different > _FEW and few_rows)
+        or (corrected and _COMPOUND_ID.fullmatch(title) and different > _FEW and few_rows)
     ):
         return f"it holds {different:,} identifiers; {_KEEP}"
     return ""

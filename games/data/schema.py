@@ -13,6 +13,7 @@ from ...topology import require_name
 from .columns import EPOCH, Column, clean, key_of, number_in, word_of, words_of
 from .errors import DatasetOptionError, abridged, require_option
 from .identifiers import MOST_CATEGORIES
+from .time_zones import split_zone, utc_offset
 
 _KEYS = {
     "binary": (),
@@ -44,10 +45,13 @@ class DeclaredColumn:
     column: Column
     fill: float | None = None
 
-    def encode(self, cells: Any, decimal: str | None) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
+    def encode(
+        self, cells: Any, decimal: str | None, *, corrected: bool = True
+    ) -> tuple[NDArray[np.float64], NDArray[np.bool_], str]:
         """Encodes the cells of the column, which are given as a pandas series.
 
-        `decimal` is the decimal separator, or None if it is not declared.
+        `decimal` is the decimal separator, or None if it is not declared. `corrected` is whether version 3 of the
+        reading rules applies.
 
         Returns:
             A tuple of three elements. The first is the values of the variable, `[n]`, with 0 in place of missing
@@ -55,6 +59,7 @@ class DeclaredColumn:
             how many cells were changed, and how. The note is empty if no cell was changed.
         """
         column, read = self.column, _reader(self.column, decimal)
+        read = _with_zones(read, column) if corrected and column.date else read
         filled = cells.notna().to_numpy()
         codes, texts = cells[filled].astype(object).map(_typed_text).factorize()
         raw = np.full(len(cells), np.nan)
@@ -269,6 +274,23 @@ def _reader(column: Column, decimal: str | None) -> Callable[[str], float]:
     if column.kind == "binary":
         return lambda text: value if (value := _TRUTHS.get(text.casefold(), number(text))) in (0, 1) else math.nan
     return category if column.words else days if column.date else number
+
+
+def _with_zones(read: Callable[[str], float], column: Column) -> Callable[[str], float]:
+    """Extends a parser of dates to times with a zone. They are converted to the zone of the format, or else to UTC."""
+    _, declared = split_zone(EPOCH.strftime(str(column.date)))
+
+    def days(text: str) -> float:
+        if not math.isnan(value := read(text)):
+            return value
+        time, zone = split_zone(text)
+        value = read(time) if math.isnan(value := read(time + declared)) else value
+        if math.isnan(value) or zone in ("", declared):
+            return value
+        own, target = (utc_offset(one, EPOCH + timedelta(days=value)) for one in (zone, declared or "UTC"))
+        return math.nan if own is None or target is None else value + (target - own) / timedelta(days=1)
+
+    return days
 
 
 def _float_of(value: Any) -> float:

@@ -1,4 +1,4 @@
-"""Reads the data files of Stata, SAS and SPSS. Labelled values are replaced by their labels."""
+"""Reads the data files of Stata, SAS and SPSS."""
 
 import io
 from pathlib import Path
@@ -12,8 +12,8 @@ _PYREADSTAT = {".sav": "read_sav", ".zsav": "read_sav", ".sas7bdat": "read_sas7b
 STATISTICAL_SUFFIXES = (".dta", *_PYREADSTAT)
 
 
-def read_statistical(name: str, suffix: str, data: bytes, encoding: str | None) -> tuple[Any, tuple[str, ...]]:
-    """Returns the content of a file as a pandas frame, and notes on how it was read.
+def read_statistical(name: str, suffix: str, data: bytes, encoding: str | None) -> tuple[Any, Any, tuple[str, ...]]:
+    """Returns the content of a file as two pandas frames, without and with value labels, and notes on how it was read.
 
     Raises:
         DatasetNotFound: the format needs the package pyreadstat, which is not installed.
@@ -31,21 +31,23 @@ def read_statistical(name: str, suffix: str, data: bytes, encoding: str | None) 
         path = Path(folder) / f"table{suffix}"
         path.write_bytes(data)
         frame, metadata = getattr(pyreadstat, _PYREADSTAT[suffix])(str(path), encoding=encoding)
+    raw = frame.copy()
     for column, labels in metadata.variable_value_labels.items():
         frame[column] = frame[column].astype(object).map(lambda value, labels=labels: labels.get(value, value))
-    return frame, ()
+    return raw, frame, ()
 
 
-def _read_stata(name: str, data: bytes) -> tuple[Any, tuple[str, ...]]:
+def _read_stata(name: str, data: bytes) -> tuple[Any, Any, tuple[str, ...]]:
     import pandas as pd
 
-    frame, notes = pd.read_stata(io.BytesIO(data), convert_categoricals=False), []
+    raw, notes = pd.read_stata(io.BytesIO(data), convert_categoricals=False), []
     try:
-        return pd.read_stata(io.BytesIO(data)), ()
+        return raw, pd.read_stata(io.BytesIO(data)), ()
     except ValueError:  # pandas refuses a label that stands for several values
+        frame = raw.copy()
         for column in frame.columns:
             try:
                 frame[column] = pd.read_stata(io.BytesIO(data), columns=[column])[column]
             except ValueError:
                 notes.append(f"column {column!r} of {name} keeps its numbers, because several of them share a label")
-    return frame, tuple(notes)
+    return raw, frame, tuple(notes)

@@ -1,5 +1,6 @@
 """Reads a user's tables from files: delimited text, workbooks, Parquet, JSON, Stata, SAS and SPSS."""
 
+import csv
 import gzip
 import io
 import json
@@ -34,8 +35,10 @@ from .dataset import Dataset, dataset_of, distinct, require_few_columns, with_la
 from .errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
 from .identifiers import is_saved_index
 from .quotes import split_records
+from .schema import Schema
 from .statistical_files import STATISTICAL_SUFFIXES, read_statistical
 from .stored_types import with_types
+from .value_labels import with_amounts
 
 
 def load_table(
@@ -68,8 +71,7 @@ def load_table(
         DatasetOptionError, UnknownNameError: see `dataset_of`.
     """
     wide = options.get("columns") is not None or bool(options.get("drop"))
-    declared, legacy = options.get("schema") is not None, options.get("rules_version") == 1
-    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, declared=declared, legacy=legacy)
+    cells = read_cells(file, header=header, encoding=encoding, sheet=sheet, wide=wide, **_reading(options))
     return dataset_of(cells, label, **options)
 
 
@@ -98,9 +100,8 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     tables: list[Table] = []
     for one in files:
         how = {key: one[key] for key in _OF_FILES if key in one}
-        wide = bool(options[0].keys() - {"model_gaps", "rules_version"})
-        declared, legacy = one.get("schema") is not None, one.get("rules_version") == 1
-        table = read_cells(**how, wide=wide, declared=declared, legacy=legacy)
+        wide = bool(options[0].keys() - {"model_gaps", "rules_version", "simple_kinds"})
+        table = read_cells(**how, wide=wide, **_reading(one))
         as_in_first = {key_of(column): column for column in (tables[0].frame.columns if tables else ())}
         names = {column: as_in_first.get(key_of(column), column) for column in table.frame.columns}
         for role in ("label", "player"):
@@ -132,6 +133,17 @@ def load_tables(files: Sequence[Mapping[str, Any]]) -> list[Dataset]:
     return [replace(dataset.select(rows), name=table.name) for table, rows in zip(tables, parts, strict=True)]
 
 
+def _reading(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the options of `read_cells` that follow from the options of `dataset_of`."""
+    version, schema = options.get("rules_version"), options.get("schema")
+    return {
+        "schema": None if schema is None else Schema.of(schema),
+        "decimal": options.get("decimal"),
+        "legacy": version == 1 or bool(options.get("simple_kinds")),
+        "corrected": version not in (1, 2),
+    }
+
+
 _ROOM = 12
 """The memory that is needed to read a table, as a multiple of the file's size."""
 
@@ -140,8 +152,7 @@ def read_cells(file: str | Path, **how: Any) -> Table:
     """Reads the raw cells of a table, without converting text to numbers, dates or missing values.
 
     `how` takes these keyword options. `header`, `encoding` and `sheet` are as for `load_table`. `wide` is whether the
-    file may have more columns than models can handle. `declared` is whether the table has a schema. `legacy` is whether
-    version 1 of the reading rules applies; see `dataset_of`.
+    file may have more columns than models can handle. For `schema`, `decimal`, `legacy` and `corrected`, see `_File`.
     """
     where = Path(file)
     packed = where.suffix.lower() == ".gz"
@@ -229,8 +240,11 @@ class _File:
     sheet: str | None = None
     wide: bool = True
     """Whether the file may have more columns than models can handle, because some columns are dropped later."""
-    declared: bool = False
-    """Whether the table has a declared schema, in which case no row may affect how other rows are decoded."""
+    schema: Schema | None = None
+    """The declared schema. If there is one, no row may affect how other rows are decoded."""
+    decimal: str | None = None
+    corrected: bool = True
+    """Whether the corrections in version 3 of the rules for reading tables apply."""
     legacy: bool = False
     """Whether version 1 of the rules for reading tables applies; see `dataset_of`."""
     is_header: Callable[[Sequence[str]], bool] | None = None
@@ -244,8 +258,8 @@ class _File:
 
         The result is None if no encoding was specified and the content is not text.
         """
-        encoding = self.encoding or encoding_of(self.data)
-        if self.declared and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
+        encoding = self.encoding or encoding_of(self.data, corrected=self.corrected)
+        if self.schema and self.encoding is None and encoding is not None and not encoding.startswith("utf"):
             raise DatasetOptionError(
                 f"{self.name} is not UTF-8, and with a schema its encoding is not guessed from the rows; set the "
                 f"option encoding, perhaps to {encoding}"
@@ -270,6 +284,7 @@ _CHUNK = 1 << 16
 _MARKED = r"^'([=+\-@\t\r])"
 """Matches the apostrophe that stops a spreadsheet from interpreting a text as a formula."""
 _COMMENT = re.compile(r"\s*#(?!\d|N/A|[A-Z/0]+[!?])")  # not #1, nor the error of a spreadsheet
+_NAME_AND_UNIT = re.compile(r"[^,]+, (?:in .+|[(\[].+|[kmcµ]?[gml](?:/\w+)?|mmol/l|°[CF]|[%€$]|EUR|USD)", re.IGNORECASE)
 _NONE = "\x1f"  # the separator of a file with one column
 
 
@@ -295,6 +310,10 @@ def _read_delimited(file: _File) -> Table:
     note = f"{file.name} is not UTF-8, and was read as {encoding}; if letters are wrong, set the option encoding"
     guessed = file.encoding is None and not encoding.startswith("utf")
     notes = [note] if guessed else []
+    if separator == _NONE and file.corrected and file.decimal is None and _may_be_pairs(start):
+        notes.append(
+            f"{file.name} was read as one column with decimal commas; if it has two, set the option decimal to '.'"
+        )
     if strays:
         place = f"line{'s' * (len(strays) > 1)} {abridged([str(line) for line in strays], 6)} of {file.name}"
         notes.append(f"a stray quote in {place} was read as an ordinary character, as it would join several rows")
@@ -309,7 +328,22 @@ def _separator(file: _File, start: Sequence[str]) -> str:
     if start and (declared := declared_separator(start[0])):
         return declared
     prefer = "\t" if file.suffix in (".tsv", ".tab") else ""
-    return find_separator(start, ragged=False, prefer=prefer, blanks=file.suffix in (".txt", ".dat", ".data")) or _NONE
+    found = find_separator(start, ragged=False, prefer=prefer, blanks=file.suffix in (".txt", ".dat", ".data"))
+    return found or ("," if file.corrected and _may_be_pairs(start) and _are_pairs(file, start[0]) else _NONE)
+
+
+def _may_be_pairs(start: Sequence[str]) -> bool:
+    """Returns whether a comma splits the first line of a file in two, and most other lines too."""
+    widths = [len(row) for row in csv.reader(start)]
+    return usual_width(widths) == 2 == widths[0]
+
+
+def _are_pairs(file: _File, first: str) -> bool:
+    """Returns whether lines such as `34,2` hold two whole numbers, given the first line of their file."""
+    if file.decimal is not None:
+        return file.decimal == "."
+    named = file.header or _kind(first) != "number"
+    return named and not _NAME_AND_UNIT.fullmatch(first.strip())
 
 
 def _split_lines(stream: Iterator[str], separator: str, sample: Sequence[str], strays: list[int]) -> Iterator[_Row]:
@@ -542,7 +576,12 @@ def _read_parquet(file: _File) -> Table:
 
 
 def _read_statistical(file: _File) -> Table:
-    frame, notes = read_statistical(file.name, file.suffix, file.data, file.encoding)
+    raw, frame, notes = read_statistical(file.name, file.suffix, file.data, file.encoding)
+    declared = {key_of(name): one.column for name, one in file.schema.columns.items()} if file.schema else {}
+    for name in frame.columns if file.corrected else ():
+        if raw[name].dtype.kind in "iuf" and frame[name].dtype.kind == "O":
+            frame[name], note = with_amounts(raw[name], frame[name], declared.get(key_of(name)))
+            notes += (note,) if note else ()
     # `DataFrame.to_stata` writes the index as a first column of this name.
     index = [
         name

@@ -270,7 +270,9 @@ def _file_options(experiment: Experiment, options: Mapping[str, Any]) -> tuple[s
     if source == "table" and "trees" in kinds:
         arguments["model_gaps"] = True
     if source == "table" and (experiment.model.family is not None or any(kind in _OF_NUMBERS for kind in kinds)):
-        arguments.setdefault("rules_version", 1)
+        arguments["simple_kinds"] = "rules_version" not in arguments
+    if source in ("table", "text"):
+        arguments.setdefault("rules_version", section.rules_version)
     return source, arguments
 
 

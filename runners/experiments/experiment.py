@@ -152,6 +152,7 @@ class DataSection(_WithSchema):
     A file is a `table`, an archive of arrays (`npz`), or a folder of `images` or of `text`. `label` names the class of
     each row, and `player` names the table column that assigns rows to players. `columns` lists the only columns to
     keep, and `drop` lists columns to remove. `schema` declares the columns of a table, as a mapping or a YAML file.
+    `rules_version` is the version of the rules for reading tables and texts, which a stored run keeps.
 
     The fraction `holdout` of each player's rows is held out. `train_rows` limits the number of remaining training rows.
     It is one number for all players, a list with one number per player, or a `SizeRange`. Rows beyond the limit are
@@ -182,6 +183,7 @@ class DataSection(_WithSchema):
     split: SplitSection = SplitSection()
     holdout: float = Field(0.2, ge=0, lt=1)
     holdout_gaps: bool = True
+    rules_version: int = Field(3, ge=1, le=3)
     train_rows: _Size | list[_Size] | SizeRange | None = None
     rows: int = Field(200, ge=1, le=1_000_000_000_000)
     spread: float = Field(1.0, gt=0)

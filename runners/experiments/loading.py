@@ -214,13 +214,15 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     stored.
 
     If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
-    `rules_version` 1.
+    `rules_version` 1. Other runs without the key `data.rules_version` used version 2.
     """
     data = content.get("data")
     if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
         return content
     if "holdout_gaps" not in data and _names_table(data):
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
+    if data["source"] in ("table", "text") or (data["source"] == "npz" and not str(data.get("file")).endswith(".npz")):
+        data = {"rules_version": 2, **data}
     return {**content, "data": {"holdout_gaps": False, **data}}
 
 

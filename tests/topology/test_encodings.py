@@ -5,6 +5,7 @@ import pytest
 from nashgossip.topology.encodings import encoding_of
 
 GERMAN = "clinic,diagnosis\nZürich,Erkältung\nKöln,Grippe – 5 °C\n"
+WESTERN = ("œdème", "CŒUR", "Œil", "fœtus", "sœur Šárka", "«état»", "„grün“", "5 ‰", "d´or")
 
 
 @pytest.mark.parametrize(
@@ -17,6 +18,8 @@ GERMAN = "clinic,diagnosis\nZürich,Erkältung\nKöln,Grippe – 5 °C\n"
         (GERMAN, "utf-16-be"),
         (GERMAN, "cp1252"),
         ("ville,état\nOrléans,guéri\nNîmes,l’été\n", "cp1252"),
+        *((f"âge,signe\n1,fièvre\n2,{word}\n", "cp1252") for word in WESTERN),
+        ("miasto,objaw\nŁódź,ból mięśni\nŚwidnica,nudności\nGdańsk,gorączka\n" * 4, "cp1250"),
         (GERMAN.replace("–", "-"), "mac_roman"),
         ("город,болезнь\nМосква,грипп\nКазань,простуда\n" * 4, "cp1251"),
         ("город,болезнь\nМосква,грипп\n", "utf-16-le"),

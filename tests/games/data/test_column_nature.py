@@ -105,5 +105,5 @@ def test_version_1_of_the_rules_reads_as_earlier_releases_did(tmp_path, name, ce
 
 
 def test_an_unknown_version_of_the_rules_is_refused():
-    with pytest.raises(DatasetOptionError, match="rules_version is 3, expected 1 or 2"):
-        Dataset.of({"x": np.arange(3.0)}, rules_version=3)
+    with pytest.raises(DatasetOptionError, match="rules_version is 4, expected 1, 2 or 3"):
+        Dataset.of({"x": np.arange(3.0)}, rules_version=4)

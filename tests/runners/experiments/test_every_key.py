@@ -109,6 +109,7 @@ PROBES = {
     "data.split.options": ("{concentration: 50}", *FAMILY, "data.split={kind: quantity, options: {concentration: 5}}"),
     "data.holdout": ("0.5",),
     "data.holdout_gaps": ("false", "data={source: table, file: gaps.csv, label: c}", "model={kind: naive-bayes}"),
+    "data.rules_version": ("2", "data={source: table, file: ids.csv, label: c}", "model={kind: naive-bayes}"),
     "data.train_rows.min": ("data.train_rows={min: 2, max: 8}", *FAMILY, "data.train_rows={min: 5, max: 8}"),
     "data.train_rows.max": ("data.train_rows={min: 2, max: 8}", *FAMILY, "data.train_rows={min: 2, max: 4}"),
     "data.schema": ("{columns: {x: {kind: real, bounds: [-1, 1], decimals: 2}}}", *BOX),
@@ -276,6 +277,7 @@ LISTED = {
     "topology.isolated": ("applies only to a graph with isolated players",),
     "alpha.anchored": ("permits a graph without anchors, and changes no other",),
     "data.holdout_gaps": ("applies only to rows with gaps, and is set by itself for runs of released versions",),
+    "data.rules_version": ("applies only to files that earlier versions misread, and is set for their runs",),
     "network.compute.kind": ("a fleet has exponential compute times anyway", "fleet", "fleet on arrays"),
     "network.compute.mean": ("is the unit of virtual time, which matters only beside other times", "virtual"),
     "network.in_seconds": ("labels simulated time; tests/runners/experiments/test_units.py tests it",),
@@ -350,6 +352,7 @@ def write_files(folder):
         rows = pd.DataFrame({"x": rng.normal(size=48), "y": rng.normal(size=48), "c": rng.choice(["a", "b"], 48)})
         (rows.assign(g=np.arange(48) % 4) if name == "groups" else rows).to_csv(folder / f"{name}.csv", index=False)
     rows.assign(x=rows["x"].mask(rows.index % 2 == 0)).to_csv(folder / "gaps.csv", index=False)
+    rows.assign(idcode=np.arange(48) ** 2).to_csv(folder / "ids.csv", index=False)
     texts = {
         "edges.csv": "source,target\n0,1\n1,2\n2,0\n2,3\n",
         "other.csv": "source,target\n0,1\n1,2\n2,3\n",

@@ -52,3 +52,15 @@ def test_a_run_of_an_earlier_release_keeps_its_reading_rules(folder, tmp_path):
     (tmp_path / "about.json").write_bytes((folder / "run" / "about.json").read_bytes())
     for run, kind in ((folder / "run", "categorical"), (tmp_path, "real")):
         assert load_data(load_experiment(run / "experiment.yaml")).batch.space["zip_code"].kind == kind
+
+
+@pytest.mark.parametrize("model", [{"kind": "trees"}, {"kind": "kernel-density"}])
+def test_corrections_apply_to_all_models_but_not_to_runs_that_began_without_them(folder, tmp_path, model):
+    (tmp_path / "t.csv").write_text("age,visits\n" + "".join(f"{k * 7 % 31},{k % 15}\n" for k in range(60)))
+    (tmp_path / "about.json").write_text("{}")
+    stored = yaml.safe_load((folder / "run" / "experiment.yaml").read_text()) | {"model": model}
+    stored["data"]["file"] = str(tmp_path / "t.csv")
+    for names in (("age", "visits"), ("age,visits",)):
+        (tmp_path / "experiment.yaml").write_text(yaml.safe_dump(stored))
+        assert load_data(load_experiment(tmp_path / "experiment.yaml")).batch.space.names == names
+        stored["data"].pop("rules_version", None)

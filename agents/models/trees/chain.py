@@ -175,7 +175,7 @@ class Chain:
             density: whether to compute the weights as smoothed densities. If a row is drawn repeatedly, its mean weight
                 then estimates the density of its given cells.
         """
-        inputs, log_slopes = _through_curves(self, given, rng)
+        inputs, log_slopes = _through_curves(self, given, rng, density=density)
         cells, log_weights, possible = self._draw(inputs, rng, density=density)
         if inputs is not given:
             present = given.states == PRESENT
@@ -301,7 +301,9 @@ def _offset(codings: Sequence[Coding], coding: Coding, cells: Cells) -> Any:
     return reference if coding.curve is None else coding.curve(reference)
 
 
-def _through_curves(chain: Chain, cells: Cells, rng: np.random.Generator | None) -> tuple[Cells, Array]:
+def _through_curves(
+    chain: Chain, cells: Cells, rng: np.random.Generator | None, *, density: bool = False
+) -> tuple[Cells, Array]:
     """Replaces each given result of a curve by the curve's input, if that input is unknown.
 
     A sampled input would almost never lead to the given result. Returns the new cells, and the log-Jacobian of this
@@ -313,6 +315,8 @@ def _through_curves(chain: Chain, cells: Cells, rng: np.random.Generator | None)
         if coding.curve is None:
             continue
         rows = coding.is_amount(cells.values[:, j], cells.states[:, j]) & (cells.states[:, coding.base] == UNKNOWN)
+        if density:  # the Jacobian is 0 beyond the ends of the curve
+            rows &= (coding.curve.y.min() <= cells.values[:, j]) & (cells.values[:, j] <= coding.curve.y.max())
         if rows.any():
             x, slopes = coding.curve.invert(cells.values[rows, j], 0.5 if rng is None else rng.random(rows.sum()))
             marginal = chain.codings[coding.base].marginal

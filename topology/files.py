@@ -83,7 +83,7 @@ def _parsed(where: Path, directed: bool | None) -> Iterator[FileGraph]:
     content: Any = _contents(where)
     try:
         if kind not in ("GraphML", "GEXF"):  # XML may declare its encoding itself
-            encoding = encoding_of(content)
+            encoding = encoding_of(content, corrected=False)  # stored runs keep the names of their players
             if encoding is None:
                 raise GraphFileError(f"{where} is not text in a known encoding; save the file as UTF-8")
             content = content.decode(encoding).removeprefix("\ufeff")

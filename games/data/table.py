@@ -203,7 +203,7 @@ def parse_cells(
     """
     suffix = Path(name.lower().removesuffix(".gz")).suffix
     read = _READERS.get(suffix, _read_delimited)
-    file = _File(name, ".csv" if read is _read_delimited else suffix, data)
+    file = _File(name, ".csv" if read is _read_delimited else suffix, data, corrected=False)
     try:
         return read(replace(file, is_header=is_header, separator=separator, comments=True))
     except DatasetError:

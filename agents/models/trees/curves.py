@@ -56,7 +56,7 @@ class Curve:
 
     def covers(self, x: Array) -> NDArray[np.bool_]:
         """Returns a mask of the values within the range of the knots."""
-        return (self.x[0] <= x) & (x <= self.x[-1])
+        return np.asarray((self.x[0] <= x) & (x <= self.x[-1]))
 
     def invert(self, y: Array, uniform: Array | float) -> tuple[Array, Array]:
         """Returns an x at which the curve is y, and |dx/dy|. If there are several such x, `uniform` selects one."""

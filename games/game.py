@@ -20,6 +20,7 @@ from .model_traits import ModelFactory, ModelTraits, Tabulated
 from .player_spec import PlayerSpec, row_spaces
 from .privacy import Privacy, PrivacyError, inferred_columns, row_bound
 from .space import Space, SpaceError, Variable
+from .stream_noise import stream_correlations
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -586,8 +587,7 @@ def drawing_noise(game: Game, family: ExponentialFamily, anchors: Array) -> Arra
     if not any(streams):
         return None
     deviation = np.sqrt(family.variance(anchors).mean(axis=-1) / [np.inf if s is None else s.rows for s in streams])
-    shared = np.array([s is not None and s.shared for s in streams])
-    return np.where(np.eye(len(streams), dtype=bool) | np.outer(shared, shared), np.outer(deviation, deviation), 0.0)
+    return np.outer(deviation, deviation) * stream_correlations([game.specs[p] for p in game.players], family)
 
 
 def unreached_players(game: Game) -> tuple[Hashable, ...]:

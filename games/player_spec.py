@@ -32,7 +32,8 @@ class Stream:
 
     Arguments:
         rows: the number of rows that each move trains on.
-        shared: whether players with the same private rows draw the same sample in their n-th move.
+        shared: whether players with the same private rows draw the same sample in their n-th move. Players with
+            different rows draw from the same relative positions.
 
     Raises:
         ValueError: `rows` is below 1.

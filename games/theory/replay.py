@@ -445,6 +445,7 @@ class _States:
         self._bits = rng is not None and is_of_bits(closed_form)
         noise = None if rng is None else drawing_noise(game, closed_form.family, closed_form.anchors)
         self._stream_deviations = None if noise is None else np.sqrt(np.diag(noise))
+        self._loadings = np.zeros((len(specs), 0)) if noise is None else _shared_loadings(noise, self._shares_rows)
         self._readers = np.bincount(moves.message[moves.message >= 0])  # moves that are still to read each message
         self._received = [0] * len(moves.memories)  # messages that each memory has taken in
 
@@ -454,11 +455,13 @@ class _States:
                 sources += int((moves.message[moves.entry[begin] : moves.entry[end]] >= 0).sum())
             if spec.stream is not None:  # and each draw of private rows
                 sources += int(end - begin)
+        turns = np.diff(moves.first)[self._shares_rows]  # the fastest player opens all shared sources of a turn
+        sources += max(0, int(self._loadings.shape[1] * turns.max(initial=0) - turns.sum()))
         self.exact = sources if rng is not None and sources <= _MOST_EXACT else 0
         columns = 0 if rng is None else self.exact + _HISTORIES
         self.histories, self.mean = slice(self.exact, columns), slice(columns, None)
         self._used = 0  # columns of single sources that have been given out
-        self._shared = dict[int, int]()  # turn → column of the noise of rows that all players share
+        self._shared = dict[int, int]()  # turn → first column of the noise of shared streams
 
         n, d = closed_form.anchors.shape
         fixed = n + len(moves.memories)
@@ -610,16 +613,18 @@ class _States:
         shared = self._shares_rows[players]
         if (alone := ~shared & (deviations > 0)).any():
             self._add_noise(players[alone], deviations[alone])
-        # Shared rows are one source for the t-th move of all players. They reach that move at different times, so its
-        # histories are seeded by t, and its column is remembered.
+        # Shared streams have common sources for the t-th move of all players. They reach that move at different times,
+        # so the histories are seeded by t, and the columns are remembered.
+        count = self._loadings.shape[1]
         for turn in np.unique(turns[shared]).tolist():
-            rows, added = players[shared & (turns == turn)], deviations[shared & (turns == turn)]
-            normal = np.random.default_rng((_SHARED_SEED, turn)).standard_normal(_HISTORIES)
-            self.matrix[rows, self.histories] += added[:, None] * normal
+            now = shared & (turns == turn)
+            rows, added = players[now], deviations[now, None] * self._loadings[players[now]]
+            normal = np.random.default_rng((_SHARED_SEED, turn)).standard_normal((count, _HISTORIES))
+            self.matrix[rows, self.histories] += added @ normal
             if self.exact:
                 if turn not in self._shared:
-                    self._shared[turn], self._used = self._used, self._used + 1
-                self.matrix[rows, self._shared[turn]] += added
+                    self._shared[turn], self._used = self._used, self._used + count
+                self.matrix[rows, self._shared[turn] : self._shared[turn] + count] += added
 
     def sources(self, states: Array) -> Array:
         """Returns a noise vector for each row of `states`. The inner product of two vectors is the rows' covariance.
@@ -793,3 +798,17 @@ def _independent_statistics(rows: Array) -> tuple[float, float]:
     triples = float(((gram @ gram) * gram).sum()) / (SIMULATED * (SIMULATED - 1) * (SIMULATED - 2))
     steady = min(max(trace**2 / pairs, 1.0), size) if pairs > 0 else size
     return steady, min(max(pairs**3 / triples**2, 1.0), steady) if triples > 0 else steady
+
+
+def _shared_loadings(noise: Array, shared: NDArray[np.bool_]) -> Array:
+    """Splits the noise of shared streams into K independent sources, and returns their weights L, `[N, K]`.
+
+    `noise` is the result of `drawing_noise`. L Lᵀ is its correlation matrix among the players of the mask `shared`.
+    """
+    deviations = np.sqrt(np.diag(noise))
+    shared = shared & (deviations > 0)
+    values, vectors = np.linalg.eigh(noise[np.ix_(shared, shared)] / np.outer(deviations[shared], deviations[shared]))
+    kept = values > _NEGLIGIBLE * values.sum()
+    loadings = np.zeros((len(noise), kept.sum()))
+    loadings[shared] = vectors[:, kept] * np.copysign(np.sqrt(values[kept]), vectors[:, kept].sum(axis=0))
+    return loadings

@@ -81,6 +81,19 @@ def distances(run: Evidence) -> tuple[str, ...]:
     return () if floors is None else beyond_noise(game.players, errors, 2 * floors)
 
 
+def noise_level(run: Evidence) -> float:
+    """Returns the RMS error that noise explains: the predicted floor, else a bound on it, or 0 if neither is known."""
+    if run.floor:
+        return run.floor
+    if run.errors is None or run.lost:
+        return 0.0
+    if isinstance(run.game, FleetGame):
+        return _fleet_bound(run.game)
+    if run.closed_form is not None:
+        return float(np.sqrt(_family_bound(run, run.closed_form)[0].mean()))
+    return 2 * (predict(run.game, "rounds").noise_floor_rms or 0.0) if run.game.tables else 0.0  # as in `distances`
+
+
 def _from_long_run_mean(run: Evidence) -> tuple[str, ...]:
     """Returns objections to convergence if the players are further from their long-run mean than noise explains.
 
@@ -138,31 +151,37 @@ def _of_one_family(run: Evidence, closed_form: ClosedForm, errors: Array) -> tup
     family, at = closed_form.family, closed_form.equilibrium
     if any(s.rounded and inflates_variances(family, mu, s.gossip.encoding) for s, mu in zip(specs, at, strict=True)):
         return ("the rounding of messages inflates the variances that players learn, which the equilibrium ignores",)
-    variances, samples = family.variance(at), np.array([spec.samples for spec in specs], np.float64)
+    variances, (bound, partial) = family.variance(at), _family_bound(run, closed_form)
+    if closed_form.limit is not None or closed_form.verifiers or any(spec.commons for spec in specs):
+        slack = APPROXIMATE * row_rms(closed_form.anchors - at)
+        return beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)), slack)
+    objections = _regrets(run, regret_bound(closed_form.listening, bound, variances))
+    objections += beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)))
+    if objections or run.exact or partial:
+        return objections
+    # These limits are tighter, but apply only to the error of all players together.
+    limits = floor_limits(run.declared or game)
+    return () if limits is None else _all_beyond_noise(float(row_rms(errors)), limits[1])
+
+
+def _family_bound(run: Evidence, closed_form: ClosedForm) -> tuple[Array, bool]:
+    """Returns an upper bound on the variance that noise causes, `[N, d]`, and whether parts of messages are dropped."""
+    game: Game = run.game
+    specs, family = [game.specs[player] for player in game.players], closed_form.family
+    samples = np.array([spec.samples for spec in specs], np.float64)
     budget = min(spec.gossip.keeps.budget or np.inf for spec in specs)
     rows = np.minimum(samples, budget) * _least_passed(run)
-    noise, partial = variances / rows[:, None], rows < samples
+    noise, partial = family.variance(closed_form.equilibrium) / rows[:, None], rows < samples
     # A subset of a stratified message is not stratified, and a player with a row budget keeps only subsets.
     if not has_plain_noise(game):
         partial |= budget < np.inf
         noise = message_variances(game, closed_form) + noise * partial[:, None]
     # In this limit all rows are pooled, so the noise of one message is an upper bound.
     if closed_form.limit is not None:
-        bound = noise
-    else:
-        streams = np.array([np.inf if spec.stream is None else spec.stream.rows for spec in specs])
-        drawn = family.variance(closed_form.anchors) * (closed_form.self_weights**2 / streams)[:, None]
-        bound = variance_bound(closed_form.listening, noise, drawn)
-    if closed_form.limit is not None or closed_form.verifiers or any(spec.commons for spec in specs):
-        slack = APPROXIMATE * row_rms(closed_form.anchors - at)
-        return beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)), slack)
-    objections = _regrets(run, regret_bound(closed_form.listening, bound, variances))
-    objections += beyond_noise(game.players, errors, np.sqrt(bound.mean(axis=1)))
-    if objections or run.exact or partial.any():
-        return objections
-    # These limits are tighter, but apply only to the error of all players together.
-    limits = floor_limits(run.declared or game)
-    return () if limits is None else _all_beyond_noise(float(row_rms(errors)), limits[1])
+        return noise, bool(partial.any())
+    streams = np.array([np.inf if spec.stream is None else spec.stream.rows for spec in specs])
+    drawn = family.variance(closed_form.anchors) * (closed_form.self_weights**2 / streams)[:, None]
+    return variance_bound(closed_form.listening, noise, drawn), bool(partial.any())
 
 
 def _least_passed(run: Evidence) -> float:
@@ -201,8 +220,12 @@ def _of_arrays(run: Evidence) -> tuple[str, ...]:
     """Returns an objection to convergence if the overall RMS error of a `FleetGame` exceeds its noise bound."""
     if run.squares is None:
         return ()
-    bound = variance_bound(run.game.listening, FleetClosedForm(run.game).variances()[:, None])
-    return _all_beyond_noise(float(np.sqrt(run.squares[run.half].mean())), float(np.sqrt(bound.mean())))
+    return _all_beyond_noise(float(np.sqrt(run.squares[run.half].mean())), _fleet_bound(run.game))
+
+
+def _fleet_bound(game: FleetGame) -> float:
+    """Returns an upper bound on the RMS error that noise causes in a `FleetGame`."""
+    return float(np.sqrt(variance_bound(game.listening, FleetClosedForm(game).variances()[:, None]).mean()))
 
 
 def _without_family(run: Evidence) -> tuple[str, ...]:

@@ -15,7 +15,7 @@ from ...games.theory.prediction import floor_limits
 from ...topology.graph import names_of
 from ...topology.old_names import forward_moved_names
 from .comparison import Array, Comparison, SenderScores, compare, critical, fit
-from .confirmation import distances, refusals
+from .confirmation import distances, noise_level, refusals
 from .costs import has_hostile
 from .evidence import Evidence, gather, unreached_by_real_data
 from .monitor import Record, average
@@ -102,7 +102,7 @@ def diagnose(
     run = gather(game, trace, prediction)
     settled, still, why = _settled(run, significance, tolerance, measured=measured)
     swinging = None if settled or run.long_run else _oscillating(run, significance, tolerance)
-    growing = _diverging(run, significance, tolerance)
+    growing = _diverging(run, significance)
     tests = (
         ("diverging", growing),
         ("stalled", _stalled(run, significance)),
@@ -272,11 +272,11 @@ A factor of 4 means that the error itself doubles.
 """
 
 
-def _diverging(run: Evidence, significance: float, tolerance: float) -> str | None:
+def _diverging(run: Evidence, significance: float) -> str | None:
     """Returns the reason why the run counts as diverging, or None.
 
     A run diverges if three conditions hold. Its error at least doubles over the last half of the run. The final error
-    exceeds both the initial error and the noise floor. The logarithm of the error has a significantly positive slope.
+    exceeds the initial error and what noise explains. The logarithm of the error has a significantly positive slope.
     If the game has no closed form, the change of the parameters between records is used in place of the error.
     Parameters that are not finite also count as divergence.
     """
@@ -294,10 +294,13 @@ def _diverging(run: Evidence, significance: float, tolerance: float) -> str | No
         return None
     line = fit(times[late], 2 * np.log(size[late]))
     growth = line.slope * float(times[-1] - times[late][0])
-    floor = run.floor or 0.0
     last = float(np.sqrt((size[late][-max(1, int(late.sum()) // 4) :] ** 2).mean()))
     significant = line.enough and line.slope > critical(significance, line.freedom) * line.slope_error
-    if not (significant and growth > np.log(_GROWTH) and last > max((1 + tolerance) * floor, float(size[0]))):
+    if not (significant and growth > np.log(_GROWTH) and last > size[0]):
+        return None
+    # All players may follow one slow fluctuation, as the leaves of a star follow its hub. The final error is then the
+    # size of a single normal value, however many players and records are averaged.
+    if last <= critical(significance / 2, np.inf) * noise_level(run):
         return None
     return (
         f"the {what} grows by a factor {np.exp(growth / 2):.3g} over the last half, from {size[0]:.3g} at first to "

@@ -1,11 +1,11 @@
 """Plays a game on an engine, step by step, and returns the outcome."""
 
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
+from dataclasses import asdict, dataclass, replace
 from functools import partial
 from typing import Any, final
 
-from ..games import FleetGame, Game, Prediction
+from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
 from ..games.phases import Change
 from ..games.rounding_warning import warn_of_rounding
@@ -17,6 +17,7 @@ from .engines.observation import Measurements, Observation
 from .engines.registry import engine_of
 from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
+from .evaluation.copying import checks_copies
 from .evaluation.examiner import Examiner, Measurement
 from .evaluation.monitor import Record
 from .evaluation.outcome import Outcome
@@ -173,7 +174,7 @@ class Playthrough:
         self._observe = partial(
             engine, game, seed=seed, moves=moves, measurements=measurements or Measurements(), keep_states=keep_states
         )
-        self._first: Observation | None = None
+        self._before: Mapping[Hashable, Batch | None] = {}  # the rows generated before the first move
         self._last: Observation | None = None
 
     @property
@@ -186,7 +187,9 @@ class Playthrough:
         if self.ended:
             return
         for observed in self._observe():  # Only this loop holds the generator, so leaving the loop stops the engine.
-            self._first, self._last = self._first or observed, observed
+            if self._last is None and observed.time == 0:
+                self._before = observed.samples
+            self._last = observed
             phase = monitor.phase
             record = monitor.read(observed)
             changes = () if phases is None else tuple(phases.change(k) for k in range(phase + 1, monitor.phase + 1))
@@ -208,9 +211,35 @@ class Playthrough:
             last = Observation(
                 record.time, record.seconds, record.messages, record.bytes, record.players, record.undelivered
             )
-        first = self._first or last
+        first = Observation(0.0, 0.0, 0, 0, (), samples=self._before)
         outcome = conclude(self._runner, self._seed, self._game, self._monitor, first, last, self._examiner)
         return replace(outcome, clock=self._clock)
+
+    def _state(self) -> dict[str, Any]:
+        """Returns what the outcome needs beyond records and measurements, for a checkpoint.
+
+        These are the running sums from which senders are scored, and the first rows that are searched for copies.
+        """
+        before = {
+            str(player): {
+                "space": [asdict(variable) for variable in rows.space],
+                "arrays": [rows[n] for n in rows.space.names],
+            }
+            for player, rows in (self._before.items() if checks_copies(self._game) else ())
+            if rows is not None
+        }
+        return {"late_means": self._monitor._late_means._state(), "before": before}
+
+    def _load(self, state: Mapping[str, Any]) -> None:
+        """Restores the `_state` that the run had at the last record of `history`."""
+        self._monitor._late_means._load(state["late_means"])
+        before = state["before"]
+        self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
+
+
+def _batch(space: Iterable[Mapping[str, Any]], arrays: Iterable[Any]) -> Batch:
+    variables = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in space))
+    return variables.batch(dict(zip(variables.names, arrays, strict=True)))
 
 
 forward_moved_names(__name__)

@@ -50,6 +50,7 @@ class RunStorage:
         upload: a function that copies new files from `folder` to `path`, if the two locations differ.
         last_totals: a function that returns the move and message counts of the last record, in the format of
             `Persistence.resume`.
+        evaluation: a function that returns the state of the run's evaluation, which is saved in each checkpoint.
     """
 
     name: str
@@ -59,6 +60,7 @@ class RunStorage:
     path: RunPath
     upload: Callable[[], object]
     last_totals: Callable[[], dict[str, Any]]
+    evaluation: Callable[[], dict[str, Any]] = dict
 
     def upload_and_schedule(self, interval: float) -> float:
         """Uploads the run, and returns the time at which the next upload is due, as a `time.monotonic()` value."""
@@ -75,7 +77,7 @@ class Checkpointing(Protocol):
 
         Returns:
             The keyword arguments that make `RecordWriter` continue from the checkpoint, or None if the run has to start
-            from the beginning.
+            from the beginning. A further entry, `evaluation`, may hold the saved result of `RunStorage.evaluation`.
 
         Raises:
             CheckpointError: the checkpoint does not fit the run.
@@ -122,7 +124,7 @@ class LocalCheckpointing:
                 f"{self._store.folder} holds a checkpoint of time {self._saved['time']}, expected one before the end "
                 f"at {self._storage.moves}; there is nothing to resume"
             )
-        return {"rows": self._saved["rows"]}
+        return {"rows": self._saved["rows"], "evaluation": self._saved.get("evaluation")}
 
     def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
         """Returns an engine that saves checkpoints of its simulation, as `Checkpointing.engine` specifies."""
@@ -137,7 +139,8 @@ class LocalCheckpointing:
             if stop or next_time >= moves or time.monotonic() >= due:
                 begun = time.monotonic()
                 with sharing_rows():
-                    self._store.save({"play": play.state(), "time": now, "rows": flush()}, number)
+                    state = {"play": play.state(), "time": now, "rows": flush()}
+                    self._store.save({**state, "evaluation": self._storage.evaluation()}, number)
                 if stop:
                     raise Interrupted
                 took = time.monotonic() - begun

@@ -1,8 +1,8 @@
 """Statistical tests of a run against theory: its convergence rate, its noise floor, and the bias of its senders."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal, final
+from typing import Any, Literal, final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -386,6 +386,7 @@ class RunningMean:
 
     The length of the run need not be known. A new running sum starts at each of the records 0, 1, 3, 7, …. The average
     is computed from the second newest sum, which covers the latest half to three quarters of the records so far.
+    After records without mean parameters, the sums start again.
     """
 
     def __init__(self) -> None:
@@ -395,12 +396,20 @@ class RunningMean:
     def add(self, time: float, means: Array | None) -> None:
         """Adds the mean parameters of one record, `[N, d]`, or None if they are unknown."""
         if self._records & (self._records + 1) == 0:  # one below a power of two
-            self._sums = [*self._sums[-1:], (self._records, time, None if means is None else np.zeros_like(means))]
+            self._sums = [*self._sums[-1:], (self._records, time, None)]
+        if means is not None:
+            self._sums = [(self._records, time, np.zeros_like(means)) if one[2] is None else one for one in self._sums]
         self._records += 1
         self._sums = [
             (first, since, None if total is None or means is None else total + means)
             for first, since, total in self._sums
         ]
+
+    def _state(self) -> dict[str, Any]:
+        return {"records": self._records, "sums": [list(one) for one in self._sums]}
+
+    def _load(self, state: Mapping[str, Any]) -> None:
+        self._records, self._sums = state["records"], [(first, since, total) for first, since, total in state["sums"]]
 
     @property
     def since(self) -> float:
@@ -411,7 +420,7 @@ class RunningMean:
     def mean(self) -> Array | None:
         """The mean parameters averaged over the records from the time `since` on, `[N, d]`.
 
-        The value is None if one of these records has no mean parameters.
+        The value is None if the newest record has no mean parameters.
         """
         if not self._sums:
             return None

@@ -141,6 +141,11 @@ def copying_of(
     return Copying(tuple(flagged), tuple(player for player in owners if player not in checked))
 
 
+def checks_copies(game: Game | FleetGame) -> bool:
+    """Returns whether `copying_of` searches the generated rows of a game."""
+    return isinstance(game, Game) and any(spec.parts for spec in game.specs.values()) and bool(_columns(game))
+
+
 def equal_to_any(rows: _Cells, candidates: _Cells) -> NDArray[np.bool_]:
     """Returns a mask, `[n]`, of the rows that equal at least one candidate row. A row's missing cells are ignored.
 

@@ -584,7 +584,7 @@ class Monitor:
             equilibrium=None if fixed else equilibrium,
             closed_form=self.closed_form if fixed and isinstance(self.closed_form, ClosedForm) else None,
             vector=vector,
-            since=int(np.searchsorted(times, self._late_means.since)),
+            since=min(int(np.searchsorted(times, self._late_means.since)), len(times) - 1),
         )
 
     def compared_measurements(self) -> tuple[Measurement, ...]:

@@ -2,6 +2,7 @@
 
 import contextlib
 from collections import deque
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
@@ -14,10 +15,12 @@ from .records import read_trace
 from .run import Run
 
 
-def checkpointing_of(plan: Experiment, run: Run, engine: BaseEngine) -> Checkpointing | None:
+def checkpointing_of(
+    plan: Experiment, run: Run, engine: BaseEngine, evaluation: Callable[[], dict[str, Any]] = dict
+) -> Checkpointing | None:
     """Returns the object that saves and restores an engine's checkpoints in a run directory.
 
-    The result is None if the engine saves no checkpoints.
+    The result is None if the engine saves no checkpoints. `evaluation` is as for `RunStorage`.
     """
     storage = RunStorage(
         name=plan.name,
@@ -27,6 +30,7 @@ def checkpointing_of(plan: Experiment, run: Run, engine: BaseEngine) -> Checkpoi
         path=run.path,
         upload=run.save,
         last_totals=partial(_last_totals, run),
+        evaluation=evaluation,
     )
     return engine.checkpointing(storage)
 

@@ -1,6 +1,7 @@
 """The record tables of a run, with their schemas, writer and readers."""
 
 import itertools
+from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from typing import Any, NamedTuple
@@ -103,12 +104,12 @@ report these logs.
 """
 
 MEAN_SCHEMA = pa.schema([("time", pa.float64()), ("mean", pa.list_(pa.float64()))])
-"""The schema of the table `means`, which has one row per record.
+"""The schema of the table `means`, which has at most one row per record.
 
 The column `mean` holds the concatenated mean parameters of all players, or null.
 
-Only runs with changing weights have this table. The outcome of such a run is computed from the mean parameters, so they
-are needed when the run is resumed.
+Only runs with changing weights or without a closed form have this table. The outcome of such a run is computed from the
+mean parameters, so they are needed when the run is resumed.
 """
 
 EXPECTED_SCHEMA = pa.schema({"time": pa.float64(), "player": pa.string(), **dict.fromkeys(_BAND, pa.float64())})
@@ -220,15 +221,16 @@ class RecordWriter:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def write(self, record: Record) -> None:
-        """Appends a record."""
+    def write(self, record: Record, *, means: bool = True) -> None:
+        """Appends a record. If `means` is False, it gets no row in the table `means`."""
         if not (isinstance(record.players, PlayerArrays) and len(record.players) > MOST_PLAYERS):
             self._write_players(record)
         if not isinstance(record.players, PlayerArrays):
             self._tables["moves"].add({"time": [record.time], "heard": [_pack_heard(record.players)]})
         self._write_shares(record)
-        if "means" in self._tables:
-            self._tables["means"].add({"time": [record.time], "mean": [_pack_means(record.players)]})
+        mean = PlayerArrays.of(record.players, record.present).mean if means and "means" in self._tables else None
+        if mean is not None:
+            self._tables["means"].add({"time": [record.time], "mean": [mean.reshape(-1)]})
         totals = record.all_players
         self._tables["run"].add(  # written last, because this row marks the record as complete
             {
@@ -320,17 +322,10 @@ def _pack_heard(views: Sequence[PlayerView]) -> NDArray[np.int32] | None:
     return np.concatenate(parts) if parts else None
 
 
-def _pack_means(views: Sequence[PlayerView]) -> NDArray[np.float64] | None:
-    """Concatenates the mean parameters of all players, for the column `mean` of `MEAN_SCHEMA`.
-
-    The result is None if a player has no mean parameters, or if their sizes differ.
-    """
-    means = [view.mean for view in views if view.mean is not None]
-    return np.concatenate(means) if len(means) == len(views) and len({len(mean) for mean in means}) == 1 else None
-
-
-def _unpack_means(mean: pa.ListScalar | None, players: int) -> NDArray[np.float64] | None:
-    return None if mean is None or not mean.is_valid else np.array(mean.values).reshape(players, -1)
+def _unpack_means(rows: pa.Table | None, players: int) -> NDArray[np.float64] | None:
+    if rows is None or not (mean := rows["mean"][-1]).is_valid:
+        return None
+    return np.array(mean.values).reshape(players, -1)
 
 
 def _rows_to_keep(directory: RunPath, players: int) -> tuple[dict[str, int], int]:
@@ -475,8 +470,7 @@ def unrecorded_moves(directory: RunPath) -> pa.Table | None:
 def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterator[Record]:
     """Yields the stored records of an interrupted run in order, as its monitor produced them.
 
-    The records hold the number of rejected messages, but not the reasons for the rejections. Only the last record
-    includes the aggregation weights of players with a weighting rule.
+    The records hold the number of rejected messages, but not the reasons for the rejections.
 
     Arguments:
         directory: the folder of records.
@@ -489,7 +483,8 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
     run = read_records(directory, "run").to_pylist()
     records = _by_record(table_parts(directory, "players", PLAYER_SCHEMA), names)
     moves = (row for part in table_parts(directory, "moves", MOVE_SCHEMA) for row in part["heard"])
-    means = (row for part in table_parts(directory, "means", MEAN_SCHEMA) for row in part["mean"])
+    times = [row["time"] for row in run]
+    means, shares = (_by_time(table_parts(directory, name, _SCHEMAS[name]), times) for name in ("means", "shares"))
     for row, views in itertools.zip_longest(run, records):
         if row is None or views is None:
             raise RecordsError(
@@ -503,7 +498,7 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
             bytes=row["bytes"],
             players=PlayerArrays(
                 views["moves"].to_numpy(),
-                _unpack_means(next(means, None), len(views)),
+                _unpack_means(next(means), len(views)),
                 {name: views[name].fill_null(0).to_numpy() for name in RECEIVED},
                 views["staleness"].to_numpy(),
                 views["rejected"].fill_null(0).to_numpy(),
@@ -517,20 +512,27 @@ def read_trace(directory: RunPath, names: Sequence[str] | None = None) -> Iterat
             simulated_time=row["simulated_time"],
             moves=float(views["moves"].to_numpy().mean()),
         )
-        yield _with_shares(record, directory, views["player"].to_pylist()) if row is run[-1] else record
+        weights = next(shares)
+        yield record if weights is None else _with_shares(record, weights, views["player"].to_pylist())
 
 
-def _with_shares(record: Record, directory: RunPath, names: Sequence[str]) -> Record:
-    """Returns the record with the aggregation weights that the table `shares` holds for its time.
+def _by_time(parts: Iterable[pa.Table], times: Iterable[float]) -> Iterator[pa.Table | None]:
+    """Yields the rows of a table at each of the times, or None if there are none. Both must be sorted by time."""
+    unread, held = (part for part in parts if len(part)), deque[tuple[pa.Table, NDArray[np.float64]]]()
+    for time in times:
+        while (not held or held[-1][1][-1] <= time) and (part := next(unread, None)) is not None:
+            held.append((part, part["time"].to_numpy()))
+        while held and held[0][1][-1] < time:
+            held.popleft()
+        rows = [table[at.searchsorted(time) : at.searchsorted(time, "right")] for table, at in held]
+        yield pa.concat_tables(rows) if any(map(len, rows)) else None
 
-    Senders are identified by name. The record is returned unchanged if no weights were stored for it.
-    """
+
+def _with_shares(record: Record, rows: pa.Table, names: Sequence[str]) -> Record:
+    """Returns the record with the aggregation weights in some rows of `shares`. Senders are identified by name."""
     shares: dict[str, dict[Hashable, float]] = {}
-    for part in table_parts(directory, "shares", SHARE_SCHEMA):
-        for row in part.filter(part["time"].to_numpy() == record.time).to_pylist():
-            shares.setdefault(row["listener"], {})[row["sender"]] = row["share"]
-    if not shares:
-        return record
+    for row in rows.to_pylist():
+        shares.setdefault(row["listener"], {})[row["sender"]] = row["share"]
     views = zip(names, record.players, strict=True)
     return replace(record, players=[replace(view, shares=shares.get(name)) for name, view in views])
 

@@ -47,6 +47,9 @@ _FEW = 20
 The limit exists because the expected errors are slow to compute.
 """
 
+_MOST_MEANS = 100_000
+"""The largest number of mean parameters, of all players together, that a record without errors stores."""
+
 
 def run_experiment(
     source: "str | Mapping[str, Any] | Experiment",
@@ -122,8 +125,9 @@ class Session:
     ) -> None:
         self._ready, self._run, self._progress, self._abandon = ready, run, progress, abandon
         self._plan, self._game, self._traits = ready.plan, ready.game, ready.engine.traits
-        self._checkpointing = checkpointing_of(ready.plan, run, ready.engine)
-        self._resume: dict[str, Any] | None = None  # The arguments of `RecordWriter`, if there is a checkpoint.
+        self._steps: Playthrough | None = None  # The run, while it is played.
+        self._checkpointing = checkpointing_of(ready.plan, run, ready.engine, self._evaluation)
+        self._resume: dict[str, Any] | None = None  # The result of `Checkpointing.restore`.
 
     def restore(self, *, changed: bool) -> None:
         """Finds the newest intact checkpoint to resume from. If there is none, the run is played from the beginning.
@@ -172,6 +176,8 @@ class Session:
             self._introduce()
             keep_columns(run.folder, game)
 
+            resume = dict(self._resume or {})
+            evaluation = resume.pop("evaluation", None)
             writer = RecordWriter(
                 run.records,
                 game.players,
@@ -179,8 +185,8 @@ class Session:
                 hostile=has_hostile(game),
                 private=has_private(game),
                 metrics=metric_names(game),
-                means=isinstance(game, Game) and judged_without_equilibrium(game),
-                **(self._resume or {}),
+                means=isinstance(game, Game),
+                **resume,
             )
             stack.enter_context(writer)
             saves = self._checkpointing is not None
@@ -189,7 +195,10 @@ class Session:
                 say(f"dropped {writer.dropped} rows of players whose record is incomplete")
 
             engine = self._engine(writer, published, stop_requested)
-            steps = self._playthrough(engine, resumed=self._resume is not None)
+            steps = self._steps = self._playthrough(engine, resumed=self._resume is not None)
+            stack.callback(setattr, self, "_steps", None)
+            if evaluation:
+                steps._load(evaluation)
             self._write_prediction(steps.prediction)
             observers = stack.enter_context(open_observers(plan, run.path, game.players, self._metrics(engine)))
             show = stack.enter_context(
@@ -215,8 +224,8 @@ class Session:
     def conclude(self) -> Outcome:
         """Rebuilds the outcome of a fully played run from its records, and writes the missing results.
 
-        The rebuilt outcome lacks two things that the records do not store. These are the reasons for which messages
-        were rejected, and the generated rows that the quality report of a table needs.
+        The rebuilt outcome lacks what the records do not store: the reasons for which messages were rejected, the
+        scores of senders, and the generated rows that the quality report and the search for copies need.
 
         Raises:
             RecordsError: the records end before the run does.
@@ -276,6 +285,17 @@ class Session:
             earlier_measurements=read_measurements(self._run.records) if resumed else (),
         )
 
+    def _evaluation(self) -> dict[str, Any]:
+        return {} if self._steps is None else self._steps._state()
+
+    def _stores_means(self, record: Record) -> bool:
+        """Returns whether a record's mean parameters are stored in place of errors, to test convergence on resuming."""
+        if record.errors is not None or self._plan.data.where != "driver":  # Remote models may reveal private rows.
+            return False
+        return isinstance(record.players, list) and (
+            sum(view.mean.size for view in record.players if view.mean is not None) <= _MOST_MEANS
+        )
+
     def _write_prediction(self, prediction: Prediction) -> None:
         game, play = self._game, self._plan.play
         self._run.predict(prediction, game.players)
@@ -293,11 +313,12 @@ class Session:
         """Plays the steps, writes their records, images and texts, and returns the last observation."""
         story = Story(self._game, self._ready.examiner, self._plan.play.moves, self._run.folder)
         observed, clock = None, Clock.of(self._ready.engine)
+        changing_weights = isinstance(self._game, Game) and judged_without_equilibrium(self._game)
         for step in steps:
             observed = step.observed
             for change in step.changes:
                 self._progress.say(change.sentence)
-            writer.write(step.record)
+            writer.write(step.record, means=changing_weights or self._stores_means(step.record))
             if step.measurement is not None:
                 writer.write_measurement(step.measurement)
             if observed.samples:

@@ -48,7 +48,9 @@ class ClusterCheckpointing:
             if self._saved is None:
                 return None
         self._name = json.loads(file.read_text("utf-8"))["run"]
-        return {"rows": self._saved["rows"]} if self._in_rounds else {"resume": True}
+        if not self._in_rounds:
+            return {"resume": True}
+        return {"rows": self._saved["rows"], "evaluation": self._saved.get("evaluation")}
 
     def engine(self, flush: Flush, stop_requested: Callable[[], bool]) -> BaseEngine:
         """Returns an engine whose actors save checkpoints, as `Checkpointing.engine` specifies."""
@@ -69,7 +71,9 @@ class ClusterCheckpointing:
                 due = storage.upload_and_schedule(interval)
 
         def on_checkpoint(number: int, totals: dict[str, Any]) -> None:
-            self._store.save({"number": number, "rows": flush(), "totals": totals}, number)
+            self._store.save(
+                {"number": number, "rows": flush(), "totals": totals, "evaluation": storage.evaluation()}, number
+            )
             storage.upload()
 
         persistence = Persistence(resume=resume, on_observation=on_observation, on_checkpoint=on_checkpoint)

@@ -1,6 +1,5 @@
 """Deprecated functions and arguments of released versions that have no direct replacement."""
 
-import json
 import os
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
@@ -12,6 +11,7 @@ import numpy as np
 from . import changing as today
 from .files import read_graph
 from .graph import AnyGraph, GraphFileError, attach_alpha
+from .json_text import load_json
 from .names import require_name
 
 Weight = float | Mapping[Any, float]
@@ -38,7 +38,7 @@ def read_sequence(
     where = Path(path)
     folder = where.parent.resolve()
     try:
-        entries = json.loads(where.read_text("utf-8-sig"))
+        entries = load_json(where)
         files = [(entry["time"], (folder / entry["file"]).resolve()) for entry in entries]
     except (OSError, ValueError, TypeError, KeyError) as error:
         raise GraphFileError(

@@ -2,7 +2,6 @@
 
 import gzip
 import io
-import json
 import os
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -29,6 +28,7 @@ from ...topology.delimited import (
     usual_width,
 )
 from ...topology.encodings import encoding_of
+from ...topology.json_text import parse_json
 from .columns import Table, are_codes, clean, is_gap, key_of, number_in
 from .dataset import Dataset, dataset_of, distinct, require_few_columns, with_lacking_columns
 from .errors import DatasetCorrupt, DatasetError, DatasetOptionError, abridged, unreadable
@@ -558,7 +558,7 @@ def _read_json(file: _File) -> Table:
 
     text = file.data.decode(file.found_encoding() or "utf-8")
     if text.lstrip().startswith("["):
-        records, lines = json.loads(text), None
+        records, lines = parse_json(text), None
     elif file.suffix == ".json" and (records := _records_in_object(text)) is not None:
         lines = None
     else:
@@ -566,7 +566,7 @@ def _read_json(file: _File) -> Table:
         for number, line in enumerate(text.split("\n"), 1):
             if line.strip():
                 try:
-                    records.append(json.loads(line))
+                    records.append(parse_json(line))
                 except ValueError as error:
                     raise DatasetCorrupt(f"line {number} of {file.name} is not valid JSON: {error}") from None
                 numbers.append(number)
@@ -588,7 +588,7 @@ def _records_in_object(text: str) -> list[Any] | None:
     Returns None if the text is not such a table.
     """
     try:
-        content = json.loads(text)
+        content = parse_json(text)
     except ValueError:
         return None
     if not isinstance(content, dict) or not content:

@@ -4,6 +4,7 @@ import json
 from importlib.metadata import version
 from pathlib import Path
 
+from ...topology.json_text import load_json
 from ..storage.atomic import write_whole
 from ..storage.directory import is_vacant
 from .method_file import Entry
@@ -36,8 +37,8 @@ def open_directory(folder: Path, suite: int, entry: Entry | None) -> Results | N
         write_whole(marker, json.dumps(identity).encode())
         return None
     try:
-        stored = dict(json.loads(marker.read_bytes()))
-    except (OSError, TypeError, ValueError):
+        stored = load_json(marker, dict)
+    except (OSError, ValueError):
         raise BenchmarkError(f"{folder} exists already and holds no benchmark; choose another --out") from None
     for what, value in identity.items():
         if stored.get(what) != value:

@@ -1,6 +1,5 @@
 """The results of the benchmark: a row for each task and method, as stored in `results.json`."""
 
-import json
 from collections.abc import Mapping, Sequence
 from importlib import resources
 from pathlib import Path
@@ -9,6 +8,7 @@ from typing import Any
 import numpy as np
 from pydantic import Field, FiniteFloat, ValidationError
 
+from ...topology.json_text import load_json
 from ..experiments.experiment import Experiment, Section
 from ..studies.results import FAILED, Study, rows_by
 from .quality import QUALITY
@@ -81,7 +81,7 @@ def read_results(file: Path | None, version: int) -> Results:
     if source.is_dir():
         source = source / "results.json"
     try:
-        content = json.loads(source.read_text("utf-8"))
+        content = load_json(source)
     except (OSError, ValueError) as error:
         raise BenchmarkError(f"{source} cannot be read ({error}); expected the results.json of a benchmark") from None
     if isinstance(content, dict) and content.get("suite", version) != version:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from ...games.data.dataset import cache_folder
+from ...topology.json_text import load_json
 from ..storage.atomic import write_whole
 from ..storage.paths import RunPath
 from .experiment import ExperimentError
@@ -111,7 +112,7 @@ def _read(directory: RunPath) -> dict[str, Any]:
     if not file.is_file():
         return {"files": {}, "folders": [], "cache": ""}
     try:
-        record = json.loads(file.read_text("utf-8"))
+        record = load_json(file)
         files = {name: {key: str(one[key]) for key in ("key", "sha256")} for name, one in record["files"].items()}
         return {"files": files, "folders": list(map(str, record["folders"])), "cache": str(record["cache"])}
     except (ValueError, LookupError, TypeError, AttributeError) as error:
@@ -130,7 +131,7 @@ def _recorded_folders(directory: RunPath, record: dict[str, Any]) -> list[str]:
         folders += [os.path.normpath(directory.resolve() / folder) for folder in record["folders"]]
     if record["cache"].isalnum():
         with suppress(OSError, ValueError):
-            folders += json.loads((cache_folder("inputs") / record["cache"]).read_text("utf-8"))
+            folders += load_json(cache_folder("inputs") / record["cache"], list)
     return folders
 
 

@@ -1,7 +1,6 @@
 """Loading of experiments from YAML files and dictionaries, and their serialisation to YAML."""
 
 import copy
-import json
 import re
 import shlex
 from collections.abc import Mapping, Sequence
@@ -16,6 +15,7 @@ from ...games.adversaries import Screen, Trust
 from ...games.data.table import TABLE_SUFFIXES
 from ...topology import UnknownNameError
 from ...topology.ignored import warn_ignored
+from ...topology.json_text import load_json
 from ...topology.plugins import reference_to
 from ..engines.durations import Duration
 from ..engines.units import Timed
@@ -260,7 +260,10 @@ def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
         return content
     if data.get("columns") is not None or data.get("schema") is not None:
         return content
-    used = [column["name"] for column in json.loads(file.read_text("utf-8")) if column["variable"] is not None]
+    try:
+        used = [column["name"] for column in load_json(file, list) if column["variable"] is not None]
+    except (ValueError, LookupError, TypeError) as error:
+        raise ExperimentError(f"{file} is damaged ({error}); restore it, or play the run again") from None
     return {**content, "data": {**data, "columns": used}}
 
 

@@ -1,12 +1,12 @@
 """The migration of keys that earlier versions used in experiment and study files."""
 
-import json
 import logging
 from collections.abc import Container, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
 
+from ...topology.json_text import load_json
 from ...topology.old_names import forward_moved_names
 
 _NEW_KEYS = {
@@ -150,9 +150,9 @@ def _graph_files(file: Any) -> list[Any]:
     if file is None:
         return []
     try:
-        entries = json.loads(Path(file).read_text("utf-8-sig"))
+        entries = load_json(Path(file))
         return [[entry["time"], str(Path(file).parent / entry["file"])] for entry in entries]
-    except (OSError, ValueError, RecursionError, LookupError, TypeError):
+    except (OSError, ValueError, LookupError, TypeError):
         return [[0.0, file]]
 
 

@@ -14,6 +14,7 @@ from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variabl
 from ...games.data.columns import Column
 from ...games.data.gap_variables import without_gaps
 from ...topology import require_name
+from ...topology.json_text import load_json
 from ..engines.observation import Observation
 from ..evaluation.examiner import table_columns
 from ..evaluation.outcome import Outcome
@@ -30,7 +31,7 @@ from ..storage.checkpoints import CheckpointStore, stores_in
 from ..storage.paths import RunPath
 from .conditions import condition_of, rows_given
 from .records import MOST_PLAYERS, evenly_spaced
-from .run import Run
+from .run import Run, RunDirectoryError
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
 from .upgrade import upgraded_checkpoint
 
@@ -309,8 +310,10 @@ def _from_models(run: Run, plan: Experiment, tree: Mapping[str, Any]) -> tuple[l
         new_model = partial(_new_model, plan, names, k, space, entry)
         players.append(_Player(k, entry["name"], entry["owner"], space, new_model, entry["state"], latents))
     file = run.folder / _COLUMNS
-    columns = json.loads(file.read_text("utf-8")) if file.is_file() else []
-    return players, tuple(map(Column.from_json, columns))
+    try:
+        return players, tuple(map(Column.from_json, load_json(file, list) if file.is_file() else []))
+    except (ValueError, LookupError, TypeError) as error:
+        raise RunDirectoryError(f"{file} is damaged ({error}); restore it, or play the run again") from None
 
 
 def _latents(plan: Experiment, names: list[str], k: int) -> frozenset[str]:

@@ -24,6 +24,7 @@ from numpy.typing import NDArray
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
+from ...topology.json_text import load_json
 from ...topology.old_names import compatible
 from ..engines.clocks import Clock
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, outcome_rows
@@ -243,11 +244,11 @@ class Run:
         write_whole(self.folder / name, content.encode() if isinstance(content, str) else content)
         self._clear_cache()
 
-    def _read(self, name: str) -> Any:
+    def _read(self, name: str, expected: type[object] = dict) -> Any:
         """Reads a JSON file of the run, or returns None if it is missing."""
         file = self._require_directory() / name
         try:
-            return json.loads(file.read_text("utf-8")) if file.is_file() else None
+            return load_json(file, expected) if file.is_file() else None
         except ValueError as error:
             raise RunDirectoryError(f"{file} is damaged ({error}); remove it, or play the run again") from None
 
@@ -525,7 +526,7 @@ class Run:
     @cached_property
     def players(self) -> list[dict[str, Any]] | None:
         """The final metrics of each player, or None before the run has ended."""
-        rows = self._read("players.json")
+        rows = self._read("players.json", list)
         names = [column.name for column in PLAYER_COLUMNS if column.written]
         return None if rows is None else [{**dict.fromkeys(names), **player} for player in rows]
 

@@ -20,6 +20,7 @@ from numpy.typing import NDArray
 from ...games import Batch, FleetGame, Game, Variable
 from ...games.data.texts import decode_texts
 from ...games.space import is_text
+from ...topology.json_text import parse_json
 from ..engines.observation import Observation
 from ..evaluation.examiner import Examiner
 from ..evaluation.outcome import CAN_GENERATE, Outcome
@@ -80,7 +81,7 @@ def read_sheets(run: RunPath | str, kind: str = _SHEETS) -> list[Sheet]:
     sheets = []
     for file in (files[k] for k in evenly_spaced(len(files), _MOST_SHEETS).tolist()):
         png = file.read_bytes()
-        names = json.loads(Image.open(io.BytesIO(png)).info[_PLAYERS_KEY])
+        names = parse_json(Image.open(io.BytesIO(png)).info[_PLAYERS_KEY])
         sheets.append(Sheet(float(file.stem), tuple(names), png))
     return sheets
 

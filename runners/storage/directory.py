@@ -16,6 +16,7 @@ from typing import Any, final
 from filelock import FileLock, Timeout
 from upath import UPath
 
+from ...topology.json_text import load_json
 from .atomic import DRAFT, write_whole
 from .paths import RunPath, StorageError, listing, reaching
 
@@ -82,7 +83,7 @@ def has_consent(experiment: RunPath) -> bool:
 
 def _read_note(folder: RunPath, key: str) -> int | None:
     try:
-        about: dict[str, int] = json.loads((folder / "about.json").read_text("utf-8"))
+        about: dict[str, int] = load_json(folder / "about.json", dict)
     except (OSError, ValueError):
         return None  # missing or damaged; damage is reported where the whole file is read
     return about.get(key)
@@ -91,7 +92,7 @@ def _read_note(folder: RunPath, key: str) -> int | None:
 def _write_note(folder: RunPath, key: str, value: int) -> None:
     file = folder / "about.json"
     try:
-        about = json.loads(file.read_text("utf-8")) if file.is_file() else {}
+        about = load_json(file, dict) if file.is_file() else {}
     except ValueError as error:
         raise ValueError(f"{file} is damaged ({error}); remove it, and resume again") from None
     write_whole(file, (json.dumps({**about, key: value}, indent=2) + "\n").encode())

@@ -10,6 +10,7 @@ from typing import Any, final
 
 import numpy as np
 
+from ...topology.json_text import parse_json
 from ..plain_values import finite
 from .atomic import write_whole
 from .credentials import without_credentials
@@ -126,7 +127,7 @@ def read_journal(path: RunPath | str) -> Iterator[dict[str, Any]]:
     for line in (newest if older == newest else older + newest).splitlines(keepends=True):
         try:
             if line.endswith(b"\n"):
-                yield json.loads(line)
+                yield parse_json(line.decode(), dict)
         except ValueError:
             continue
 

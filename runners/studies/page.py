@@ -1,6 +1,5 @@
 """The HTML report of a study, and the export of a study's or a run's figures and tables for a paper."""
 
-import json
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -10,6 +9,7 @@ from typing import Any
 import pyarrow as pa
 from markupsafe import Markup, escape
 
+from ...topology.json_text import load_json
 from ..engines.clocks import Axis, mixed_clocks_note
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
@@ -100,12 +100,16 @@ def render_study(found: Study) -> str:
     notes += filter(None, [mixed_clocks_note(clocks)])
     if len(rows) < found.planned:
         notes.append(f"{found.planned - len(rows)} of {found.planned} trials have not been played")
+    try:
+        origin = load_json(about, dict) if about.is_file() else {}
+    except ValueError as error:
+        raise ValueError(f"{about} is damaged ({error}); remove it") from None
     return render_page(
         "report_study.html",
         settings=file.model_dump(mode="json", by_alias=True),
         name=file.name,
         outcome=f"{len(rows)} of {found.planned} trials",
-        about=json.loads(about.read_text("utf-8")) if about.is_file() else {},
+        about=origin,
         notes=notes,
         answer=found.answer,
         claim=file.claim,

@@ -16,6 +16,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
+from ...topology.json_text import load_json
 from ..experiments.old_keys import renewed_column
 from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
@@ -469,7 +470,7 @@ def write_warnings(where: RunPath, messages: Sequence[str]) -> None:
 def _read_warnings(where: RunPath) -> tuple[str, ...]:
     file = where / _WARNINGS
     try:
-        return tuple(map(str, json.loads(file.read_text("utf-8")))) if file.is_file() else ()
+        return tuple(map(str, load_json(file))) if file.is_file() else ()
     except (ValueError, TypeError) as error:
         return (f"{file} is damaged ({error}), so warnings about settings are missing",)
 
@@ -481,10 +482,10 @@ def read_trials(where: RunPath, study: StudyFile) -> tuple[list[Result], tuple[s
         if file.suffix != ".json":
             continue
         try:
-            result = json.loads(file.read_text("utf-8"))
+            result = load_json(file)
             row = {renewed_column(name, study.vary): value for name, value in result["row"].items()}
             results[row["trial"]] = {**result, "row": row}
-        except (ValueError, LookupError, TypeError) as error:
+        except (ValueError, LookupError, TypeError, AttributeError) as error:
             notes.append(f"{file} is damaged ({error}), and its trial counts as not played")
             logging.getLogger(__name__).warning(notes[-1])
     return list(results.values()), tuple(notes)

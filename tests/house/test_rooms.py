@@ -28,6 +28,7 @@ ORDER = {
         "step_size",
         "model_traits",
         "player_spec",
+        "stream_noise",
         "rounding_warning",
         "game",
         "theory",

@@ -2,7 +2,6 @@
 
 import html
 import io
-import json
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -15,6 +14,7 @@ import networkx as nx
 
 from ..encodings import encoding_of
 from ..graph import GraphFileError
+from ..json_text import parse_json
 from .assembly import Edge, FileGraph, as_number, from_networkx
 
 
@@ -166,7 +166,7 @@ def read_json(where: str, text: str) -> FileGraph:
 
     A link may refer to a node by its id, its name, or its index from 0.
     """
-    document = json.loads(text)
+    document = parse_json(text)
     for inner in ("graph", "elements"):
         if isinstance(document, dict) and "nodes" not in document and isinstance(document.get(inner), dict):
             document = document[inner]

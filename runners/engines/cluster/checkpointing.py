@@ -1,13 +1,13 @@
 """Checkpointing of a run on a Ray cluster."""
 
-import json
 import time
 import uuid
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, final
 
-from ...storage.checkpoints import CheckpointStore, stores_in
+from ....topology.json_text import load_json
+from ...storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ...storage.paths import remove_folder
 from ..base import BaseEngine
 from ..checkpointing import Flush, Interrupted, RunStorage, newest_intact
@@ -47,7 +47,10 @@ class ClusterCheckpointing:
             self._saved = newest_intact(self._store, say, actors=stores_in(self._store.parent))
             if self._saved is None:
                 return None
-        self._name = json.loads(file.read_text("utf-8"))["run"]
+        try:
+            self._name = load_json(file, dict)["run"]
+        except (ValueError, KeyError) as error:
+            raise CheckpointError(f"{file} is damaged ({error}); remove it to play from the beginning") from None
         if not self._in_rounds:
             return {"resume": True}
         return {"rows": self._saved["rows"], "evaluation": self._saved.get("evaluation")}

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from ....games import Game, PlayerSpec
+from ....topology.json_text import load_json
 from ....topology.old_names import forward_moved_names
 from ...storage.atomic import write_whole
 from ...storage.paths import RunPath
@@ -290,7 +291,7 @@ def as_saved(deployment: Deployment) -> Deployment:
         return deployment
     saved = None  # Earlier versions had no such file, and by default one process per player.
     with contextlib.suppress(FileNotFoundError):
-        saved = json.loads((deployment.storage / PACKING).read_text("utf-8")).get("players_per_actor")
+        saved = load_json(deployment.storage / PACKING, dict).get("players_per_actor")
     return replace(deployment, players_per_actor=saved or deployment.players_per_actor or 1)
 
 

@@ -1,0 +1,51 @@
+"""Reads JSON from users' files, with limits on its size and nesting."""
+
+import json
+from typing import Any
+
+_DEEPEST = 100
+"""The deepest nesting that is accepted. It leaves room on the stack for code that copies or prints the content."""
+
+_MOST_MIB = 256
+
+
+def load_json(file: Any, expected: type[object] = object) -> Any:
+    """Reads a JSON file, given as a local or remote path. `expected` is as for `parse_json`.
+
+    Raises:
+        OSError: the file cannot be read.
+        ValueError: the file is larger than 256 MiB, or `parse_json` refuses it. The caller adds the name of the file.
+    """
+    data = bytearray()
+    with file.open("rb") as stream:
+        while block := stream.read(2**20):
+            data += block
+            if len(data) > _MOST_MIB * 2**20:
+                raise ValueError(f"it is larger than {_MOST_MIB} MiB")
+    return parse_json(data.decode("utf-8-sig"), expected)
+
+
+def parse_json(text: str, expected: type[object] = object) -> Any:
+    """Parses JSON text. `expected` may be `dict` or `list`, to require an object or a list.
+
+    Raises:
+        ValueError: the text is not JSON, is nested more than 100 levels deep, or holds a value of another type.
+    """
+    too_deep = f"it is nested more than {_DEEPEST} levels deep"
+    try:
+        content = json.loads(text)
+    except RecursionError:
+        raise ValueError(too_deep) from None
+    if text.count("[") + text.count("{") > _DEEPEST and _depth(content) > _DEEPEST:
+        raise ValueError(too_deep)
+    if not isinstance(content, expected):
+        raise ValueError(f"it holds {content!r:.40}, expected {'a list' if expected is list else 'an object'}")
+    return content
+
+
+def _depth(content: Any) -> int:
+    depth, level = 0, [content]
+    while level := [value for value in level if isinstance(value, (dict, list))]:
+        level = [inner for value in level for inner in (value.values() if isinstance(value, dict) else value)]
+        depth += 1
+    return depth

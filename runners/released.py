@@ -254,11 +254,11 @@ def specs_here(experiment_yaml: str) -> Mapping[Hashable, PlayerSpec]:
     This function is deprecated. It reads the data in this process, and returns each player's specification with its
     rows.
     """
-    from .experiments.graph import bare_graph
+    from .experiments.graph import topology_graph
     from .experiments.loading import parse_experiment
     from .experiments.remote_rows import spec_here
 
-    players = bare_graph(parse_experiment(experiment_yaml).topology)
+    players = topology_graph(parse_experiment(experiment_yaml))
     return {player: spec_here(experiment_yaml, player) for player in players}
 
 

@@ -4,7 +4,6 @@ import gzip
 import io
 import logging
 import os
-import zlib
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -16,17 +15,25 @@ from xml.parsers import expat
 
 import networkx as nx
 
+from .bounded_files import read_bounded
 from .characters import NOT_IN_XML, escaped
 from .encodings import encoding_of
-from .formats.assembly import FileGraph, assembled, shown_names
+from .formats.assembly import FileGraph, assembled, shown_names, with_named_weights
 from .formats.edge_lists import read_adjacency_list, read_edge_table
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
 from .graph import AnyGraph, GraphFileError, name_some
+from .roles import Columns, RoleError, Roles
 
-_MOST_BYTES = 1 << 30
+_MOST_BYTES, _MOST_LINES = 1 << 30, 20_000_000
 
 
-def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, labels: bool = True) -> AnyGraph:
+def read_graph(
+    path: str | os.PathLike[str],
+    *,
+    directed: bool | None = None,
+    labels: bool = True,
+    columns: Columns | Roles | None = None,
+) -> AnyGraph:
     """Reads a graph from a file. The suffix determines the format, and a further `.gz` marks a compressed file.
 
     - `.graphml`, `.gexf`, `.gml`, `.net` (Pajek), `.json` (node-link): the formats of common graph programs.
@@ -51,6 +58,10 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
         directed: True for one-way edges, False for two-way edges. By default the file determines the direction, and the
             edges of lists are two-way.
         labels: whether to name players by their labels. If False, the node ids of the file are used.
+        columns: the columns that have the roles `from`, `to`, `weight`, `alpha`, `time`, `end`, `duration` and `event`,
+            by name or by number from 1, as in `{"from": "caller", "to": "callee", "time": 3}`. A list joins several
+            columns, and None states that there is no such column. Other roles are inferred. In the formats of graph
+            programs, `weight` and `alpha` name edge attributes.
 
     Returns:
         A `networkx.Graph` or `networkx.DiGraph`. Pass it to `validate` if its edges have `alpha`, and otherwise to
@@ -59,42 +70,51 @@ def read_graph(path: str | os.PathLike[str], *, directed: bool | None = None, la
     Raises:
         GraphFileError: the file is missing, unreadable, empty, damaged, ambiguous, unsafe or of unknown format.
     """
-    with _parsed(Path(path), directed) as parsed:
+    parsed = read_edges(Path(path), directed=directed, roles=Roles.of(columns))
+    return graph_of(Path(path), parsed, directed=directed, labels=labels)
+
+
+def graph_of(path: Path, parsed: FileGraph, *, directed: bool | None = None, labels: bool = True) -> AnyGraph:
+    """Builds the graph from the result of `read_edges`, which it consumes; see `read_graph`."""
+    with _as_file_error(path):
         keeps_ids = parsed.attributes.pop(_IDS, None)
-        return assembled(str(Path(path)), parsed, directed=directed, labels=labels and keeps_ids is None)
+        return assembled(str(path), parsed, directed=directed, labels=labels and keeps_ids is None)
 
 
-def read_edges(path: Path, *, directed: bool | None = None) -> FileGraph:
+def read_edges(path: Path, *, directed: bool | None = None, roles: Roles | None = None) -> FileGraph:
     """Reads a graph file without merging repeated edges, and returns its raw content; see `read_graph`.
 
     For a contact list, the content includes the time of each edge.
     """
-    with _parsed(path, directed) as parsed:
+    roles = Roles.of(roles)
+    kind, read = _FORMATS[_known_suffix(path)]
+    content: Any = _contents(path, _MOST_LINES if kind == "edge list" else None)
+    with _as_file_error(path):
+        if kind not in ("GraphML", "GEXF"):  # XML may declare its encoding itself
+            encoding = encoding_of(content)
+            if encoding is None:
+                raise GraphFileError(f"{path} is not text in a known encoding; save the file as UTF-8")
+            content = content.decode(encoding).removeprefix("\ufeff")
+        if read is read_edge_table:  # the direction decides whether its numbers can be α
+            parsed = read_edge_table(str(path), content, directed, roles)
+        else:
+            read = partial(read_gexf, roles=roles) if read is read_gexf else read
+            parsed = with_named_weights(str(path), read(str(path), content), roles)
+        if not parsed.players:
+            raise GraphFileError(f"{path} holds no player, expected at least one; check that it was written in full")
         return parsed
 
 
 @contextmanager
-def _parsed(where: Path, directed: bool | None) -> Iterator[FileGraph]:
-    """Yields the parsed content of a graph file, and converts any error to a `GraphFileError`.
-
-    Errors that are raised inside the `with` block are converted too.
-    """
-    kind, read = _FORMATS[_known_suffix(where)]
-    content: Any = _contents(where)
+def _as_file_error(where: Path) -> Iterator[None]:
+    """Converts any error in the `with` block to a `GraphFileError`."""
+    kind, _ = _FORMATS[_known_suffix(where)]
     try:
-        if kind not in ("GraphML", "GEXF"):  # XML may declare its encoding itself
-            encoding = encoding_of(content)
-            if encoding is None:
-                raise GraphFileError(f"{where} is not text in a known encoding; save the file as UTF-8")
-            content = content.decode(encoding).removeprefix("\ufeff")
-        if read is read_edge_table:  # the direction decides whether its numbers can be α
-            read = partial(read_edge_table, directed=directed)
-        parsed = read(str(where), content)
-        if not parsed.players:
-            raise GraphFileError(f"{where} holds no player, expected at least one; check that it was written in full")
-        yield parsed
+        yield
     except GraphFileError:
         raise
+    except RoleError as reason:
+        raise GraphFileError(str(reason)) from None
     except Exception as reason:  # networkx and the readers of XML and JSON have dozens of errors for damaged files
         raise GraphFileError(
             f"{where} cannot be read as {kind}: {reason!r}; check that it was written in full"
@@ -225,19 +245,13 @@ def _is_packed(where: Path) -> bool:
     return where.suffix.lower() == ".gz"
 
 
-def _contents(where: Path) -> bytes:
+def _contents(where: Path, most_lines: int | None) -> bytes:
     try:
-        with gzip.open(where, "rb") if _is_packed(where) else where.open("rb") as file:
-            data = file.read(_MOST_BYTES + 1)
-    except FileNotFoundError as reason:
-        raise GraphFileError(f"no file {where}, expected a graph there; check the path") from reason
-    except (gzip.BadGzipFile, EOFError, zlib.error) as reason:
-        raise GraphFileError(f"{where} is not a whole gzip file, expected one by its name: {reason}") from reason
-    except (OSError, ValueError) as reason:  # a name with NUL is a ValueError
-        why = getattr(reason, "strerror", None) or reason
-        raise GraphFileError(f"{where} cannot be read, expected a file: {why}") from reason
+        data = read_bounded(where, _MOST_BYTES, most_lines)
+    except ValueError as error:
+        missing = isinstance(error.__cause__, FileNotFoundError)
+        message = f"no file {where}, expected a graph there; check the path" if missing else str(error)
+        raise GraphFileError(message) from error.__cause__
     if not data.strip():
         raise GraphFileError(f"{where} is empty, expected a graph; check that it was written in full")
-    if len(data) > _MOST_BYTES:
-        raise GraphFileError(f"{where} holds more than 1 GiB, expected less; split it or load it with networkx")
     return data

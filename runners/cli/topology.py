@@ -20,7 +20,7 @@ from ..evaluation.graph_summary import array_figures, graph_figures
 from ..evaluation.long_run import LONG_RUN_NOTES
 from ..evaluation.prediction import predict_as_played
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
-from ..experiments.graph import bare_graph, graph_notes, graph_with_alpha
+from ..experiments.graph import graph_notes, graph_with_alpha, topology_graph
 from ..experiments.loading import load_experiment
 from ..experiments.needs import require_game
 from ..experiments.prepare import Prepared, prepare, reading
@@ -89,7 +89,7 @@ def _require_experiment(source: str, option: str) -> None:
 
 def _read_with_notes(term: Terminal, plan: Experiment) -> Any:
     """Reads and returns the graph file of an experiment, and prints notes on how the file was interpreted."""
-    graph = bare_graph(plan.topology)
+    graph = topology_graph(plan)
     for note in graph_notes(graph, plan.alpha, own=True):
         term.say(note)
     return graph

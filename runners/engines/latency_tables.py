@@ -1,55 +1,77 @@
-"""Reads a latency matrix from a table, with or without the names of its sites."""
+"""Reads a table of latencies: a matrix with or without the names of its sites, or a list of pairs."""
 
-import gzip
+import json
 from collections import Counter
 from collections.abc import Sequence
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ...games.data.columns import is_gap, number_in
-from ...games.data.table import parse_cells
+from ...games.data.table import Table, parse_cells
+from ...topology.bounded_files import read_bounded
 from ...topology.delimited import find_separator
+from ...topology.roles import LATENCY_ROLES, Roles, name_words
+from .latency_lists import LatencyTable, list_columns, read_list
 from .units import Timed, is_quantity, quantity, seconds_in
 
+_LARGEST_FILE, _MOST_LINES = 1 << 29, 10_000_000
+_HEAD = 1 << 20
+"""The number of bytes from which the layout of a long text file is checked, before the whole file is parsed."""
 
-class LatencyTable(NamedTuple):
-    """The content of a latency matrix.
-
-    Arguments:
-        names: the names of the sites, or None.
-        values: the latencies, `[sites, sites]`. Entry (i, j) is the latency from site i to site j.
-        timed: a boolean matrix, `[sites, sites]`, that marks the cells that were written with a unit. The values of
-            these cells are in seconds.
-        notes: remarks on what was skipped or guessed while reading.
-    """
-
-    names: tuple[str, ...] | None
-    values: NDArray[np.float64]
-    timed: NDArray[np.bool_]
-    notes: tuple[str, ...] = ()
+_END_WORDS = ({"from", "source", "src", "sender", "origin"}, {"to", "destination", "dest", "dst", "target", "receiver"})
 
 
-def read_latencies(file: Path) -> LatencyTable:
-    """Reads a square matrix of latencies from a table file.
+def read_latencies(file: Path, roles: Roles | None = None) -> LatencyTable:
+    """Reads a square matrix of latencies, or a list with two sites and a latency in each line.
 
-    The names of the sites may be in a header row, in the first column, or in both. The diagonal may be empty.
+    The names of a matrix's sites may be in a header row, in the first column, or in both. The diagonal may be empty.
 
     Raises:
-        ValueError: the file cannot be read, the matrix is not square, or a latency is missing, negative or not a time.
+        ValueError: the file cannot be read or is too large, its layout is unclear, or a latency is invalid.
     """
-    try:
-        data = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
-    except (OSError, EOFError) as error:
-        raise ValueError(f"{file} cannot be read: {getattr(error, 'strerror', None) or error}") from None
-    return _parse(str(file), data)
+    roles = Roles.of(roles)
+    roles.require(LATENCY_ROLES, str(file))
+    data = read_bounded(file, _LARGEST_FILE, _MOST_LINES)
+    return _parse(str(file), data, json.dumps(vars(roles), default=dict))
 
 
 @lru_cache(maxsize=1)  # Every trial of a study reads the same file.
-def _parse(source: str, data: bytes) -> LatencyTable:
+def _parse(source: str, data: bytes, settings: str) -> LatencyTable:
+    roles = Roles(**json.loads(settings))
+    if len(data) > _HEAD and b"\0" not in (head := data[:_HEAD]) and not head.lstrip().startswith((b"[", b"{")):
+        table, header = _cells(source, head.rpartition(b"\n")[0], roles)
+        if table.frame.shape[1] < 3 < len(table.frame):
+            raise _not_square(source, f"more than {len(table.frame):,}", table.frame.shape[1], roles)
+    table, header = _cells(source, data, roles)
+    if not table.frame.size:
+        raise ValueError(f"{source} holds no latencies, expected a square matrix or a list of pairs")
+    rows, columns = table.frame.shape
+    ends = [{k for k, name in enumerate(header) if words.intersection(name_words(name))} for words in _END_WORDS]
+    named = bool(roles.columns) or (all(ends) and ends[0] != ends[1] and not roles.legacy)
+    worded = columns > 2 and _are_names(table.frame.iloc[:100, 1].dropna().astype(str).tolist())
+    if (named or worded or rows > columns + 1) and (places := list_columns(source, table, header, roles)):
+        return read_list(source, table, header, places, roles)
+    if roles.columns:
+        raise roles.unclear(f"it is unclear which columns of {source} name the sites", "from: 1, to: 2, latency: 3")
+    if rows > columns + 1:
+        raise _not_square(source, str(rows), columns, roles)
+    return _matrix(source, table, header or None, roles)
+
+
+def _not_square(source: str, rows: str, columns: int, roles: Roles) -> ValueError:
+    return roles.unclear(
+        f"{source} has {rows} rows and {columns} columns of latencies, expected a square matrix with one row and one "
+        "column for each site, or a list of pairs",
+        "from: 1, to: 2, latency: 3",
+    )
+
+
+def _cells(source: str, data: bytes, roles: Roles) -> tuple[Table, list[str]]:
+    """Returns the cells of a table, and its header, which is empty if it has none."""
     lines = [line for line in data[: 1 << 16].decode("latin-1").splitlines()[:8] if line.strip() and line[0] != "#"]
     separator = None  # The table reader detects all others. A matrix never has one column of decimal commas.
     if lines and b"\0" not in data[:1024]:
@@ -57,24 +79,22 @@ def _parse(source: str, data: bytes) -> LatencyTable:
     headed: list[bool] = []
 
     def is_header(cells: Sequence[str]) -> bool:
-        headed.append(_are_names(cells[1:]))
+        headed.append(roles.is_header(cells) or _are_names(cells[1:]))
         return headed[-1]
 
     table = parse_cells(source, data, is_header=is_header, separator=separator)
+    return table, [str(name) for name in table.frame.columns] if not headed or headed[-1] else []
+
+
+def _matrix(source: str, table: Table, above: list[str] | None, roles: Roles) -> LatencyTable:
     cells = np.char.strip(table.frame.astype(object).fillna("").to_numpy().astype(str))
-    if not cells.size:
-        raise ValueError(f"{source} holds no latencies, expected a square matrix")
-    above = [str(name) for name in table.frame.columns] if not headed or headed[-1] else None
     if above is None and _begins_with_numbered_sites(cells):
         above, cells = cells[0].tolist(), cells[1:]
     left = None
     if _are_names(cells[:, 0].tolist()) or (above is not None and cells.shape[1] == len(cells) + 1):
         left, cells, above = cells[:, 0].tolist(), cells[:, 1:], above and above[1:]
     if len(cells) != cells.shape[1]:
-        raise ValueError(
-            f"{source} has {len(cells)} rows and {cells.shape[1]} columns of latencies, expected a square matrix with "
-            "one row and one column for each site"
-        )
+        raise _not_square(source, str(len(cells)), cells.shape[1], roles)
     names = left or above
     if twice := [name for name, count in Counter(names or ()).items() if count > 1]:
         raise ValueError(f"{source} has two rows for the site {twice[0]!r}, expected one")

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology.graph import name_some
+from ...topology.roles import Columns, Roles
 from .assignment import Assignment, assign_sites
 from .sites import SiteOptions, read_sites
 
@@ -76,12 +77,14 @@ class Routes:
         within: float | str | None = None,
         per_km: float | str | None = None,
         capacity: float | str | None = None,
+        columns: Columns | Roles | None = None,
     ) -> "Routes":
         """Reads a physical network, and places players on its sites.
 
         Arguments:
-            source: the description of the network, in one of four forms. It may be a table file with a latency matrix.
-                The rows of the matrix are the senders. It may be a graph file whose edges have a `distance` in km. It
+            source: the description of the network, in one of four forms. It may be a table file with a latency matrix,
+                whose rows are the senders, or with two sites and a latency in each line. It may be a map, which is a
+                graph file whose edges have a `distance` in km or whose nodes have a latitude and a longitude. It
                 may be the name of a public network, such as `planetlab`. Finally, it may be a nested mapping in which
                 `source[a][b]` is the latency from region a to region b. One direction of each pair of regions is
                 enough.
@@ -100,6 +103,8 @@ class Routes:
             per_km: the latency per km, for a graph file. Distances are measured along the shortest path. The default is
                 8.5 µs.
             capacity: the bandwidth of the links in a graph file. A transfer over h links achieves capacity / h.
+            columns: the columns `from`, `to` and `latency` of a list, or the attributes `distance`, `latitude` and
+                `longitude` of a map, in the form of `topology.read_graph`. Other roles are inferred.
 
         Raises:
             ValueError: the source cannot be read or has an invalid entry, an option does not apply to it, or the
@@ -109,7 +114,9 @@ class Routes:
         (0.04, inf)
         """
 
-        found = read_sites(source, SiteOptions(unit, round_trip, fill_zeros, within, per_km, capacity))
+        found = read_sites(
+            source, SiteOptions(unit, round_trip, fill_zeros, within, per_km, capacity, Roles.of(columns))
+        )
         sites, note = assign_sites(found, list(players), assignment, seed)
         return Routes(sites, found.latency, found.bandwidth, found.in_seconds, (*found.notes, note))
 

@@ -12,11 +12,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import read_graph
+from ...topology.roles import MAP_ROLES, Roles
+from .maps import read_map
 from .public_networks import GENERATED, PUBLIC_NETWORKS, generated_network, public_file
 from .units import Timed, quantity
 
 if TYPE_CHECKING:
-    from .latency_tables import LatencyTable
+    from .latency_lists import LatencyTable
 
 _GRAPH_SUFFIXES = (".gml", ".graphml", ".gexf")
 
@@ -49,6 +51,7 @@ class SiteOptions(NamedTuple):
     within: float | str | None = None
     per_km: float | str | None = None
     capacity: float | str | None = None
+    roles: Roles = Roles()
 
 
 def read_sites(source: str | Path | Mapping[str, Mapping[str, Any]], options: SiteOptions) -> Sites:
@@ -58,10 +61,13 @@ def read_sites(source: str | Path | Mapping[str, Mapping[str, Any]], options: Si
     """
     from .latency_tables import read_latencies  # The table reader is slow to import.
 
-    name = str(source)
+    name, roles = str(source), options.roles
+    public = isinstance(source, str) and source.removeprefix(GENERATED) in PUBLIC_NETWORKS
+    if roles.columns and (public or isinstance(source, Mapping)):
+        raise ValueError(f"{roles.key} applies to a file of your own, not to regions or a public network; remove it")
     if isinstance(source, Mapping):
         sites = _of_table("the table of regions", _region_table(source), options._replace(fill_zeros=False))
-    elif isinstance(source, str) and source.removeprefix(GENERATED) in PUBLIC_NETWORKS:
+    elif isinstance(source, str) and public:
         if source.startswith(GENERATED):
             sites = _of_graph(name, generated_network(source.removeprefix(GENERATED)), options)
         elif (unit := PUBLIC_NETWORKS[source].unit) is None:
@@ -71,10 +77,12 @@ def read_sites(source: str | Path | Mapping[str, Mapping[str, Any]], options: Si
             sites = _of_table(name, read_latencies(public_file(source)), options)
     elif not (file := Path(source).expanduser()).exists():
         raise ValueError(f"there is no file {name}, expected a file or a public network: {', '.join(PUBLIC_NETWORKS)}")
-    elif name.lower().removesuffix(".gz").endswith(_GRAPH_SUFFIXES):
-        sites = _of_graph(name, read_graph(file), options)
+    elif name.lower().removesuffix(".gz").endswith(_GRAPH_SUFFIXES) or set(MAP_ROLES).intersection(roles.columns):
+        graph, notes = read_map(file, roles)
+        sites = _of_graph(name, graph, options)
+        sites = replace(sites, notes=(*notes, *sites.notes))
     else:
-        sites = _of_table(name, read_latencies(file), options)
+        sites = _of_table(name, read_latencies(file, roles), options)
     if options.within is None:
         return sites
     within = _time(options.within, "within")
@@ -90,7 +98,7 @@ def _time(value: Any, name: str) -> float:
 
 
 def _region_table(regions: Mapping[str, Mapping[str, Any]]) -> "LatencyTable":
-    from .latency_tables import LatencyTable
+    from .latency_lists import LatencyTable
 
     given = {
         (str(a), str(b)): _time(time, f"the latency from {a} to {b}")
@@ -118,9 +126,31 @@ def _of_table(source: str, table: "LatencyTable", options: SiteOptions) -> Sites
     in_seconds = options.unit is not None or bool(table.timed.any())
     read = "round-trip times, which are halved" if options.round_trip else "one-way latencies"
     notes = [*table.notes, f"{source} is read as {read}" + (f", in {options.unit}" if options.unit else "")]
+    if (unlisted := np.isnan(latency)).any():
+        notes.append(_fill_unlisted(latency, unlisted, source, table.names or (), keep_zeros=not options.fill_zeros))
     if options.fill_zeros:
         notes += _fill_zeros(latency, source, table.names)
     return Sites(source, table.names, latency, None, in_seconds, tuple(notes))
+
+
+def _fill_unlisted(
+    latency: NDArray[np.float64], unlisted: NDArray[np.bool_], source: str, names: tuple[str, ...], *, keep_zeros: bool
+) -> str:
+    """Estimates the latencies of the pairs that a list omits, in place, and returns a note for the user."""
+    from scipy.sparse.csgraph import csgraph_from_dense, dijkstra
+
+    latency[unlisted] = latency.T[unlisted]
+    both = np.isnan(latency)
+    if len(rows := np.flatnonzero(both.any(axis=1))):
+        links = latency if keep_zeros else np.where(latency == 0, latency.T, latency)
+        graph = csgraph_from_dense(links, null_value=np.inf if keep_zeros else 0)
+        latency[both] = dijkstra(graph, indices=rows)[both[rows]]
+    for i, j in np.argwhere(np.isinf(latency))[:1].tolist():
+        raise ValueError(f"{source} has no latency from {names[i]} to {names[j]}, also through other sites; add one")
+    return (
+        f"{unlisted.sum():,} pairs are not in {source}: {(unlisted & ~both).sum():,} get the latency of the opposite "
+        f"direction, and {both.sum():,} that of the shortest path"
+    )
 
 
 def _fill_zeros(latency: NDArray[np.float64], source: str, names: tuple[str, ...] | None) -> list[str]:
@@ -164,8 +194,10 @@ def _of_graph(source: str, graph: Any, options: SiteOptions) -> Sites:
     for a, b, km in graph.edges(data="distance"):
         if not (isinstance(km, Real) and 0 <= float(km) < math.inf):
             fault = "no distance" if km is None else f"the distance {km!r}"
-            raise ValueError(
-                f"the link from {a} to {b} in {source} has {fault}, expected a `distance` in km, at least 0"
+            raise options.roles.unclear(
+                f"the link from {a} to {b} in {source} has {fault}, expected a `distance` in km, at least 0, or sites "
+                "with a `latitude` and a `longitude`",
+                "distance: length",
             )
         links[index[a], index[b]] = km
     distances = dijkstra(csgraph_from_dense(links, null_value=np.inf), directed=graph.is_directed())

@@ -1,28 +1,26 @@
 """Reads a user's file of events, or a trace of durations."""
 
-import gzip
 import math
 import re
-import zlib
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TypeVar
 
 import numpy as np
 
 from ...games.data.table import parse_cells
+from ...topology.bounded_files import read_bounded
+from ...topology.formats.contact_columns import finest_clock
+from ...topology.roles import EVENT_ROLES, EVENT_WORDS, PLAYER_WORDS, Places, RoleError, Roles, column_text, joined
 from ...topology.time_cells import TIME_WORDS, is_date, is_time, is_time_of_day, unix_unit
-from .time_column import TimeColumn, parse_times, unit_in_name
+from .time_column import TimeColumn, cell_text, parse_times, unit_in_name
 
 T = TypeVar("T")
 
-_LARGEST_FILE = 1 << 26
+_LARGEST_FILE, _MOST_LINES = 1 << 26, 2_000_000
 _SAMPLE = 200
 
-_PLAYER_WORDS = frozenset(
-    ["player", "node", "client", "peer", "host", "device", "worker", "machine", "user", "who", "spieler", "knoten"]
-)
 _DURATION_WORDS = frozenset(["duration", "latency", "delay", "rtt", "ping", "compute", "elapsed", "dauer", "latenz"])
 
 
@@ -45,7 +43,9 @@ class EventTable:
     notes: tuple[str, ...]
 
 
-def read_events(file: Path, known: Sequence[str], *, plain_until: float = 0.0) -> EventTable:
+def read_events(
+    file: Path, known: Sequence[str], *, plain_until: float = 0.0, roles: Roles | None = None
+) -> EventTable:
     """Reads a table with a time, a player and an event in each row.
 
     The columns are identified by their names and their values. If that is not possible, the time column is assumed to
@@ -56,11 +56,14 @@ def read_events(file: Path, known: Sequence[str], *, plain_until: float = 0.0) -
         known: the names of the events, in lower case.
         plain_until: a threshold for recognising Unix times. Numbers are read as Unix times only if all of them exceed
             it.
+        roles: the columns that the user named as `time`, `player` and `event`.
 
     Raises:
         ValueError: the file cannot be read, lacks a column, or has a cell that is not a time or an event.
     """
-    return _read(file, known, lambda cells: _events(cells, known, plain_until))
+    roles = Roles.of(roles)
+    roles.require(EVENT_ROLES, str(file))
+    return _read(file, known, roles, lambda cells: _events(cells, known, plain_until, roles))
 
 
 def read_trace(file: Path) -> tuple[TimeColumn, tuple[str, ...]]:
@@ -74,7 +77,7 @@ def read_trace(file: Path) -> tuple[TimeColumn, tuple[str, ...]]:
         ValueError: the file cannot be read, does not have exactly one column of durations, or has a cell that is not a
             duration.
     """
-    return _read(file, (), _trace)
+    return _read(file, (), Roles(), _trace)
 
 
 class _OtherSeparator(ValueError):
@@ -86,13 +89,21 @@ class _OtherSeparator(ValueError):
 
 @dataclass(frozen=True, eq=False)
 class _Cells:
-    """A table whose cells are strings. `names` holds the column names, and is empty if the table has no header."""
+    """A table whose cells are strings.
+
+    `names` holds the column names, which are empty if the table has no header. A column may combine several columns of
+    the file: `sources` holds their positions, and `header` the file's own names. `given` holds the column of each role
+    that the user named.
+    """
 
     file: str
     names: list[str]
     columns: list[list[str]]
     place: Callable[[int], str]
     notes: tuple[str, ...]
+    sources: list[tuple[int, ...]]
+    header: list[str]
+    given: dict[str, int]
 
     def share(self, column: int, test: Callable[[str], bool]) -> float:
         """Returns the fraction of a column's cells that pass a test. Only the first 200 cells are tested."""
@@ -104,38 +115,74 @@ class _Cells:
         return [k for k in among if any(word in words for word in re.findall(r"[^\W\d_]+", spaced[k]))]
 
 
-def _events(cells: _Cells, known: Sequence[str], plain_until: float) -> EventTable:
+def _events(cells: _Cells, known: Sequence[str], plain_until: float, roles: Roles) -> EventTable:
     if not cells.columns:
         return EventTable(parse_times([], cells.place), [], [], [], cells.notes)
     others, headed = list(range(len(cells.columns))), any(cells.names)
-    if len(others) < 3 or (len(others) > 3 and not headed):
+    if len(others) < 3 or (len(others) > 3 and not headed and not {"time", "player"} <= cells.given.keys()):
         found = ", ".join(column[0] for column in cells.columns)
         raise (_OtherSeparator if len(others) == 1 else ValueError)(
             f"{cells.place(0)} has {len(others)} column{'s' * (len(others) > 1)} ({found:.60}), expected a time, a "
-            "player and an event; with more columns, write the names time, player and what above these three"
+            f"player and an event; with more columns, set {roles.key}, as in {{time: 1, player: 2, event: 3}}"
         )
-    what = max(others, key=lambda k: (cells.share(k, lambda cell: cell.lower() in known), k))
-    others.remove(what)
-    named = cells.called(_PLAYER_WORDS, others)
-    timed = [k for k in others if k not in named[:1] and cells.share(k, is_time) >= 0.5]
-    dated = [k for k in timed if cells.share(k, is_date) >= 0.5]
-    time = (dated or cells.called(TIME_WORDS, others) or (timed if cells.columns[0][1:] else []) or others)[0]
-    others.remove(time)
-    players = [k for k in named if k != time] or cells.called(("id", "name"), others) or others
+    given = cells.given
+    others = [k for k in others if k not in given.values()]
+    what = given["event"] if "event" in given else _event_column(cells, others, known, roles)
+    others = [k for k in others if k != what]
+    named = [given["player"]] if "player" in given else cells.called(PLAYER_WORDS, others)
+    rows = list(zip(*cells.columns, strict=True))
+    time = (given["time"],) if "time" in given else _time_columns(cells, rows, others, named, roles)
+    others = [k for k in others if k not in time]
+    players = [k for k in named if k not in time] or cells.called(("id", "name"), others) or others
     if len(players) > 1 and not named:
         found = " or ".join(repr(cells.names[k]) for k in players)
-        raise ValueError(f"{cells.file} may have the players in column {found}; call that column player")
-    events = [cell.lower() for cell in cells.columns[what]]
-    for row, event in enumerate(events):
-        if event not in known:
-            expected = f"{', '.join(known[:-1])} or {known[-1]}"
-            raise ValueError(f"{cells.place(row)} has the event {cells.columns[what][row]!r}, expected {expected}")
-    times = parse_times(cells.columns[time], cells.place, name=cells.names[time], plain_until=plain_until)
-    roles = zip(("time", "player", "event"), (time, players[0], what), strict=True)
-    layout = ", ".join(f"the {role} is {cells.names[k] or f'column {k + 1}'!r}" for role, k in roles)
+        raise roles.unclear(
+            f"{cells.file} may have the players in column {found}", f"player: {cells.names[players[0]]}"
+        )
+    events = roles.events(cells.columns[what], known, cells.place)
+    times = parse_times(
+        joined(rows, time), cells.place, name=cells.names[time[0]], plain_until=plain_until, roles=roles
+    )
+    chosen = zip(EVENT_ROLES, (time, players[:1], [what]), strict=True)
+    layout: Places = {role: tuple(source for k in one for source in cells.sources[k]) for role, one in chosen}
+    notes = [roles.note(layout, cells.header)] if headed or given or (time, what) != ((0,), 2) else []
+    words = dict(zip(cells.columns[what], events, strict=True))
+    notes += [f"{word!r} means {event}" for word, event in words.items() if word.lower() != event]
     places = [cells.place(row) for row in range(len(events))]
-    notes = (layout, *cells.notes) if headed or (time, what) != (0, 2) else cells.notes
-    return EventTable(times, cells.columns[players[0]], events, places, notes)
+    return EventTable(times, cells.columns[players[0]], events, places, (*notes, *cells.notes))
+
+
+def _event_column(cells: _Cells, among: Sequence[int], known: Sequence[str], roles: Roles) -> int:
+    """Returns the column with the most names of events, or else the one that is called like a column of events."""
+    meanings = roles.meanings
+    shares = {
+        k: [cells.share(k, lambda c: c.lower() in meanings), cells.share(k, lambda c: c.lower() in known)]
+        for k in among
+    }
+    if shares[best := max(among, key=lambda k: (shares[k], k))][0]:
+        return best
+    worded = [k for k in among if cells.share(k, is_time) < 0.5]
+    found = cells.called(EVENT_WORDS, worded) or cells.called(EVENT_WORDS, among) or worded or among
+    if len(found) == 1:
+        return found[0]
+    likely = min(found, key=lambda k: len(set(cells.columns[k])))
+    column, word = column_text(cells.sources[likely], cells.header), cells.columns[likely][0]
+    raise roles.unclear(
+        f"{cells.place(0)} has {' and '.join(repr(cells.columns[k][0]) for k in found):.200}, but none of the events "
+        f"{', '.join(known)}",
+        f"event: {{column: {column}, values: {{{word:.60}: {known[0]}}}}}",
+    )
+
+
+def _time_columns(
+    cells: _Cells, rows: Sequence[Sequence[str]], among: Sequence[int], players: Sequence[int], roles: Roles
+) -> tuple[int, ...]:
+    """Returns the column of times, followed by that of the times of day if it is separate."""
+    timed = [k for k in among if k not in players[:1] and cells.share(k, is_time) >= 0.5]
+    dated, called = [k for k in timed if cells.share(k, is_date) >= 0.5], cells.called(TIME_WORDS, among)
+    first = (dated or called or (timed if rows[1:] else []) or among)[0]
+    clocks = [k for k in timed if k in dated or k in called] if len(cells.columns) > 3 else []
+    return finest_clock(cells.file, cells.names, rows, (first,), clocks, replace(roles, timed=True))
 
 
 def _trace(cells: _Cells) -> tuple[TimeColumn, tuple[str, ...]]:
@@ -175,32 +222,21 @@ def _orders_rows(column: Sequence[str]) -> bool:
     return len(column) > 2 and all(cell == str(k) for k, cell in enumerate(column, int(first == "1")))
 
 
-def _read(file: Path, known: Sequence[str], interpret: Callable[[_Cells], T]) -> T:
+def _read(file: Path, known: Sequence[str], roles: Roles, interpret: Callable[[_Cells], T]) -> T:
     """Reads the cells of a table file, and returns the result of calling `interpret` on them.
 
     It first splits the lines at the detected separator. If that fails, it tries commas and then blanks.
     """
-    data, errors = _content(file), list[ValueError]()
+    data, errors = read_bounded(file, _LARGEST_FILE, _MOST_LINES), list[ValueError]()
     for separator in (None, ",", " "):
         try:
-            return interpret(_cells(file, data, known, separator))
+            return interpret(_cells(file, data, known, roles, separator))
         except ValueError as error:
             errors.append(error)
     raise ValueError(str(min(errors, key=lambda error: isinstance(error, _OtherSeparator))))
 
 
-def _content(file: Path) -> bytes:
-    try:
-        with gzip.open(file) if file.suffix.lower() == ".gz" else file.open("rb") as opened:
-            data = opened.read(_LARGEST_FILE + 1)
-    except (OSError, EOFError, ValueError, zlib.error) as error:
-        raise ValueError(f"{file} cannot be read: {getattr(error, 'strerror', None) or error}") from None
-    if len(data) > _LARGEST_FILE:
-        raise ValueError(f"{file} holds more than {_LARGEST_FILE >> 20} MiB, expected less; cut it")
-    return data
-
-
-def _cells(file: Path, data: bytes, known: Sequence[str], separator: str | None) -> _Cells:
+def _cells(file: Path, data: bytes, known: Sequence[str], roles: Roles, separator: str | None) -> _Cells:
     """Splits a table file into cells.
 
     A time of day that follows a date is merged into the date's cell. Likewise, a unit that follows a number is merged
@@ -208,7 +244,9 @@ def _cells(file: Path, data: bytes, known: Sequence[str], separator: str | None)
     """
 
     def is_header(row: Sequence[str]) -> bool:
-        return not any(cell.lower() in known or is_time(cell) or cell[:1].isdecimal() for cell in row)
+        return roles.is_header(row) or not any(
+            cell.lower() in known or is_time(cell) or cell[:1].isdecimal() for cell in row
+        )
 
     table = parse_cells(str(file), data, is_header=is_header, separator=separator)
     if known and table.frame.shape == (0, 1):
@@ -217,27 +255,30 @@ def _cells(file: Path, data: bytes, known: Sequence[str], separator: str | None)
         found = ", ".join(table.units.values())
         raise ValueError(f"{file} has {found!r} below its header, expected a time or a unit of time")
     has_spare_column = separator == " " and table.frame.shape[1] > (3 if known else 1)
-    names, columns = list[str](), list[list[str]]()
-    for name in table.frame.columns if len(table.frame) else ():
-        values = table.frame[name]
-        cells = ["" if gap else _text(cell) for cell, gap in zip(values.tolist(), values.isna().tolist(), strict=True)]
-        clock = columns and is_date(columns[-1][0]) and ":" not in columns[-1][0] and is_time_of_day(cells[0])
-        unit = columns and has_spare_column and cells[0].isalpha() and unit_in_name(f"in {cells[0]}")
-        if clock or unit:
-            columns[-1] = [f"{before} {cell}" for before, cell in zip(columns[-1], cells, strict=True)]
-        elif any(cells) and not (name in table.index and any(not _is_unnamed(one) for one in table.frame.columns)):
-            names.append("" if _is_unnamed(name) else f"{name} {table.units.get(name, '')}".strip())
-            columns.append(cells)
-    return _Cells(str(file), names, columns, table.place, table.notes)
+    frame = table.frame
+    header = ["" if _is_unnamed(name) else name for name in frame.columns]
+    try:
+        places = roles.find(str(file), header, len(header)) if len(frame) else {}
+    except RoleError as error:
+        raise (_OtherSeparator if len(header) == 1 else RoleError)(str(error)) from None
+    raw = [
+        ["" if gap else cell_text(cell) for cell, gap in zip(one.tolist(), one.isna().tolist(), strict=True)]
+        for _, one in frame.items()
+    ]
+    sources = list[tuple[int, ...]]()
+    for k in sorted(set(range(len(raw))).difference(*places.values())) if len(frame) else ():
+        before, first = " ".join(raw[one][0] for one in sources[-1]) if sources else "", raw[k][0]
+        clock = is_date(before) and ":" not in before and is_time_of_day(first)
+        if clock or (sources and has_spare_column and first.isalpha() and unit_in_name(f"in {first}")):
+            sources[-1] += (k,)
+        elif any(raw[k]) and not (frame.columns[k] in table.index and any(header)):
+            sources.append((k,))
+    given = {role: k for k, role in enumerate(places, len(sources))}
+    sources += places.values()
+    names = [header[k] and f"{header[k]} {table.units.get(header[k], '')}".strip() for k, *_ in sources]
+    columns = [list(map(" ".join, zip(*(raw[k] for k in one), strict=True))) for one in sources]
+    return _Cells(str(file), names, columns, table.place, table.notes, sources, header, given)
 
 
 def _is_unnamed(name: str) -> bool:
     return re.fullmatch(r"column \d+", name) is not None
-
-
-def _text(cell: Any) -> str:
-    """Returns a table cell as text. A whole number is written without a decimal point.
-
-    This is needed because spreadsheet files store whole numbers as floating-point numbers.
-    """
-    return str(int(cell)) if isinstance(cell, float) and cell.is_integer() else str(cell).strip()

@@ -13,7 +13,7 @@ from ...games.data.schema import Schema
 from ...topology import self_weights
 from .data import Purpose
 from .experiment import Experiment, ExperimentError
-from .graph import bare_graph, by_player, graph_with_alpha
+from .graph import by_player, graph_with_alpha, topology_graph
 from .needs import require_budgets
 
 
@@ -54,7 +54,7 @@ def private_learning(
     if not learners:
         return {}
     sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # sizes affect the neighbours' weights, but not α_ii
-    graph = graph_with_alpha(bare_graph(experiment.topology), experiment.alpha, sizes)
+    graph = graph_with_alpha(topology_graph(experiment), experiment.alpha, sizes)
     weights = dict(zip(graph, self_weights(graph), strict=True))
     first = [(1.0, 1)] if experiment.model.start != "reference" else []
     public_gaps = experiment.data.source in DATA_SETS  # the gaps of built-in data sets are not private

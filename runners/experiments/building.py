@@ -11,7 +11,7 @@ from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
 from .data import Part, Purpose, spawned_rng
 from .experiment import Experiment, ExperimentError, inputs_of
-from .graph import bare_graph, data_inputs, graph_with_alpha
+from .graph import data_inputs, graph_with_alpha, topology_graph
 from .needs import require_game
 from .overlays import designed_graph
 from .players import specs_and_parts
@@ -44,7 +44,7 @@ def game_and_parts(experiment: Experiment) -> tuple[Game | FleetGame, dict[int, 
     if experiment.topology.generator in ARRAY_GRAPHS:
         return _array_game(experiment), {}
     with inputs_of(experiment).naming_places():
-        graph = bare_graph(experiment.topology)
+        graph = topology_graph(experiment)
         specs, parts = specs_and_parts(experiment, list(graph), range(len(graph)))
         return game_of(experiment, graph, specs), parts
 

@@ -1,6 +1,7 @@
 """Checks whether the scheduled events of an experiment fall within its run."""
 
 import math
+import sys
 
 from ...topology.graph import names_of
 from .experiment import Experiment, ExperimentError
@@ -88,7 +89,7 @@ def _network_timetables(experiment: Experiment, timeline: Timeline) -> dict[str,
 def reaching(experiment: Experiment, time: float) -> str:
     """Returns the settings, as text, that would extend the run beyond the given time."""
     compute, moves = experiment.network.compute, experiment.play.moves
-    settings = f"play.moves={math.floor(time / compute.average) + 1}"
+    settings = f"play.moves={math.floor(min(float(time) / compute.average, sys.float_info.max)) + 1:.15g}"
     if compute.kind == "trace" or experiment.play.runner != "virtual":
         return settings
     step = 10.0 ** (math.floor(math.log10(time / moves)) - 2)

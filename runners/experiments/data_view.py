@@ -19,7 +19,7 @@ from ...games.grid import UNKNOWN, Grid
 from ...games.rules import find_rules
 from .data import LOADERS, Part, groups_of, load_data, parts_of
 from .experiment import Experiment, ExperimentError, inputs_of
-from .graph import bare_graph
+from .graph import topology_graph
 from .loading import experiment_of
 from .needs import require_game
 from .private_rows import synthetic_shards
@@ -85,7 +85,7 @@ def _view_data(plan: Experiment) -> DataView:
             f"generator {plan.topology.generator} makes a graph of arrays, whose players have no rows"
         )
     require_game(plan)
-    players = [str(player) for player in bare_graph(plan.topology)]
+    players = [str(player) for player in topology_graph(plan)]
     if plan.data.source == "synthetic":
         shards = [shard for _, shard in synthetic_shards(plan, len(players), range(len(players))).values()]
         batch = Batch.concatenate([rows for shard in shards for rows in (shard.train, shard.holdout)])

@@ -1,12 +1,22 @@
 """The schema of an experiment file."""
 
+import json
 import warnings
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 from typing import Annotated, Any, Literal, get_args
 
-from pydantic import BaseModel, ConfigDict, Field, PrivateAttr, ValidationError, field_validator, model_validator
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    ConfigDict,
+    Field,
+    PrivateAttr,
+    ValidationError,
+    field_validator,
+    model_validator,
+)
 
 from ...games import Gossip
 from ...games.adversaries import RULES as WEIGHTING_RULES
@@ -46,11 +56,17 @@ class Section(BaseModel):
     )
 
 
+_Columns = Annotated[dict[str, Any], AfterValidator(lambda roles: json.loads(json.dumps(roles, default=str)))]
+"""The roles of a file's columns; see `topology.read_graph`. Keys become text, as they are in a stored experiment."""
+
+
 class TopologySection(Section):
     """The graph, given as a networkx generator with its arguments or as a graph file.
 
     `directed` makes the edges of a file one-way (true) or two-way (false), regardless of what the file declares.
-    `isolated` determines whether players without a neighbour train `alone` or are removed (`drop`).
+    `isolated` determines whether players without a neighbour train `alone` or are removed (`drop`). `columns` names the
+    roles of the file's columns. `rules_version` 1 infers the roles in all graph, event and latency files as earlier
+    versions did, and is set for the runs that they stored.
     """
 
     generator: str | None = None
@@ -59,6 +75,8 @@ class TopologySection(Section):
     file: Path | None = None
     directed: bool | None = None
     isolated: Literal["alone", "drop"] = "alone"
+    columns: _Columns = {}
+    rules_version: Literal[1, 2] = 2
 
     @model_validator(mode="after")
     def _one_of_two(self) -> "TopologySection":
@@ -297,6 +315,7 @@ class SitesSection(Section):
     per_km: float | None = Field(None, ge=0, allow_inf_nan=False)
     capacity: float | None = Field(None, gt=0, allow_inf_nan=False)
     if_missing: Literal["download", "generate"] = "download"
+    columns: _Columns = {}
 
     @model_validator(mode="before")
     @classmethod
@@ -348,6 +367,7 @@ class NetworkSection(Section):
     link_churn: Churn | None = None
     events: list[tuple[float, str, str]] = []
     events_file: Path | None = None
+    events_columns: _Columns = {}
     time_origin: str | None = None
     partitions: list[PartitionSection] = []
     sites: SitesSection = SitesSection()
@@ -402,6 +422,7 @@ class ChangesSection(Section):
     files: list[tuple[float, Path]] = []
     events: list[tuple[float, str, str]] = []
     events_file: Path | None = None
+    events_columns: _Columns = {}
     rule: str = RULES[0]
 
     @field_validator("files", mode="before")

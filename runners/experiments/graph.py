@@ -12,7 +12,9 @@ from ...topology.data_graphs import MOST_PLAYERS
 from ...topology.formats.assembly import plain_name
 from ...topology.generators import generator_parameters
 from ...topology.graph import isolated_players, name_some, names_of
-from .experiment import AlphaSection, ExperimentError, TopologySection
+from ...topology.roles import Roles
+from .experiment import AlphaSection, Experiment, ExperimentError, TopologySection
+from .file_roles import topology_roles
 from .graph_inputs import GRAPH_INPUTS, Specs
 from .needs import require_unused
 
@@ -22,17 +24,27 @@ NETWORK_INPUTS = ("delays", "time_to_error")
 """The graph generator arguments that are computed from the experiment's network; see `overlays.designed_graph`."""
 
 
+def topology_graph(experiment: Experiment) -> Any:
+    """Returns the `bare_graph` of the section `topology`, whose file may be played as a contact list."""
+    return bare_graph(experiment.topology, roles=topology_roles(experiment))
+
+
 def bare_graph(
-    section: TopologySection, specs: Specs | None = None, of_network: Mapping[str, Any] | None = None
+    section: TopologySection,
+    specs: Specs | None = None,
+    of_network: Mapping[str, Any] | None = None,
+    *,
+    roles: Roles | None = None,
 ) -> Any:
     """Builds the graph of an experiment without assigning aggregation weights α. Any α in a graph file are kept.
 
     Some generators take arguments that are computed from the data or the network; see `data_inputs`. These generators
     need the players' `specs`, and the properties of the network in `of_network`. Without `specs`, the result for such a
-    generator has all players but no edges.
+    generator has all players but no edges. `roles` replaces the section's own settings for reading a file.
     """
     if section.file is not None:
-        graph = read_graph(section.file, directed=section.directed)
+        roles = roles or Roles(section.columns, "topology.columns", legacy=section.rules_version == 1)
+        graph = read_graph(section.file, directed=section.directed, columns=roles)
     elif not data_inputs(section):
         graph = generate_graph(section.generator or "", seed=section.seed, **section.arguments)
     elif specs is None:

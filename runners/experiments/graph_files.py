@@ -15,6 +15,7 @@ from ...topology.formats.assembly import player_names
 from ...topology.graph import AnyGraph, is_nonnegative, isolated_players
 from .coverage import reaching
 from .experiment import AlphaSection, Experiment, ExperimentError
+from .file_roles import topology_roles
 from .graph import graph_with_alpha, players_named
 from .timeline import Contacts, nominal_length
 
@@ -35,7 +36,7 @@ def file_graphs(experiment: Experiment, game: Game) -> GraphSequence:
     """
     pieces: list[tuple[float, AnyGraph]] = []
     for time, file in experiment.changes.files:
-        graph = read_graph(file, directed=experiment.topology.directed)
+        graph = read_graph(file, directed=experiment.topology.directed, columns=topology_roles(experiment))
         if all(data.get("alpha") is None for *_, data in graph.edges(data=True)):
             _require_scheme(experiment.alpha, f"{file} has no alpha")
             if experiment.topology.isolated == "drop":
@@ -68,6 +69,8 @@ def contact_graphs(experiment: Experiment, game: Game, contacts: Contacts, until
             raise ExperimentError(f"{file} has alpha, which cannot hold for every window; set alpha.scheme=uniform")
         weights = {data.get("weight") for j, i, data in game.graph.edges(data=True) if j != i} - {None}
         alpha = alpha.model_copy(update={"scheme": "weight" if len(weights) > 1 else "uniform"})
+    if until / every > 2**53:
+        raise ExperimentError(f"changes.every is {every:g}, which gives more windows than can be counted; raise it")
     if not _in_run(contacts, every, until).any():
         raise ExperimentError(
             f"{file} has no contact in the run, which lasts from 0 to {until:.12g}; its contacts are from "
@@ -107,7 +110,8 @@ def contact_notes(experiment: Experiment, contacts: Contacts | None) -> list[str
     note += f"all {inside:,}" if inside == len(contacts.starts) else f"{inside:,} of the {len(contacts.starts):,}"
     note += " contacts"
     if contacts.starts.max() >= until:
-        note += f"; {reaching(experiment, end)} reaches the last one"
+        last = end if math.isfinite(end) else contacts.starts.max() + every
+        note += f"; {reaching(experiment, last)} reaches the last one"
     elif end + compute < until:
         note += f"; they end at {end:.12g}, after which all players learn alone"
     if every >= compute:
@@ -131,8 +135,9 @@ def _windows(
     first, after = _window_numbers(contacts, every)
     changes = defaultdict[int, list[int]](list, {0: []})
     for k in np.flatnonzero(_in_run(contacts, every, until)).tolist():
-        changes[max(int(first[k]), 0)].append(k)
-        changes[int(after[k])].append(k)
+        changes[int(max(first[k], 0))].append(k)
+        if after[k] * every < until:
+            changes[int(after[k])].append(k)
     active = set[int]()
     for number in sorted(number for number in changes if number * every < until):
         active.symmetric_difference_update(changes[number])
@@ -153,8 +158,9 @@ def _window_numbers(contacts: Contacts, every: float) -> tuple[NDArray[np.float6
     The first array holds the index of each contact's first window. The second array holds the index that follows each
     contact's last window.
     """
-    first = np.floor((contacts.starts / every).round(9))
-    return first, np.maximum(first + 1, np.ceil((contacts.ends / every).round(9)))
+    with np.errstate(over="ignore"):  # An infinite index lies after the end of every run.
+        first = np.floor((contacts.starts / every).round(9))
+        return first, np.maximum(first + 1, np.ceil((contacts.ends / every).round(9)))
 
 
 def _in_run(contacts: Contacts, every: float, until: float) -> NDArray[np.bool_]:

@@ -313,7 +313,7 @@ _RULES = (
         "set network.latency.kind=exponential",
     ),
     _Rule(
-        "assignment seed unit round_trip fill_zeros within per_km capacity if_missing",
+        "assignment seed unit round_trip fill_zeros within per_km capacity if_missing columns",
         lambda s: s.file is None and not s.regions,
         "there are no sites",
         "set {at}file",
@@ -350,7 +350,12 @@ _RULES = (
         ChangesSection, "seed", "rewiring", "failing-edges", "random-regular", "random-out", "random-matching"
     ),
     _only_with_kind(ChangesSection, "files", "files"),
-    _only_with_kind(ChangesSection, "events events_file rule", "membership"),
+    _only_with_kind(ChangesSection, "events events_file events_columns rule", "membership"),
+    _Rule("events_columns", lambda s: not s.events_file, "no file is read", "set {at}events_file", ChangesSection),
+    _Rule("network.events_columns", lambda e: not e.network.events_file, "no file is read", "set network.events_file"),
+    _Rule(
+        "topology.columns", lambda e: not (e.topology.file or e.changes.files), "no file is read", "set topology.file"
+    ),
     _Rule(
         "network.time_origin",
         lambda e: not (e.network.events_file or e.changes.events_file or e.changes.kind == "contacts"),

@@ -103,6 +103,7 @@ def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
     if stored:
         content = with_stored_split(_with_columns(content, where.parent / "columns.json"))
+        content = with_stored_roles(content)
     content[SEARCH] = vars(search)
     experiment = experiment_of(content, source, settings)
     if to_play:
@@ -222,6 +223,23 @@ def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
     if "holdout_gaps" not in data and _names_table(data):
         data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
     return {**content, "data": {"holdout_gaps": False, **data}}
+
+
+def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, set to read its graph, event and latency files as when it was stored.
+
+    `varied` holds the settings of a study, which may name further files.
+    """
+    topology = content.get("topology")
+    if not isinstance(topology, dict) or "rules_version" in topology:
+        return content
+    inputs = locate(content, Search())[1].entries
+    named = any(one.role == "file" and one.key.startswith(("topology.", "changes.", "network.")) for one in inputs)
+    return (
+        {**content, "topology": {**topology, "rules_version": 1}}
+        if named or re.search("file|sites", str(varied))
+        else content
+    )
 
 
 def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:

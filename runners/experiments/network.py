@@ -6,6 +6,7 @@ from typing import Any
 
 import numpy as np
 
+from ...topology.roles import Roles
 from ..engines.base import BaseEngine
 from ..engines.local import Virtual
 from ..engines.network import Link, Network, Partition
@@ -13,6 +14,7 @@ from ..engines.routes import Routes
 from ..engines.units import bandwidth_text, time_text
 from .events import network_events
 from .experiment import Experiment, ExperimentError, SitesSection, given
+from .file_roles import file_roles
 from .graph import by_player, players_named
 from .timeline import Timeline, read_timeline
 
@@ -39,7 +41,7 @@ def build_network(experiment: Experiment, players: Sequence[Hashable], timeline:
         link_churn=section.link_churn,
         events=network_events(experiment, players, timeline),
         partitions=tuple(partitions),
-        routes=_routes(section.sites, players),
+        routes=_routes(section.sites, players, file_roles(experiment, section.sites.columns, "network.sites.columns")),
         uplink=_of_each(section.uplink, players, "network.uplink"),
         downlink=_of_each(section.downlink, players, "network.downlink"),
         message_size=section.message_size,
@@ -80,12 +82,12 @@ def network_notes(experiment: Experiment, engine: BaseEngine) -> list[str]:
     return notes
 
 
-def _routes(section: SitesSection, players: Sequence[Hashable]) -> Routes | None:
+def _routes(section: SitesSection, players: Sequence[Hashable], roles: Roles) -> Routes | None:
     if section.file is None and not section.regions:
         return None
-    options = section.model_dump(exclude={"file", "regions", "if_missing"})
+    options = section.model_dump(exclude={"file", "regions", "if_missing", "columns"})
     try:
-        return Routes.read(section.file or section.regions, players, **options)
+        return Routes.read(section.file or section.regions, players, columns=roles, **options)
     except ValueError as error:
         raise ExperimentError(f"network.sites: {error}") from None
 

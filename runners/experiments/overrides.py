@@ -14,7 +14,7 @@ from .experiment import Experiment, ExperimentError, Section
 from .old_keys import renewed_settings
 from .plain_yaml import YamlError, read_yaml
 
-_SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics"}
+_SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}
 """Maps each abbreviated key that is now ambiguous to the full key that it meant in a released version."""
 
 _REFERENCES = ("rule", "order", "latency", "compute")

@@ -36,7 +36,7 @@ from .coverage import event_notes
 from .data import Purpose, groups_of, lexicon_of, load_data, load_tests, spawned_rng, unbounded
 from .data_view import data_notes
 from .experiment import Experiment, ExperimentError, inputs_of
-from .graph import bare_graph, players_named
+from .graph import players_named, topology_graph
 from .graph_files import contact_notes
 from .ignored import review_for_game, review_settings, warnings_of
 from .models import judge_of
@@ -225,7 +225,7 @@ def deployment_of(plan: Experiment) -> Deployment:
     settings = {key: value for key, value in plan.cluster if key != "metrics"}
     settings |= {key: getattr(plan.play, key) for key in ("workers", "rate", "patience", "checkpoint_seconds")}
     for key in ("nodes", "players"):
-        players_named(settings[key], bare_graph(plan.topology), f"cluster.{key}")
+        players_named(settings[key], topology_graph(plan), f"cluster.{key}")
     if plan.data.where == "players":
         settings |= {"source": spec_sources(plan), "settled": forget_specs}
     return Deployment(**settings)

@@ -9,6 +9,7 @@ from ...games import FleetGame, Game
 from ...games.game import game_on
 from ...topology import GraphSequence, one_peer_exponential, random_graphs, repeating, self_weights
 from ...topology.generators import generator_parameters
+from ...topology.roles import Roles
 from .experiment import Experiment, ExperimentError, TopologySection
 from .graph import bare_graph, graph_with_alpha, players_named
 
@@ -28,7 +29,9 @@ def build_recurring(experiment: Experiment, game: Game, until: float, unit: floa
     every = section.moves_per_graph * unit
     rows = {player: spec.rows for player, spec in game.specs.items()}
     if section.kind == "cycle":
-        graphs = (_on_players(one, game.specs, f"changes.graphs.{k}") for k, one in enumerate(section.graphs))
+        graphs = (
+            _on_players(experiment, one, game.specs, f"changes.graphs.{k}") for k, one in enumerate(section.graphs)
+        )
         weighted = [graph_with_alpha(graph, experiment.alpha, rows) for graph in graphs]
         return repeating(weighted, until=until, every=every, scheme="explicit")
     # The ring serves only to compute self-weights, on a graph in which every player has a sender.
@@ -60,7 +63,7 @@ def shown_graph(players: int) -> str:
     return f"edges, influence and predicted class shares are those of {which}"
 
 
-def _on_players(section: TopologySection, specs: Mapping[Hashable, Any], key: str) -> Any:
+def _on_players(experiment: Experiment, section: TopologySection, specs: Mapping[Hashable, Any], key: str) -> Any:
     """Builds one of the graphs in `changes.graphs`, with all players as its nodes in their given order.
 
     If a generator numbers its nodes, node k becomes the k-th player.
@@ -68,7 +71,8 @@ def _on_players(section: TopologySection, specs: Mapping[Hashable, Any], key: st
     players = list(specs)
     if section.generator is not None and not section.arguments and "n" in generator_parameters(section.generator):
         section = section.model_copy(update={"arguments": {"n": len(players)}})
-    graph = bare_graph(section, specs)
+    legacy = 1 in (section.rules_version, experiment.topology.rules_version)
+    graph = bare_graph(section, specs, roles=Roles(section.columns, f"{key}.columns", legacy=legacy))
     if section.generator is None or not all(isinstance(node, int) for node in graph) or section.generator == "edges":
         names = players_named(map(str, graph), players, key)
     elif len(graph) == len(players):

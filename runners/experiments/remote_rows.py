@@ -15,7 +15,7 @@ from ...topology.old_names import compatible
 from .building import game_of
 from .data import groups_of
 from .experiment import Experiment, ExperimentError
-from .graph import bare_graph, players_named
+from .graph import players_named, topology_graph
 from .loading import parse_experiment, reloadable_content
 from .needs import require_game
 from .plain_yaml import dump_yaml
@@ -47,7 +47,7 @@ def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
         ValueError: reading the data failed, or `games.Game` rejects the game.
     """
     require_game(experiment)
-    players = list(bare_graph(experiment.topology))
+    players = list(topology_graph(experiment))
     several = len(groups_of(experiment, players)) > 1
     return lean_game(experiment, read(dump_yaml(reloadable_content(experiment)), players if several else None))
 
@@ -63,7 +63,7 @@ def lean_game(experiment: Experiment, specs: Sequence[PlayerSpec]) -> Game:
             rows.
         ValueError: `topology` or `games` rejects a setting.
     """
-    graph = bare_graph(experiment.topology)
+    graph = topology_graph(experiment)
     if len(specs) != len(graph):
         raise ExperimentError(f"got summaries of {len(specs)} players, expected one for each of {len(graph)}")
     holding = [str(p) for p, s in zip(graph, specs, strict=True) if s.data is not None or s.holdout is not None]
@@ -143,7 +143,7 @@ def _read_plan(experiment_yaml: str) -> tuple[Experiment, list[Hashable], list[l
     Each group is a list of positions in the list of players.
     """
     plan = parse_experiment(experiment_yaml)
-    players = list(bare_graph(plan.topology))
+    players = list(topology_graph(plan))
     return plan, players, [members for _, members in groups_of(plan, players)]
 
 

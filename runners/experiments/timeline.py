@@ -6,11 +6,12 @@ from pathlib import Path
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology.files import read_edges
 from ...topology.formats.assembly import FileGraph
+from ..engines.contact_times import read_contacts
 from ..engines.time_column import TimeColumn, date_text, parse_times
 from ..engines.timetables import EventTable, read_events, read_trace
 from .experiment import Experiment, ExperimentError
+from .file_roles import file_roles, topology_roles
 
 NETWORK_EVENTS, MEMBERSHIP_EVENTS, CONTACTS = "network.events_file", "changes.events_file", "topology.file"
 """The experiment keys that name files with timestamps."""
@@ -24,7 +25,7 @@ class Contacts:
         content: the edges, one for each contact.
         starts: `[n]`, the simulated time at which each contact starts.
         ends: `[n]`, the simulated time at which each contact ends. It equals the start time for an instantaneous
-            contact.
+            contact, and is infinite for a link that stays up.
     """
 
     content: FileGraph
@@ -81,13 +82,16 @@ def _timeline(experiment: Experiment) -> Timeline:
         (MEMBERSHIP_EVENTS, changes.events_file if changes.kind == "membership" else None, ("join", "leave")),
     ):
         if file is not None:
-            files[key], events[key] = file, read_events(file, known, plain_until=until)
+            section = experiment.network if key == NETWORK_EVENTS else changes
+            roles = file_roles(experiment, section.events_columns, key.replace("_file", "_columns"))
+            files[key], events[key] = file, read_events(file, known, plain_until=until, roles=roles)
     columns = {key: table.times for key, table in events.items() if table.events}
     content = None
     if changes.kind == "contacts" and experiment.topology.file is not None:
         files[CONTACTS] = experiment.topology.file
-        content = read_edges(files[CONTACTS], directed=experiment.topology.directed)
-        columns[CONTACTS] = _contact_times(files[CONTACTS], content)
+        content, columns[CONTACTS] = read_contacts(
+            files[CONTACTS], experiment.topology.directed, topology_roles(experiment)
+        )
     origins = _origins(columns, experiment.network.time_origin)
     times = {key: _since(column, origins[key]) for key, column in columns.items()}
     for key in events.keys() & times.keys():
@@ -113,21 +117,6 @@ def _trace_notes(experiment: Experiment) -> list[str]:
             said += () if times.form == "numbers" else (f"they are {times.form}",)
             notes += [f"{file}: {'; '.join(said)}"] if said else []
     return notes
-
-
-def _contact_times(file: Path, content: FileGraph) -> TimeColumn:
-    """Returns one column of times, which holds the start times of all contacts followed by their end times."""
-    if content.times is None:
-        raise ValueError(
-            f"changes.kind is contacts, but no column of times was found in {file}; name its columns in the first "
-            "line, as in time,from,to or start,end,from,to"
-        )
-    name, lines, starts, ends = content.times
-    column = parse_times([*starts, *(ends or starts)], lambda k: f"line {lines[k % len(lines)]} of {file}", name=name)
-    if ends and len(wrong := np.flatnonzero(column.values[len(lines) :] < column.values[: len(lines)])):
-        k = int(wrong[0])
-        raise ValueError(f"line {lines[k]} of {file} ends at {ends[k]}, expected no earlier than its start {starts[k]}")
-    return column
 
 
 def _origins(columns: dict[str, TimeColumn], given: str | None) -> dict[str, float]:

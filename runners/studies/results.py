@@ -584,6 +584,8 @@ def as_begun(study: StudyFile, path: RunPath | str) -> StudyFile:
         data["options"] = {"rules_version": 1, **data["options"]}
         if (base["model"]["kind"], stored["model"]["kind"]) == ("trees", "naive-bayes"):
             base = {**base, "model": {**base["model"], "kind": "naive-bayes"}}
+    if stored["topology"]["rules_version"] == 1:
+        base = {**base, "topology": {**base["topology"], "rules_version": 1}}
     return study.model_copy(update={"experiment": {**base, "data": data}})
 
 

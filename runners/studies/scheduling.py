@@ -19,7 +19,7 @@ from ..engines.cluster.provisioning import provide, require_whole_devices
 from ..engines.cluster.session import nodes, nodes_to_start, ray_session
 from ..engines.cluster.sharing import within_share
 from ..experiments.experiment import Experiment
-from ..experiments.graph import bare_graph
+from ..experiments.graph import topology_graph
 from ..experiments.prepare import deployment_of
 from ..storage.credentials import without_credentials
 from .idle_gpus import study_gpu_notes
@@ -162,7 +162,7 @@ def _needs_of(
     idle. The division is based on all `planned` trials, so that the last trials of a resumed study get no more CPUs
     than the earlier trials did.
     """
-    games = {point: (deployment_of(plan), list(bare_graph(plan.topology))) for point, plan in with_actors.items()}
+    games = {point: (deployment_of(plan), list(topology_graph(plan))) for point, plan in with_actors.items()}
     there: Sequence[Node] = ()
     at_once, asked = min(jobs or 1, planned), []
     for deployment, players in games.values():

@@ -21,6 +21,7 @@ from ..experiments.loading import (
     file_name,
     load_experiment,
     used_by,
+    with_stored_roles,
     with_stored_split,
 )
 from ..experiments.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
@@ -349,6 +350,9 @@ def _file_content(text: str, where: RunPath) -> str | dict[str, Any]:
         return {"name": name, "experiment": str(where)}
     if stored and isinstance(content.get("experiment"), dict):
         content["experiment"] = with_stored_split(content["experiment"])
+        content["experiment"] = with_stored_roles(
+            content["experiment"], [content.get(key) for key in ("set", "vary", "variants")]
+        )
     if "experiment" in content and not stored:
         try:
             content["experiment"] = experiment_beside(content["experiment"], where)

@@ -103,6 +103,8 @@ def plan_trials(
     in_seconds: dict[int, bool] = {}
     for p, values in enumerate(points):
         settings = [*fixed, *(_setting(key, values[key], variants) for key in order)]
+        if base["topology"].get("rules_version") == 1:  # A setting may have replaced the whole section.
+            settings.append("topology.rules_version=1")
         plan = _checked_experiment(study, base, settings)
         on_point(plan)
         if engine_uses(plan, "play.deadline"):  # Only such an engine has a clock that can run in seconds.

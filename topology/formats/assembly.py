@@ -10,6 +10,7 @@ from typing import Any, NamedTuple, TypeAlias
 import networkx as nx
 
 from ..graph import AnyGraph, GraphFileError, name_some
+from ..roles import RoleError, Roles
 
 Edge: TypeAlias = tuple[Any, Any, dict[str, Any], bool]
 """A parsed edge: the sender, the receiver, the attributes, and whether it is two-way."""
@@ -20,15 +21,19 @@ class EdgeTimes(NamedTuple):
 
     Attributes:
         column: the name of the column of times.
-        lines: the line number of each edge in the file.
-        starts: the time of each edge.
-        ends: the end of each edge's interval, or None if contacts are instants.
+        lines: the line number of each edge in the file. It is empty if the file is not a table.
+        starts: the time of each edge. None stands for the beginning of the trace.
+        ends: the end of each edge's interval, if the file has ends. None stands for an edge that never ends.
+        durations: the name and the cells of the column of durations, if there is one.
+        ups: whether each line switches its link on or off, if the lines are such events.
     """
 
     column: str
     lines: list[int]
-    starts: list[str]
-    ends: list[str] | None
+    starts: Sequence[str | None]
+    ends: Sequence[str | None] | None
+    durations: tuple[str, list[str]] | None = None
+    ups: list[bool] | None = None
 
 
 @dataclass(slots=True)
@@ -72,6 +77,10 @@ def assembled(where: str, parsed: FileGraph, *, directed: bool | None = None, la
     """
     _name_weights(parsed.edges)
     edges = parsed.edges if directed is None else [(j, i, data, not directed) for j, i, data, _ in parsed.edges]
+    if parsed.times is not None and parsed.times.ups is not None:  # The end of a contact is not a second contact.
+        events = list(zip(edges, parsed.times.ups, strict=True))
+        begun = {link_of(edge) for edge, up in events if up}
+        edges = [edge for edge, up in events if up or link_of(edge) not in begun]
     ways = {both for *_, both in edges}
     if len(ways) == 2:
         one_way = list[Edge]()
@@ -95,6 +104,35 @@ def assembled(where: str, parsed: FileGraph, *, directed: bool | None = None, la
     if notes:
         G.graph["read"] = f"{where}: {'; '.join(notes)}"
     return G
+
+
+def link_of(edge: Edge, directed: bool | None = None) -> tuple[Any, Any]:
+    """Returns the ends of an edge, which are sorted if it is two-way. `directed` overrides the edge's own direction."""
+    j, i, _, both = edge
+    return (min(j, i, key=repr), max(j, i, key=repr)) if (both if directed is None else not directed) else (j, i)
+
+
+def with_named_weights(where: str, parsed: FileGraph, roles: Roles) -> FileGraph:
+    """Applies the roles `weight` and `alpha` to the edge attributes of a file that is not a table, in place."""
+    roles.require(("weight", "alpha"), where)
+    for role, parts in roles.named.items():
+        if parts:
+            require_attribute(where, [data for _, _, data, _ in parsed.edges], role, roles)
+        replaced = WEIGHTS if role == "weight" else (role,)
+        for _, _, data, _ in parsed.edges:
+            own = {role: data[parts[0]]} if parts and parts[0] in data else {}
+            for key in [key for key in data if str(key).casefold() in replaced]:
+                del data[key]
+            data.update(own)
+    return parsed
+
+
+def require_attribute(where: str, parts: Iterable[Mapping[str, Any]], role: str, roles: Roles) -> None:
+    """Raises `RoleError` if none of the nodes or edges has the attribute that the user named for a role."""
+    keys, (name,) = dict.fromkeys(key for data in parts for key in data), roles.named[role]
+    if name not in keys:
+        found = ", ".join(map(str, keys)) or "there is none"
+        raise RoleError(f"{roles.key}.{role} is {name!r}, expected an attribute in {where}: {found:.200}")
 
 
 def player_names(players: Mapping[Any, Mapping[str, Any]], *, labels: bool = True) -> dict[Any, Any]:

@@ -1,12 +1,15 @@
 """Finds the time columns of a contact list, which is an edge list with a time or an interval in each line."""
 
 import re
-from collections.abc import Callable, Sequence
-from itertools import pairwise
+from collections.abc import Callable, Collection, Sequence
+from itertools import groupby, pairwise
 from typing import NamedTuple
 
+from ..delimited import usual_width
+from ..roles import Roles, column_text, joined
 from ..time_cells import END_WORDS, START_WORDS, TIME_WORDS, is_date, is_time, is_time_of_day, unix_unit
-from .assembly import as_number
+from .assembly import as_number, is_number
+from .player_columns import determines, overlap, rarely_equal
 
 _SAMPLE = 200
 """The number of rows that are inspected to determine the kind of a column."""
@@ -67,11 +70,11 @@ def named_time_columns(
     return TimeColumns(_with_time_of_day((dated or certain)[0], columns), (), (*certain,))
 
 
-def unnamed_time_columns(rows: Sequence[Sequence[str]]) -> TimeColumns | None:
+def unnamed_time_columns(rows: Sequence[Sequence[str]], *, legacy: bool = False) -> TimeColumns | None:
     """Returns the time columns of a table without a header, or None if nothing shows that it is a contact list.
 
     Dates and Unix times are recognised before and after the two players. Smaller numbers are recognised only in the
-    first column; see `_begins_with_times`.
+    first column; see `_begins_with_times`. With `legacy`, one short line means that there are no times.
 
     >>> unnamed_time_columns([["1", "2", "1082040961"], ["3", "4", "1082155839"]]).start
     (2,)
@@ -79,6 +82,8 @@ def unnamed_time_columns(rows: Sequence[Sequence[str]]) -> TimeColumns | None:
     True
     """
     width = min(map(len, rows))
+    if width < 3 and not legacy:
+        width = usual_width(map(len, rows))
     if width < 3:
         return None
     columns = _columns(rows, width)
@@ -90,6 +95,79 @@ def unnamed_time_columns(rows: Sequence[Sequence[str]]) -> TimeColumns | None:
     start = _with_time_of_day(stamps[0], columns)
     end = _with_time_of_day(start[-1] + 1, columns) if start[-1] + 1 in stamps else ()
     return TimeColumns(start, end, (*start, *end)) if width - len(start) - len(end) > 1 else None
+
+
+def small_time_column(
+    where: str, rows: Sequence[Sequence[str]], taken: Collection[int], roles: Roles
+) -> TimeColumns | None:
+    """Decides between `time from to` and `from to number` for a table in which no column is clearly a time.
+
+    The players are the two adjacent columns that share their values. A number after them is a time only if the caller
+    needs one. The columns `taken` have other roles.
+
+    Raises:
+        RoleError: the second and third columns look like players, but the first does not look like times.
+    """
+    width = usual_width(map(len, rows))
+    if roles.legacy or width < 3 or any(k < 3 for k in taken):
+        return None
+    first, second, third, *rest = _columns(rows, width)
+    before, after = overlap(first, second), overlap(second, third)
+    if roles.timed and before > 2 * after and _mostly(is_time, third):
+        alone = all(k in taken or not _mostly(is_time, cells) for k, cells in enumerate(rest, 3))
+        return TimeColumns((2,), (), (2,)) if alone else None
+    if not _mostly(is_time, first) or after < 1 / 3 or after <= (2 if roles.timed else 4) * before:
+        return None
+    if roles.timed:
+        return TimeColumns((0,), (), (0,))
+    if len(rows) < 2 * _FEWEST_ROWS or after < 1 / 2:
+        return None
+    times = [number for cell in first if (number := as_number(cell)) is not None]
+    if 10 * sum(a > b for a, b in pairwise(times)) <= len(times) and rarely_equal(second, third):
+        return TimeColumns((0,), (), (0,))
+    raise roles.unclear(
+        f"the columns of {where} may be a time and two players, or two players and a weight (weight: 3)",
+        "time: 1, from: 2, to: 3",
+    )
+
+
+def finest_clock(
+    where: str,
+    header: Sequence[str],
+    rows: Sequence[Sequence[str]],
+    first: tuple[int, ...],
+    others: Sequence[int],
+    roles: Roles,
+) -> tuple[int, ...]:
+    """Returns the time columns `first`, unless one of the `others` gives the same times with a higher resolution.
+
+    Raises:
+        RoleError: the caller needs times, and a column with more distinct values may or may not be the clock.
+    """
+    for k in (k for k in others if k not in first and not roles.legacy):
+        coarse, fine = joined(rows, first), joined(rows, [k])
+        if is_date(coarse[0]) and ":" not in coarse[0] and all(map(is_time_of_day, fine)):
+            first = (*first, k)
+        elif len(set(fine)) > len(set(coarse)):
+            refines = _refines(fine, coarse)
+            if refines and _are_absolute(fine):
+                first = (k,)
+            elif roles.timed and (refines or not _are_absolute(coarse)):
+                one, other = column_text(first, header), column_text([k], header)
+                raise roles.unclear(f"{where} may have its times in column {one} or {other}", f"time: {other}")
+    return first
+
+
+def _are_absolute(cells: Sequence[str]) -> bool:
+    return _mostly(is_date, cells[:_SAMPLE]) or _are_unix_times(cells)
+
+
+def _refines(fine: Sequence[str], coarse: Sequence[str]) -> bool:
+    """Returns whether the coarse times can be the fine times after rounding, apart from a few lines."""
+    if not _mostly(is_number, fine):
+        return determines(fine, coarse)
+    ordered = sorted((as_number(a) or 0.0, b) for a, b in zip(fine, coarse, strict=True))
+    return sum(1 for _ in groupby(b for _, b in ordered)) <= len(set(coarse)) + len(fine) // 10
 
 
 def _begins_with_times(columns: Sequence[Sequence[str]]) -> bool:
@@ -121,8 +199,8 @@ def _with_time_of_day(place: int, columns: Sequence[Sequence[str]]) -> tuple[int
     The next column is included if column `place` holds dates and the next column holds their times of day.
     """
     days = is_date(columns[place][0]) and ":" not in columns[place][0]
-    joined = days and place + 1 < len(columns) and _mostly(is_time_of_day, columns[place + 1][:_SAMPLE])
-    return (place, place + 1) if joined else (place,)
+    split = days and place + 1 < len(columns) and _mostly(is_time_of_day, columns[place + 1][:_SAMPLE])
+    return (place, place + 1) if split else (place,)
 
 
 def _are_unix_times(cells: Sequence[str]) -> bool:

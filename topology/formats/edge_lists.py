@@ -2,26 +2,35 @@
 
 import csv
 import re
-import unicodedata
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from itertools import pairwise
 from typing import Any, TypeAlias
 
 import networkx as nx
 
 from ..delimited import SEPARATORS, CellKind, count_titles, declared_separator, find_separator, has_header
 from ..graph import GraphFileError, name_some
+from ..roles import EDGE_ROLES, Places, Roles, joined, name_words
 from ..time_cells import TIME_WORDS, is_date
-from .assembly import WEIGHTS, Edge, EdgeTimes, FileGraph, as_number, from_networkx, is_number, plain_name
-from .contact_columns import TimeColumns, named_time_columns, unnamed_time_columns
+from .assembly import (
+    Edge,
+    EdgeTimes,
+    FileGraph,
+    as_number,
+    from_networkx,
+    is_number,
+    plain_name,
+    with_named_weights,
+)
 from .counts import without_counts, without_lone_counts
+from .edge_columns import RESERVED, edge_columns
+from .player_columns import header_ends, named_ends
 
 Row: TypeAlias = tuple[int, list[str]]
 """A row of a text table: its line number in the file, and its cells."""
 
 
-def read_edge_table(where: str, text: str, directed: bool | None = None) -> FileGraph:
+def read_edge_table(where: str, text: str, directed: bool | None = None, roles: Roles | None = None) -> FileGraph:
     """Reads an edge list with optional numeric columns, or an adjacency matrix with or without names.
 
     An unnamed third column is read as the aggregation weights α if its values are fractions that sum to 1 for at least
@@ -29,60 +38,48 @@ def read_edge_table(where: str, text: str, directed: bool | None = None) -> File
     omit the self-weight, and so sum to less than 1.
 
     If each line has a time (a contact list), the time columns are not read as players or weights; see
-    `contact_columns`.
+    `edge_columns`.
     """
-    lines = _lines(where, text)
+    lines, roles = _lines(where, text), Roles.of(roles)
     if any(line.endswith("}") and "{" in line for _, line in lines):
-        return _with_attributes(where, lines)
-    rows, separator = _rows(lines)
+        return with_named_weights(where, _with_attributes(where, lines), roles)
+    roles.require(EDGE_ROLES, where)
+    rows, separator = _rows(lines, keep_empty=bool(roles.named))
     if not rows:
         raise GraphFileError(f"{where} holds no edge, expected a line for each; lines that begin with # are comments")
     rows, lone_counts = without_lone_counts(where, rows)
-    if (matrix := _matrix(where, rows)) is not None:
+    if not (roles.columns or roles.timed) and (matrix := _matrix(where, rows)) is not None:
         return matrix
     rows, counts = without_counts(rows)
     header: list[str] = []
-    if _has_header(where, rows):
+    if (len(rows) > 1 and roles.is_header(rows[0][1])) or _has_header(where, rows):
         header, rows = rows[0][1], rows[1:]
         if all(len(row) == len(header) + 1 and row[0] == str(n) for n, (_, row) in enumerate(rows, 1)):
             rows = [(k, row[1:]) for k, row in rows]  # R numbers the lines, and gives that column no name
-    else:
+    elif not roles.named:
         _require_pairs(where, rows)
-    timed = _time_columns(header, [row for _, row in rows])
-    titles = header or ([] if timed is None else _contact_header(rows, timed))
-    names, ends = _columns(where, rows, titles, () if timed is None else timed.every)
-    way = names.index("type") if "type" in names else None
-    passed_over = [name for k, name in enumerate(names) if k not in ends and name not in _RESERVED]
-    passed_over = [name for name in passed_over if timed is None or names.index(name) not in timed.every]
-    numbers = {name: _numbers(where, rows, k, name, separator) for k, name in enumerate(names) if k not in (*ends, way)}
-    edges = list[Edge]()
-    for place, (k, cells) in enumerate(rows):
-        if len(cells) > len(names) or max(ends) >= len(cells) or not (cells[ends[0]] and cells[ends[1]]):
-            what = f"has {len(cells)} columns, expected {len(names)}" if len(cells) != len(names) else "lacks a player"
-            raise GraphFileError(f"line {k} of {where} {what}: {', '.join(cells)}")
-        data = {name: values[place] for name, values in numbers.items() if values[place] is not None}
-        both = way is None or cells[way : way + 1] != ["Directed"]
-        edges.append((_name(cells[ends[0]]), _name(cells[ends[1]]), data, both))
-    notes = [
-        f"{len(edges)} {'edges' if timed is None else 'contacts'}, separated by {separator}",
-        *lone_counts,
-        *counts,
-    ]
+    names, places, times, remarks = edge_columns(where, header, rows, roles)
+    edges = _edges(where, rows, names, places, separator)
+    what = "link events" if "event" in places else "contacts" if "time" in places else "edges"
+    notes = [f"{len(edges)} {what}, separated by {separator}", *lone_counts, *counts]
     notes.append(f"the first line names the columns ({', '.join(header)})" if header else "no line names the columns")
-    if titles and not header:
-        notes.append(f"they are read as {', '.join(titles)}")
-    if not titles and len(names) > 2:
+    if names == ["", "", ""]:
         shares = _are_shares(edges, one_way=bool(directed))
         key = "alpha" if shares else "weight"
         edges = [(j, i, {key: data[""]} if data else {}, both) for j, i, data, both in edges]
         notes.append(f"the third one is {'alpha' if shares else 'a weight'}")
+        places[key] = (2,)
+    if len(names) > 2:
+        notes += [roles.note(places, header), *remarks]
+    used = {*times, *(k for one in places.values() for k in one)}
+    passed_over = [name for k, name in enumerate(names) if k not in used and name not in RESERVED]
     if header and passed_over and not {"weight", "alpha"} & set(names):
         notes.append(f"none is called weight, and {name_some(passed_over)} does not affect the weights")
     players: dict[str, dict[str, Any]] = {player: {} for j, i, *_ in edges for player in (j, i)}
-    times = None if timed is None else _edge_times(rows, titles, timed)
-    if times is not None:
-        notes.append(f"{times.column!r} is the time, which only changes.kind=contacts uses")
-    return FileGraph(players, edges, notes=notes, from_both_ends=True, times=times)
+    timed = _edge_times(where, rows, names, places, roles) if "time" in places else None
+    if timed is not None:
+        notes.append(f"{timed.column!r} is the time, which only changes.kind=contacts uses")
+    return FileGraph(players, edges, notes=notes, from_both_ends=True, times=timed)
 
 
 def read_adjacency_list(where: str, text: str) -> FileGraph:
@@ -136,8 +133,8 @@ def _with_attributes(where: str, lines: Sequence[tuple[int, str]]) -> FileGraph:
     return parsed
 
 
-def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
-    """Splits lines into cells, and drops titles and empty columns.
+def _rows(lines: Sequence[tuple[int, str]], *, keep_empty: bool = False) -> tuple[list[Row], str]:
+    """Splits lines into cells, and drops titles and, unless `keep_empty` is set, empty columns.
 
     It returns the rows, each with its line number, and the name of the separator.
     """
@@ -155,7 +152,7 @@ def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
         rows = [(k, [cell.strip() for cell in row]) for (k, _), row in zip(plain, cells, strict=False)]
     rows = rows[count_titles([row for _, row in rows], _kind, is_header=_starts_with_names) :]
     filled = sorted({place for _, row in rows for place, cell in enumerate(row) if cell})
-    if filled and filled != list(range(max(len(row) for _, row in rows))):
+    if filled and not keep_empty and filled != list(range(max(len(row) for _, row in rows))):
         rows = [(k, [row[place] for place in filled if place < len(row)]) for k, row in rows]
     return rows, SEPARATORS.get(mark or "", "blanks")
 
@@ -163,9 +160,9 @@ def _rows(lines: Sequence[tuple[int, str]]) -> tuple[list[Row], str]:
 def _starts_with_names(rows: Sequence[Sequence[str]]) -> bool:
     """Returns whether the first row is a header that names the sender and receiver, or the columns of a matrix."""
     first, *below = rows
-    if _named_ends(first, range(len(first))) and any(cell.casefold() in TIME_WORDS for cell in first):
+    if named_ends(first, range(len(first))) and any(cell.casefold() in TIME_WORDS for cell in first):
         return True
-    return bool(_ends(first)) or (not first[0] and [cell for cell in first if cell] == [row[0] for row in below])
+    return bool(header_ends(first)) or (not first[0] and [cell for cell in first if cell] == [row[0] for row in below])
 
 
 def _kind(cell: str) -> CellKind:
@@ -189,57 +186,16 @@ def _require_pairs(where: str, rows: Sequence[Row]) -> None:
 # --- interpreting the columns -----------------------------------------------------------------------------------------
 
 
-_FROM = re.compile(
-    "from|source|sender|src|tail|start|speaker|origin|orig|giver|supplier|exporter|von|quelle|absender|ursprung|"
-    "herkunft|ausgang|de|depuis|origine|emetteur|expediteur|desde|origen|fuente|emisor|da|sorgente|mittente|origem|van|"
-    "bron|fra|kilde|od|zrodlo|who|wer|qui|quien|chi|ego"
-)
-_TO = re.compile(
-    "to|target|listener|receiver|recipient|dst|dest|destination|head|end|taker|importer|nach|zu|ziel|empfaenger|"
-    "empfanger|a|vers|cible|recepteur|destinataire|hasta|hacia|destino|objetivo|receptor|verso|destinazione|"
-    "destinatario|para|naar|doel|til|mal|do|cel|whom|wen|wem|alter"
-)
-"""Common names of the sender column (`_FROM`) and the receiver column (`_TO`), without accents."""
-_PAIRS = (("1", "2"), ("a", "b"), ("x", "y"), ("i", "j"), ("u", "v"), ("0", "1"), ("one", "two"))
-"""The pairs of suffixes that mark two player columns without giving a direction.
-
-Examples are the columns node1 and node2, or hospital_a and hospital_b.
-"""
-_RESERVED = ("", "alpha", "weight", "type")
-_ALIASES = {"α": "alpha", "alpha": "alpha", "type": "type"}
-_WEIGHTS = {*WEIGHTS, "w", "count", "anzahl"}
-
-
-def _parts(word: str) -> list[str]:
-    """Splits a column name into lower-case words without accents. `FromNodeId` gives from, node and id."""
-    plain = unicodedata.normalize("NFKD", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", word))
-    plain = "".join(letter for letter in plain if not unicodedata.combining(letter)).casefold()
-    return re.findall(r"[^\W\d_]+|\d+", plain)
-
-
-def _ends(words: Sequence[str]) -> tuple[int, int] | None:
-    """Returns the positions of the sender and receiver columns, or None if the names do not identify them."""
-    parts = [_parts(word) for word in words]
-    speakers = [k for k, name in enumerate(parts) if any(map(_FROM.fullmatch, name))]
-    listeners = [k for k, name in enumerate(parts) if any(map(_TO.fullmatch, name)) and k not in speakers[:1]]
-    if speakers and listeners:
-        return speakers[0], listeners[0]
-    for k, (one, other) in enumerate(pairwise(parts)):
-        if one[:-1] and one[:-1] == other[:-1] and (one[-1], other[-1]) in _PAIRS:
-            return k, k + 1
-    return None
-
-
 def _has_header(where: str, rows: Sequence[Row]) -> bool:
     """Returns whether the first line is a header. Raises an error if it could equally be an edge."""
     (line, first), others = rows[0], [row for _, row in rows[1:]]
     cells = {cell for row in others for cell in row}
-    ends = _ends(first)
+    ends = header_ends(first)
     if ends and not others and {word.casefold() for word in first} & {"from", "source", "von"}:
         raise GraphFileError(f"{where} names its columns and holds no edge, expected a line for each")
     if ends and others and cells.isdisjoint(first[k] for k in ends):
-        stem = _parts(first[ends[0]])[:-1]  # Ward 1 and Ward 2 above Ward 3 and Ward 4 are players
-        if not stem or all(_parts(row[ends[0]])[:-1] != stem for row in others if len(row) > ends[0]):
+        stem = name_words(first[ends[0]])[:-1]  # Ward 1 and Ward 2 above Ward 3 and Ward 4 are players
+        if not stem or all(name_words(row[ends[0]])[:-1] != stem for row in others if len(row) > ends[0]):
             return True
     if has_header([first, *others], _kind, strict=True):
         return True
@@ -255,90 +211,31 @@ def _has_header(where: str, rows: Sequence[Row]) -> bool:
     return False
 
 
-def _time_columns(header: Sequence[str], rows: Sequence[Sequence[str]]) -> TimeColumns | None:
-    """Returns the positions of the time columns of an edge list with a time in each line, or None for other tables."""
-    if not header:
-        return unnamed_time_columns(rows)
-    words = [_parts(name) for name in header]
-    timed = named_time_columns(words, rows, lambda places: _named_ends(header, places) is not None)
-    if timed is None:
-        return None
-    others = [k for k, name in enumerate(header) if k not in timed.every and name.casefold() not in _RESERVED]
-    return timed if len([k for k in others if not _WEIGHTS & set(words[k])]) > 1 else None
+def _edges(where: str, rows: Sequence[Row], names: Sequence[str], places: Places, separator: str) -> list[Edge]:
+    """Returns one edge for each row. Columns other than the players and the direction become its attributes."""
+    way = names.index("type") if "type" in names else None
+    skipped = (*places["from"], *places["to"], way)
+    numbers = {name: _numbers(where, rows, k, name, separator) for k, name in enumerate(names) if k not in skipped}
+    senders, receivers = (joined([row for _, row in rows], places[role]) for role in ("from", "to"))
+    edges = list[Edge]()
+    for place, ((k, cells), j, i) in enumerate(zip(rows, senders, receivers, strict=True)):
+        if any(cells[len(names) :]) or not (j and i):
+            what = f"has {len(cells)} columns, expected {len(names)}" if len(cells) != len(names) else "lacks a player"
+            raise GraphFileError(f"line {k} of {where} {what}: {', '.join(cells)}")
+        data = {name: values[place] for name, values in numbers.items() if values[place] is not None}
+        edges.append((_name(j), _name(i), data, way is None or cells[way : way + 1] != ["Directed"]))
+    return edges
 
 
-def _named_ends(header: Sequence[str], places: Sequence[int]) -> tuple[int, int] | None:
-    """Returns the positions of the two columns whose names mark them as players, such as i and j.
-
-    Only the columns in `places` are considered. The result is None if there is no such pair.
-    """
-    if ends := _ends([header[k] for k in places]):
-        return places[ends[0]], places[ends[1]]
-    return next(((j, i) for j, i in pairwise(places) if (header[j].casefold(), header[i].casefold()) in _PAIRS), None)
-
-
-def _contact_header(rows: Sequence[Row], timed: TimeColumns) -> list[str]:
-    """Creates column names for a contact list (an edge list with a time in each line) that has no header.
-
-    A numeric column between the two player columns and the time column is named `weight`.
-    """
-    names = [f"column {k + 1}" for k in range(max(len(row) for _, row in rows))]
-    others = [k for k in range(len(names)) if k not in timed.every]
-    weighted = timed.start[0] == 3 and all(is_number(row[2]) for _, row in rows)
-    known = (
-        (timed.start, ("time", "time of day")),
-        (timed.end, ("end", "end of day")),
-        (others, ("from", "to", "weight") if weighted else ("from", "to")),
-    )
-    called = {k: name for places, words in known for k, name in zip(places, words, strict=False)}
-    return [called.get(k, name) for k, name in enumerate(names)]
-
-
-def _edge_times(rows: Sequence[Row], names: Sequence[str], timed: TimeColumns) -> EdgeTimes:
-    def texts(places: Sequence[int]) -> list[str]:
-        return [" ".join(row[k] for k in places if k < len(row)) for _, row in rows]
-
-    return EdgeTimes(
-        names[timed.start[0]], [line for line, _ in rows], texts(timed.start), texts(timed.end) if timed.end else None
-    )
-
-
-def _columns(
-    where: str, rows: Sequence[Row], header: Sequence[str], times: Sequence[int]
-) -> tuple[list[str], tuple[int, int]]:
-    """Returns the names of all columns, and the positions of the two columns that hold the players.
-
-    The time columns, `times`, are never chosen as player columns.
-    """
-    if not header:
-        longest = max(len(row) for _, row in rows)
-        if longest > 3:
-            k, row = next((k, row) for k, row in rows if len(row) > 3)
-            raise GraphFileError(
-                f"line {k} of {where} has {len(row)} columns ({', '.join(row)}), expected two players and a number; "
-                "name the columns in the first line, such as from, to, weight, or time, from, to"
-            )
-        return ["", "", ""][:longest], (0, 1)
-    names = [_ALIASES.get(word.casefold(), word) for word in header]
-    texts = [k for k in range(len(names)) if not all(k >= len(row) or is_number(row[k]) for _, row in rows)]
-    ends = _ends(header) or ((texts[0], texts[1]) if len(texts) > 1 and header[0] else (0, 1))
-    if times:
-        others = [k for k in range(len(names)) if k not in times and header[k]]
-        worded = [k for k in texts if k in others]
-        first, second, *_ = worded if len(worded) > 1 else others
-        ends = _named_ends(header, others) or (first, second)
-    if any(names[k] in _RESERVED or _WEIGHTS & set(_parts(names[k])) for k in ends):
-        raise GraphFileError(
-            f"{where} has the columns {', '.join(header)}, expected two player columns, as in from, to"
-        )
-    if "type" in names:
-        place = names.index("type")
-        if not {row[place] for _, row in rows if place < len(row)} <= {"Directed", "Undirected"}:
-            names[place] = header[place].capitalize()
-    if "weight" not in names:
-        called = [k for k, word in enumerate(header) if k not in ends and _WEIGHTS & set(_parts(word))]
-        names = ["weight" if k in called[:1] else name for k, name in enumerate(names)]
-    return names, ends
+def _edge_times(where: str, rows: Sequence[Row], names: Sequence[str], places: Places, roles: Roles) -> EdgeTimes:
+    lines, cells = [line for line, _ in rows], [row for _, row in rows]
+    texts = {role: joined(cells, places[role]) for role in ("time", "end", "duration", "event") if role in places}
+    ups = None
+    if "event" in texts:
+        events = roles.events(texts["event"], ("up", "down", "join", "leave"), lambda k: f"line {lines[k]} of {where}")
+        ups = [event in ("up", "join") for event in events]
+    durations = (names[places["duration"][0]], texts["duration"]) if "duration" in texts else None
+    return EdgeTimes(names[places["time"][0]], lines, texts["time"], texts.get("end"), durations, ups)
 
 
 def _numbers(where: str, rows: Sequence[Row], place: int, name: str, separator: str) -> list[float | str | None]:
@@ -419,14 +316,16 @@ def _matrix(where: str, rows: Sequence[Row]) -> FileGraph | None:
     if n > 0 and labelled and (not first[0] or (n > 1 and not is_number(first[0]))):
         order = [places[key] for key in keys]
         names, body = left, [(k, [row[place] for place in order if place < len(row)]) for k, row in rows[1:]]
-    elif n > 1 and not first[0] and 2 * len(places.keys() & set(keys)) >= n and not _ends(first):
+    elif n > 1 and not first[0] and 2 * len(places.keys() & set(keys)) >= n and not header_ends(first):
         wrong = next(k for k, key in enumerate(keys) if key not in places or key in keys[:k])
         raise GraphFileError(
             f"line {rows[wrong + 1][0]} of {where} begins with {left[wrong]!r}, expected a name that also stands above "
             "the matrix, and each once"
         )
     else:
-        headed = n > 1 and len(first) == len(set(first)) == n and not _ends(first) and not any(map(is_number, first))
+        headed = (
+            n > 1 and len(first) == len(set(first)) == n and not header_ends(first) and not any(map(is_number, first))
+        )
         names, body = (first, list(rows[1:])) if headed else ([str(k) for k in range(n + 1)], list(rows))
         if n < 1 or not _is_square(body):
             return None

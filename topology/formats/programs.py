@@ -15,7 +15,8 @@ import networkx as nx
 
 from ..encodings import encoding_of
 from ..graph import GraphFileError
-from .assembly import Edge, FileGraph, as_number, from_networkx
+from ..roles import Roles
+from .assembly import WEIGHTS, Edge, EdgeTimes, FileGraph, as_number, from_networkx
 
 
 def read_graphml(where: str, data: bytes) -> FileGraph:
@@ -130,8 +131,11 @@ _TYPES: Mapping[str, Callable[[str], Any]] = {
 }
 
 
-def read_gexf(where: str, data: bytes) -> FileGraph:
+def read_gexf(where: str, data: bytes, roles: Roles | None = None) -> FileGraph:
     """Reads any version of GEXF. A file may mix one-way and two-way edges.
+
+    A dynamic graph is read like a contact list: the weights that an edge has over time are summed, or become one
+    contact each if the caller needs times.
 
     Source: *GEXF File Format*, gexf.net.
     """
@@ -155,10 +159,54 @@ def read_gexf(where: str, data: bytes) -> FileGraph:
         ends = part.get("source"), part.get("target")
         _require_nodes(where, ends, parsed.players)
         parsed.edges.append((*ends, values(part, "edge"), part.get("type", default) != "directed"))
+    roles = Roles.of(roles)
+    if not roles.legacy and any(_period(part) != _ALWAYS for part in graph.iter()):
+        titles = {key: str(one.get("title") or key) for (kind, key), one in columns.items() if kind == "edge"}
+        _read_periods(parsed, list(_tagged(graph.iter(), "edge")), titles, roles)
     if any("weight" in attrs for _, _, attrs, _ in parsed.edges):
         for _, _, attrs, _ in parsed.edges:
             attrs.setdefault("weight", 1.0)  # Gephi leaves out weights of 1
     return parsed
+
+
+_ALWAYS = (None, None)
+
+
+def _period(part: ElementTree.Element) -> tuple[str | None, str | None]:
+    """Returns the start and the end of an element of GEXF. None stands for no bound."""
+    bounds = (part.get(key) or part.get(f"{key}open") or part.get("timestamp") for key in ("start", "end"))
+    start, end = (None if bound is None or "inf" in bound.lower() else bound for bound in bounds)
+    return start, end
+
+
+def _read_periods(
+    parsed: FileGraph, parts: Sequence[ElementTree.Element], titles: Mapping[Any, str], roles: Roles
+) -> None:
+    """Applies the times of a dynamic GEXF graph to its edges, in place. `titles` names the edge attributes by id."""
+    named = roles.named.get("weight")
+    usual = (key for word in WEIGHTS for key, title in titles.items() if word in (key, title.casefold()))
+    key = next((key for key in titles if titles[key] in named) if named else usual, "weight")
+    name = named[0] if named and key in titles and titles[key] in named else "weight"
+    edges, periods = list[Edge](), list[tuple[str | None, str | None]]()
+    for (j, i, attrs, both), part in zip(parsed.edges, parts, strict=True):
+        cells = [cell for cell in _tagged(part.iter(), "attvalue") if (cell.get("for") or cell.get("id")) == key]
+        weights = [(_period(cell), one) for cell in cells if (one := as_number(cell.get("value", ""))) is not None]
+        timed = [(period, {**attrs, name: weight}) for period, weight in weights if period != _ALWAYS]
+        if timed or (weights and name not in attrs):
+            attrs[name] = sum(weight for _, weight in weights)
+        elif isinstance(attrs.get(name), str):
+            attrs[name] = float(attrs[name])
+        spells = [*_tagged(part.iter(), "spell"), *_tagged(part.iter(), "slice")] or [part]
+        for period, data in timed or [(_period(spell), dict(attrs)) for spell in spells]:
+            edges.append((j, i, data, both))
+            periods.append(period)
+    if roles.timed and set(periods) - {_ALWAYS}:
+        parsed.edges = edges
+        parsed.times = EdgeTimes("", [], [start for start, _ in periods], [end for _, end in periods])
+    parsed.notes.append(
+        "the graph is dynamic: the weights that an edge has over time are added up, other attributes keep their last "
+        "value, and only changes.kind=contacts uses the times of edges"
+    )
 
 
 def read_json(where: str, text: str) -> FileGraph:

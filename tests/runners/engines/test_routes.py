@@ -142,3 +142,73 @@ def test_public_matrices(name):
     between = latency[~np.eye(len(latency), dtype=bool)]
     assert between.min() > 0
     assert np.median(between) == pytest.approx({"planetlab": 0.135, "seattle": 0.21}[name] / 2, rel=1e-3)
+
+
+@pytest.mark.parametrize(
+    ("header", "line", "columns"),
+    [
+        ('"source","destination","timestamp","min","avg","max"', '"{a}","{b}","2020-07-19 00:00:00",1,{x},9', None),
+        ("rtt;dst;src", "{x};{b};{a}", None),
+        ("", "{a} {b} {x}", None),
+        ("p,q,r,s", "7,{x},{b},{a}", {"from": "s", "to": "r", "latency": 2}),
+    ],
+)
+def test_layouts_of_a_list(read, header, line, columns):
+    lines = [line.format(a=a + 8, b=b + 8, x=MATRIX[a][b]) for a in (2, 0, 1) for b in range(3) if a != b]
+    routes = read("\n".join([header, *lines]), columns=columns)
+    assert routes.latency.tolist() == MATRIX
+    assert "read with columns={" in routes.notes[0]
+
+
+def test_a_list_may_repeat_omit_and_fail_measurements(read):
+    routes = read("from,to,delay_ms\na,b,1\na,b,2\na,b,90\na,b,-1\nb,c,4\na,c,\n", "abc")
+    assert routes.latency * 1000 == pytest.approx(np.array([[0, 2, 6], [2, 0, 4], [6, 4, 0]]))
+    assert read("from,to,rtt_min\na,b,3", "ab", columns={"latency": 3}).latency[0, 1] == 3
+    for three_by_three in ("from,to,delay\n0,1,5\n0,2,6\n1,2,7", "a,b,5\na,c,6\nb,c,7"):
+        assert read(three_by_three).latency.tolist() == [[0, 5, 6], [5, 0, 7], [6, 7, 0]]
+
+
+@pytest.mark.parametrize(
+    ("text", "columns", "message"),
+    [
+        ("from,to,min,max\na,b,1,2", None, "unclear which column holds their latencies; set columns"),
+        ("from,to,km\na,b,1", None, "unclear which column holds their latencies"),
+        ("from,to,rtt\na,b,1\nc,d,1", None, "no latency from a to c, also through other sites"),
+        ("from,to,rtt\na,b,1\nc,,1", None, "line 3 of .* lacks a site"),
+        ("from,to,rtt\na,b,1\nb,c,1e999", None, "line 3 of .* has '1e999', expected a time"),
+        ("from,to,rtt\na,b,1 ms\nb,c,1", None, "line 3 of .* has no unit, although other lines have one"),
+        ("from,to,rtt\na,b,-1", None, "holds no latencies"),
+        ("p,q,r\na,b,1", {"latency": "r"}, "unclear which columns of .* name the sites"),
+        pytest.param("from,to,rtt" + "".join(f"\n0,{k},1" for k in range(5001)), None, "at most 5,000", id="large"),
+    ],
+)
+def test_invalid_lists_are_refused(read, text, columns, message):
+    with pytest.raises(ValueError, match=message):
+        read(text, columns=columns)
+
+
+def test_link_lengths_follow_from_coordinates(tmp_path):
+    graph, file, degree = nx.path_graph("abcd"), tmp_path / "map.gml", 6371 * np.pi / 180
+
+    def lengths(**columns):
+        nx.write_gml(graph, file)
+        return np.diag(Routes.read(file, "abcd", per_km=1, columns=columns).latency, 1)
+
+    for site, east in {"a": 175, "b": -175, "d": -171}.items():
+        graph.add_node(site, Latitude=0, Longitude=east, x=east / 2)
+    assert lengths() == pytest.approx(degree * np.array([10, 2, 2]))
+    assert "1 of the 4 sites" in Routes.read(file, "abcd").notes[1]
+    graph.add_edge("a", "b", length="7")
+    assert lengths(distance="length", longitude="x") == pytest.approx([7, degree, degree])
+    with pytest.raises(ValueError, match="the site a in .* has the latitude 175"):
+        lengths(latitude="Longitude")
+    graph.add_node("a", lat=1)
+    with pytest.raises(ValueError, match="may have the latitude in Latitude or lat; set columns"):
+        lengths()
+    with pytest.raises(ValueError, match="columns applies to a file of your own"):
+        Routes.read("generated-gaia", range(11), columns={"distance": "length"})
+
+
+def test_an_edge_list_with_distances_is_a_map(tmp_path):
+    (tmp_path / "links.csv").write_text("a,b,5\nb,c,7\nb,c,9")
+    assert Routes.read(tmp_path / "links.csv", "abc", per_km=1, columns={"distance": 3}).latency[0, 2] == 12

@@ -128,7 +128,7 @@ def test_events_before_the_origin_happen_at_the_start():
         ("01/02/2024,1,down\n01/03/2024,1,up", "line 1 .* the day or the month may come first"),
         ("2024-02-28T08:00Z,1,down\n2024-02-28T09:00,1,up", "line 2 .* no time zone, although other lines have one"),
         ("1,1\n2,1", r"line 1 of events.csv has 2 columns \(1, 1\), expected a time, a player and an event"),
-        ("time,a,b,what\n1,1,2,down", "may have the players in column 'a' or 'b'; call that column player"),
+        ("time,a,b,what\n1,1,2,down", "may have the players in column 'a' or 'b'; set network.events_columns"),
     ],
 )
 def test_a_bad_line_is_named(text, message):

@@ -174,7 +174,7 @@ def test_files_that_cannot_be_read_are_refused(tmp_path: Path) -> None:
     trace = ("network.compute.kind=trace", f"network.compute.file={bad}")
     events = f"network.events_file={bad}"
     for settings in (trace, (events,)):
-        with pytest.raises(ValueError, match="bad.txt cannot be read: No such file"):
+        with pytest.raises(ValueError, match="bad.txt cannot be read, expected a file: No such file"):
             network_of(tmp_path, *settings)
     bad.write_text("1.0\nsoon\n", encoding="utf-8")
     with pytest.raises(ValueError, match="line 2 of .*bad.txt has 'soon', expected a time"):

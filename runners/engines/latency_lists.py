@@ -17,6 +17,9 @@ from .time_column import cell_text, parse_durations
 _MOST_SITES = 5_000
 """The limit on the number of sites in a list, from which a dense matrix is built."""
 
+_WIDEST = 10
+"""A wider table in which no column is named like a site is a damaged matrix rather than a list."""
+
 _SAMPLE = 1_000
 _LATENCY_WORDS = frozenset(("latency", "latencies", "delay", "rtt", "ping", "latenz", "ms"))
 _CENTRE_WORDS = frozenset(("avg", "average", "mean", "median", "50"))
@@ -64,7 +67,7 @@ def list_columns(source: str, table: Table, header: Sequence[str], roles: Roles)
         unnamed = ends is None and (
             overlap(senders, receivers) < 1 / 3 or (length <= width + 1 and is_number(rows[0][i]))
         )
-        if measured or unnamed:
+        if measured or unnamed or (ends is None and len(free) > _WIDEST):
             return None
         places, free = {"from": (j,), "to": (i,)} | places, [k for k in free if k not in (j, i)]
     if "latency" not in places:

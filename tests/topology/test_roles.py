@@ -53,6 +53,7 @@ def test_unsorted_numbers_before_two_players_need_roles(read):
         ("badge1,age1,badge2,age2", lambda k, a, b: (a, a % 3, b, b % 3)),
         ("from_age,to_age,from_tag,to_tag", lambda k, a, b: (a % 3, b % 3, a, b)),
         ("caller,callee,age1,age2", lambda k, a, b: (a, b, a % 3, b % 3)),
+        ("flag1,flag2,src_ip,dst_ip", lambda k, a, b: (k % 3, k % 5, a, b)),
         ("team1,team2,goals1,goals2", lambda k, a, b: (a, b, k % 3, k % 5)),
     ],
 )

@@ -57,7 +57,8 @@ def checked_ends(
     """Compares the pair of columns `first` with the other pairs among the columns `free`, and returns the players.
 
     A table may describe both ends of an edge by several pairs, such as id1, id2 and age1, age2. The players are the
-    pair that is named like players, or else the pair whose values determine those of all other pairs.
+    pair that is named like players, or else the pair whose values determine those of all other pairs. If there is
+    no such pair, `first` is kept if it precedes the others and has few self-loops.
 
     Raises:
         RoleError: neither the names nor the values identify one pair.
@@ -76,10 +77,14 @@ def checked_ends(
     if first in keys:
         return first
     keys = [pair for pair in keys if len(set(cells[pair])) <= len(rows)]  # Unique values determine anything.
-    if found := [pair for pair in named if pair in keys] or (named if len(named) == 1 else keys):
+    directed = [pair for pair in stems if any(map(_FROM.fullmatch, name_words(header[pair[0]])))]
+    plausible = first == min(directed or stems) and rarely_equal(*(joined(rows, [k]) for k in first))
+    if found := [pair for pair in named if pair in keys]:
         return found[0]
-    if first == min(stems) and rarely_equal(*(joined(rows, [k]) for k in first)):
+    if plausible and not keys and (directed or not named):
         return first
+    if len(named) == 1 or (keys and not plausible):
+        return (named if len(named) == 1 else keys)[0]
     pairs = sorted(stems)
     senders, receivers = (column_text(places, header) for places in zip(*pairs[:2], strict=True))
     raise roles.unclear(

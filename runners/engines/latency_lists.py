@@ -6,8 +6,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games.data.columns import is_gap
-from ...games.data.table import Table
+from ...games.data.columns import Table, is_gap
 from ...topology.formats.assembly import is_number
 from ...topology.formats.player_columns import checked_ends, named_ends, overlap
 from ...topology.roles import Places, Roles, column_text, joined, name_words

@@ -10,8 +10,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from ...games.data.columns import is_gap, number_in
-from ...games.data.table import Table, parse_cells
+from ...games.data.columns import Table, is_gap, number_in
+from ...games.data.table import parse_cells
 from ...topology.bounded_files import read_bounded
 from ...topology.delimited import find_separator
 from ...topology.roles import LATENCY_ROLES, Roles, name_words

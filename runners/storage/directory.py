@@ -22,13 +22,14 @@ from .paths import RunPath, StorageError, listing, reaching
 
 # --- notes in about.json ---------------------------------------------------------------------------------------------
 
-FORMAT = 4
-"""The storage format that this version writes. `runs.upgrade.upgrade_run` converts runs of earlier formats.
+FORMAT = 5
+"""The storage format that this version writes. `upgrade_run` converts runs of earlier formats.
 
 Format 1 stores records in numbered parts (`run-00000.parquet`, …), and calls measurements `looks`. Format 2 has one
 file per table, and adds `moves`. Format 3 stores the format number in `about.json`, `audit.json` and checkpoints. In
 format 4, experiments have `data.schema` and `data.holdout_gaps`, and mailboxes and logged moves include a player's
-former neighbours. Runs in format 3 can be used without conversion.
+former neighbours. In format 5, experiments have the versions of their reading rules and the roles of columns, and
+checkpoints keep the state of the evaluation. Runs in formats 3 and 4 can be used without conversion.
 """
 
 

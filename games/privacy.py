@@ -1,8 +1,9 @@
 """Differential privacy: the privacy budget, and the release of mean statistics by the Gaussian mechanism."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, fields, is_dataclass
 from functools import lru_cache
+from hashlib import blake2b
 
 import numpy as np
 
@@ -49,6 +50,8 @@ class Privacy:
             the smallest σ.
         seed: the seed of the noise that a family adds to its statistics. The seed must differ between players.
         exclusions: sentences that state what ε does not cover, such as categories inferred from the private rows.
+        noise_version: 2 seeds the noise with the whole query; see `noise_generator`. 1 repeats the noise of runs that
+            were stored without this setting, so that they resume without a second release. Do not use it otherwise.
 
     Source: Dwork & Roth, *The Algorithmic Foundations of Differential Privacy*, 2014.
     """
@@ -59,8 +62,11 @@ class Privacy:
     noise: float | None = None
     seed: int = 0
     exclusions: tuple[str, ...] = field(default=(), repr=False, compare=False)
+    noise_version: int = field(default=2, repr=False, kw_only=True)
 
     def __post_init__(self) -> None:
+        if self.noise_version not in (1, 2):
+            raise PrivacyError(f"noise_version is {self.noise_version}, expected 1 or 2")
         if self.seed < 0:
             raise PrivacyError(f"seed of the noise is {self.seed}, expected at least 0")
         if not self.epsilon > 0:
@@ -109,6 +115,51 @@ def inferred_columns(columns: Iterable[Column]) -> tuple[str, ...]:
     )
 
 
+def noise_generator(privacy: Privacy, words: Sequence[int], query: object) -> np.random.Generator:
+    """Returns the random generator for the noise of one query. Every mechanism draws its noise from such a generator.
+
+    If two different queries had the same noise, the difference of their answers would be exact. The generator is
+    therefore seeded from everything that determines the query, as well as from the secret `privacy.seed`. Repeating a
+    query gives the same answer, which reveals nothing new.
+
+    Arguments:
+        words: non-negative integers that identify the budget and the private rows.
+        query: everything else that determines the answer without noise, such as the declared bounds or the weights of a
+            network. It consists of numbers, strings, arrays, dataclasses, mappings and sequences, and must be equal in
+            every process. Other objects are identified only by the name of their class.
+
+    >>> first, other = (noise_generator(Privacy(1.0), [], {"bounds": (low, 30)}).random() for low in (20, 19))
+    >>> first == other
+    False
+    """
+    entropy = [privacy.seed, *words]
+    if privacy.noise_version > 1:
+        digest = blake2b(digest_size=32)
+        for part in _serialised(query):
+            digest.update(len(part).to_bytes(8, "little") + part)
+        entropy += np.frombuffer(digest.digest(), "<u8").tolist()
+    return np.random.default_rng(np.random.SeedSequence(entropy))
+
+
+def _serialised(value: object) -> Iterator[bytes]:
+    """Yields byte strings that identify a query."""
+    if isinstance(value, np.generic):
+        value = value.item()
+    if is_dataclass(value):
+        value = {one.name: getattr(value, one.name) for one in fields(value)}
+    if isinstance(value, Mapping):
+        value = sorted(value.items(), key=lambda item: str(item[0]))
+    if isinstance(value, np.ndarray):
+        yield repr((value.dtype.str, value.shape)).encode()
+        yield value.tobytes()
+    elif isinstance(value, list | tuple):
+        yield b"%d items" % len(value)
+        for inner in value:
+            yield from _serialised(inner)
+    else:
+        yield (repr(value) if isinstance(value, str | int | float | None) else type(value).__name__).encode()
+
+
 _BLOCK = 1024
 
 
@@ -122,10 +173,8 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
 
     Arguments:
         batch: the private rows, at least 1.
-        privacy: the budget. The random noise is seeded by the budget and the rows as well as by `privacy.seed`.
-            Otherwise, two releases would have proportional noise. Together they would then reveal the mean, or the row
-            in which two data sets differ. The seed must be secret, since it allows an attacker to verify a guess of the
-            rows.
+        privacy: the budget. Its seed must be secret, since it allows an attacker to verify a guess of the rows. Another
+            budget, another family or other rows get independent noise; see `noise_generator`.
 
     Raises:
         PrivacyError: see `row_bound` and `noise_multiplier`.
@@ -139,10 +188,14 @@ def released_mean(family: ExponentialFamily, batch: Batch, privacy: Privacy) -> 
     clip = row_bound(family, privacy)
     scale = release_noise(family, len(batch), privacy)
     words = np.array([privacy.epsilon, privacy.delta, clip], np.float64).view(np.uint64).tolist()
-    rows = np.frombuffer(batch.digest(), "<u8").tolist()  # other rows must get other noise
-    rng = np.random.default_rng(np.random.SeedSequence([privacy.seed, *words, len(batch), *rows]))
-    noisy = clipped_mean(family, batch, clip) + scale * rng.standard_normal(family.size)
-    return family.project(noisy)
+    rows = np.frombuffer(batch.digest(), "<u8").tolist()
+    exact = clipped_mean(family, batch, clip)
+    # The exact answer covers options of a family that its name and space do not show. It is rounded, far below the
+    # noise, because its last bits differ between processors.
+    answer = np.round((exact - family.reference) / scale * 1e3) + 0.0
+    query = family.name, family.space, answer
+    rng = noise_generator(privacy, [*words, len(batch), *rows], query)
+    return family.project(exact + scale * rng.standard_normal(family.size))
 
 
 def row_bound(family: ExponentialFamily, privacy: Privacy) -> float:

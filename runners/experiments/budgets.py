@@ -27,7 +27,8 @@ def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hash
     for k, player in enumerate(players):
         section = sections.get(player, experiment.privacy)
         if section.epsilon < float("inf"):
-            budgets[player] = Privacy(**section.model_dump(exclude={"players"}), seed=_noise_seed(experiment.seed, k))
+            settings = section.model_dump(exclude={"players"}) | {"noise_version": experiment.privacy.noise_version}
+            budgets[player] = Privacy(**settings, seed=_noise_seed(experiment.seed, k))
     if budgets:
         require_budgets(experiment)
         _require_whole_rows(experiment)

@@ -507,9 +507,13 @@ class OnePrivacySection(Section):
 
 
 class PrivacySection(OnePrivacySection):
-    """The privacy budget of all players. `players` overrides it for individual players."""
+    """The privacy budget of all players. `players` overrides it for individual players.
+
+    `noise_version` 1 is set for the runs that earlier versions stored; see `games.Privacy`.
+    """
 
     players: dict[str, OnePrivacySection] = {}
+    noise_version: Literal[1, 2] = 2
 
 
 class PlaySection(Section):

@@ -391,6 +391,12 @@ _RULES = (
         "set {at}epsilon",
         OnePrivacySection,
     ),
+    _Rule(
+        "privacy.noise_version",
+        lambda e: e.privacy.epsilon == float("inf") and not e.privacy.players,
+        "there is no privacy budget",
+        "set privacy.epsilon",
+    ),
     _Rule("audit.stride", lambda e: not e.audit.batches, "no batches are kept", "set audit.batches=20"),
     # engines
     *map(_only_on_its_runners, EXECUTION_KEYS),

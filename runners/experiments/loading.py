@@ -103,7 +103,7 @@ def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
     if stored:
         content = with_stored_split(_with_columns(content, where.parent / "columns.json"))
-        content = with_stored_roles(content)
+        content = _with_stored_noise(with_stored_roles(content))
     content[SEARCH] = vars(search)
     experiment = experiment_of(content, source, settings)
     if to_play:
@@ -242,6 +242,17 @@ def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, 
         if named or re.search("file|sites", str(varied))
         else content
     )
+
+
+def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, set to draw the same privacy noise as when it was stored.
+
+    With other noise, a resumed run would release the private rows a second time.
+    """
+    privacy = content.get("privacy")
+    if isinstance(privacy, dict) and (privacy.get("players") or privacy.get("epsilon") not in (None, float("inf"))):
+        return {**content, "privacy": {"noise_version": 1, **privacy}}
+    return content
 
 
 def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:

@@ -34,6 +34,11 @@ def exclusions(experiment: Experiment, spec: PlayerSpec) -> tuple[str, ...]:
         )
     if any(one.kind == "judge" for one in (experiment.verifier, *experiment.verifier.players.values())):
         sentences.append("ε does not cover a verifier of kind judge, which learns from all rows; use another kind.")
+    if experiment.privacy.noise_version == 1:
+        sentences.append(
+            "ε does not cover other runs with this seed and another schema or model, which have the same noise under "
+            "privacy.noise_version 1; give each new run a new seed."
+        )
     if experiment.seed < _GUESSABLE:
         sentences.append(
             "ε assumes that the seed of the noise is secret, and this one can be guessed; for real data set seed to a "

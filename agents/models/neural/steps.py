@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from torch.func import grad, vmap
 
 from ....games import Batch
-from ....games.privacy import PrivacyError
+from ....games.privacy import PrivacyError, noise_generator
 from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import Source, State, took_step
 from ..sampling import PrivateMinibatches
@@ -300,7 +300,12 @@ class PrivateSteps:
         self._digests: list[tuple[Batch, bytes]] = []
 
     def streams(
-        self, filled: PrivateMinibatches, steps: int, rng: np.random.Generator, device: torch.device
+        self,
+        filled: PrivateMinibatches,
+        steps: int,
+        rng: np.random.Generator,
+        device: torch.device,
+        model: object = None,
     ) -> tuple[np.random.Generator, torch.Generator]:
         """Returns the two random generators for one call of `learn`.
 
@@ -309,15 +314,17 @@ class PrivateSteps:
 
         Both generators are seeded from the seed of the privacy budget and from one draw from `rng`. Their seeds also
         depend on ε, δ, the clipping norm, the noise multiplier, the sampling rate, the batch size, the number of steps,
-        and all rows with their weights. A different budget or different rows therefore get different noise even if all
-        seeds are equal. This matters because equal noise in two gradients could be cancelled by subtraction.
+        and all rows with their weights. `model` holds the settings and the state of the model, which determine the
+        gradients too. Different gradients therefore get different noise even if all seeds are equal; see
+        `games.privacy.noise_generator`.
         """
         budget = self.accountant.budget
         settings = [budget.epsilon, budget.delta, self._clip, self.accountant.noise, filled.rate, filled.size, steps]
         words = np.array(settings + [s.weight for s in filled.sources], np.float64).view(np.uint64).tolist()
         drawn = int(rng.integers(2**63))
-        seeds = np.random.SeedSequence([budget.seed, drawn, *words, *self._words(filled.sources)])
-        coins = np.random.default_rng(seeds)
+        parts = {part: list(parameters) for part, parameters in self._parts.items()}
+        query = model, parts, [source.own for source in filled.sources]
+        coins = noise_generator(budget, [drawn, *words, *self._words(filled.sources)], query)
         return coins, torch_stream(coins, device)
 
     def losses(self, losses: Iterable[RowLosses], size: int, chunk: int, stream: torch.Generator) -> Iterator[Tensor]:

@@ -55,10 +55,14 @@ _CHANGING = {
     "_trainer",
     "_private",
     "_settings",
+    "_query",
     "_stands_for_others",
     "_requested_device",
 }
 """The attributes that are ignored when the settings of two models are compared."""
+
+_EXECUTION = {"chunk", "device", "threads"}
+"""The attributes that determine how gradients are computed, but not their values."""
 
 _COMPARED = (str, int, float, tuple, type(None), Space, torch.device)
 """The types of attribute values that can be compared to decide whether two models can be stacked."""
@@ -412,7 +416,7 @@ class TorchModel(ABC, Generic[Net]):
     def _learn_privately(self, private: PrivateSteps, sources: Sequence[Source], rng: np.random.Generator) -> None:
         """Takes DP-SGD steps. They are charged to the budget in advance, and a failed step is not refunded."""
         filled = PrivateMinibatches(sources, self.batch)
-        coins, stream = private.streams(filled, self._steps, rng, self.device)
+        coins, stream = private.streams(filled, self._steps, rng, self.device, (self._query, self._trainer.state()))
         steps = private.accountant.affordable(filled.rate, self._steps)
         if steps == 0:
             return
@@ -424,6 +428,14 @@ class TorchModel(ABC, Generic[Net]):
             return private.losses(self.losses(minibatch, stream), filled.size, self.chunk, stream)
 
         self._train(losses, steps, stream)
+
+    @cached_property
+    def _query(self) -> object:
+        """The settings that determine the gradients of the private rows, given the weights of the network."""
+        own = {name: value for name, value in vars(self).items() if name not in _CHANGING | _EXECUTION}
+        settings = {name: value for name, value in own.items() if isinstance(value, _COMPARED)}
+        layers = [(name, type(layer).__name__, layer.extra_repr()) for name, layer in self.network.named_modules()]
+        return type(self).__name__, settings, layers, self._trainer.pace
 
     def _minibatch(
         self, sources: Sequence[Source], picks: Sequence[NDArray[np.int64]], *, expected: int = 0

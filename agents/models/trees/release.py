@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from ....games import Privacy
 from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
-from ....games.privacy import PrivacyError, noise_multiplier
+from ....games.privacy import PrivacyError, noise_generator, noise_multiplier
 from ..protocol import Array
 
 SHARES = {"columns": 0.3, "scores": 0.1, "pairs": 0.6}
@@ -57,7 +57,8 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
         raise PrivacyError(
             "privacy.clip and privacy.noise do not apply to the noisy marginals of a tree model; leave them out"
         )
-    sigma, rng, width = noise_multiplier(budget.epsilon, budget.delta), _noise_stream(cells, budget), len(fields)
+    sigma, width = noise_multiplier(budget.epsilon, budget.delta), len(fields)
+    rng = noise_generator(budget, _words(cells, budget), (list(fields), count, label))
     # A row adds 1 to one cell of each histogram, so k histograms have the sensitivity √k.
     noise = sigma * np.sqrt(width / SHARES["columns"])
     edges = [_public_bins(field, int(np.clip(count / noise, _FEWEST_BINS, _MOST_BINS))) for field in fields]
@@ -118,16 +119,12 @@ def private_rows(fields: Sequence[Field], cells: Cells, count: int, label: int, 
     return Cells(values, states)
 
 
-def _noise_stream(cells: Cells, budget: Privacy) -> np.random.Generator:
-    """Returns the random generator for the privacy noise. The generator is seeded from the private rows and the budget.
-
-    Statistics that are published for different rows or budgets must have different noise. Otherwise, subtracting one
-    statistic from the other would cancel the noise.
-    """
+def _words(cells: Cells, budget: Privacy) -> list[int]:
+    """Returns a hash of the private rows and the budget as a list of integers."""
     digest = blake2b(np.array([budget.epsilon, budget.delta]).tobytes(), digest_size=32)
     for array in cells:
         digest.update(np.ascontiguousarray(array).tobytes())
-    return np.random.default_rng(np.random.SeedSequence([budget.seed, *np.frombuffer(digest.digest(), "<u8").tolist()]))
+    return [int(word) for word in np.frombuffer(digest.digest(), "<u8")]
 
 
 def _public_bins(field: Field, most: int) -> Array:

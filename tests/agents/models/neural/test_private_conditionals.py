@@ -223,3 +223,17 @@ def test_a_row_of_which_no_class_can_be_told_is_not_seen_from_outside():
         model.learn([Source(space.batch({"v": values}), 1.0, own=True)], np.random.default_rng(0))
     assert model.accountant.spent().epsilon > 0
     assert all(np.isfinite(weights).all() for weights in model.state()["module"].values())
+
+
+@pytest.mark.parametrize("change", [{"rate": 0.04}, {"seed": 1}, {"scaling": (0.0, 2.0)}], ids=repr)
+def test_another_setting_of_the_model_gets_other_noise(change):
+    def first_step(**options):
+        # The noise dominates the gradient, so Adam's first step has the opposite sign of the noise.
+        model = flow(Privacy(1.0, noise=1e4), steps=1, **options)
+        before = model.get_parameters()
+        model.learn([Source(points(40), 1.0, own=True)], np.random.default_rng(0))
+        return np.concatenate([np.sign(v - before[k]).ravel() for k, v in model.get_parameters().items()])
+
+    same, other = first_step() * first_step(chunk=7), first_step() * first_step(**change)
+    assert same.min() >= 0
+    assert abs(other.mean()) < 4 / np.sqrt(len(other))

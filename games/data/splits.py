@@ -6,7 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -36,7 +36,7 @@ class Shard:
     `gaps` marks the missing values of `train`, `[n, variables]`. Rows with missing values are used for training.
     `holdout_gaps` marks the missing values of `holdout`, and is None if only complete rows were held out. `owner` is
     the player's name in the table's player column, or None without such a column. `columns` describes the columns of
-    the table.
+    the table. `indices` lists the rows of the data set that the split gave to the player, or is None without a split.
     """
 
     train: Batch
@@ -45,6 +45,7 @@ class Shard:
     owner: str | None = None
     columns: tuple[Column, ...] = field(default=(), repr=False)
     holdout_gaps: NDArray[np.bool_] | None = field(default=None, repr=False)
+    indices: Rows | None = field(default=None, repr=False)
 
 
 def split_dataset(
@@ -105,9 +106,35 @@ def split_dataset(
     return [_shard(dataset, rows, holdout_fraction, holdout_gaps, rng, player) for player, rows in enumerate(parts)]
 
 
+def unowned_notes(dataset: Dataset, shards: Sequence[Shard]) -> list[str]:
+    """Returns a note on the rows that `split_dataset` gave to no player, or an empty list if every row has an owner.
+
+    The note names the classes that no player owns, and counts the omitted rows that have no class.
+    """
+    owned = np.zeros(len(dataset), bool)
+    for shard in shards:
+        owned[np.asarray(shard.indices, np.int64)] = True
+    if owned.all():
+        return []
+    count = int((~owned).sum())
+    note = f"the split gives {count:,} of {len(owned):,} rows ({100 * count / len(owned):.3g} %) to no player"
+    if dataset.labels is not None:
+        words, labels, classed = _class_names(dataset), dataset.labels, dataset.classed
+        if lost := [words[c] if words else c for c in np.setdiff1d(labels[classed], labels[classed & owned]).tolist()]:
+            note += f"; no player owns the class{'es' * (len(lost) > 1)} {name_some(lost)}"
+        if unlabelled := int((~classed & ~owned).sum()):
+            note += f"; {unlabelled:,} of the omitted rows have no {dataset.label}"
+    return [note]
+
+
+def _class_names(dataset: Dataset) -> Sequence[str]:
+    """Returns the names of a data set's classes. The result is empty if they have none."""
+    return next((column.words for column in dataset.columns if column.variable == dataset.label), ())
+
+
 def _classes_named(dataset: Dataset, owned: Any) -> Any:
     """Returns a player's list of classes with each class name replaced by the index of that class."""
-    words = next((column.words for column in dataset.columns if column.variable == dataset.label), ())
+    words = _class_names(dataset)
     if not words or not isinstance(owned, list | tuple):
         return owned
     numbers = {key_of(word): k for k, word in enumerate(words)}
@@ -155,7 +182,7 @@ def _shard(
         train, held = np.sort(np.concatenate([train, held[lacking]])), held[~lacking]
         gaps = gaps[train]
     owner = None if dataset.owners is None else str(player)
-    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns, held_gaps)
+    return Shard(dataset.batch.select(train), dataset.batch.select(held), gaps, owner, dataset.columns, held_gaps, rows)
 
 
 def holdout(
@@ -298,22 +325,26 @@ def split_by_label(
     *,
     classes_per_player: int | None = None,
     classes: int | None = None,
-    assignment: Sequence[Sequence[int]] | None = None,
+    assignment: Sequence[Sequence[int]] | Literal["random"] | None = None,
 ) -> list[Rows]:
     """Splits rows with label skew (non-IID), so that each player gets the rows of only some classes.
 
     If several players own the same class, its rows are divided evenly among them.
 
-    Player i owns the classes i, i+1, …, i + `classes_per_player` - 1, modulo `classes`, or those in `assignment[i]`.
-    The rows of a class without an owner are omitted. `class_counts` shows such classes.
+    By default, player i owns the classes i, i+1, …, i + `classes_per_player` - 1, modulo `classes`. This ties a
+    player's data to its position in the graph, so use `assignment="random"` to compare topologies. The rows of a class
+    without an owner are omitted. `class_counts` shows such classes.
 
     Arguments:
         labels: the class of each row, `[n]`, from 0 to `classes` - 1.
         players: the number of players.
-        rng: the generator that shuffles the rows.
+        rng: the generator that shuffles the rows, and that draws a random assignment.
         classes_per_player: the number of classes that each player owns.
         classes: the number of classes; None for the largest label plus one.
-        assignment: the classes of each player, as an alternative to `classes_per_player`.
+        assignment: the classes of each player, as an alternative to `classes_per_player`; or `random`, to draw
+            `classes_per_player` classes for each player. The numbers of owners of the classes that have rows then
+            differ by at most one. All of them have an owner if `players` · `classes_per_player` is at least their
+            number.
 
     Returns:
         The row indices of each player. The sets are disjoint.
@@ -331,12 +362,15 @@ def split_by_label(
     classes = number if classes is None else classes
     if classes < number:
         raise SplitError(f"the labels hold class {number - 1}, expected 0 to {classes - 1}; correct classes")
-    if assignment is None and classes_per_player is not None:
+    if isinstance(assignment, str):
+        require_name("assignment", assignment, ("random",))
+        assignment = _random_assignment(np.unique(labels), players, classes_per_player, rng)
+    elif assignment is None and classes_per_player is not None:
         if not isinstance(classes_per_player, int) or not 1 <= classes_per_player <= classes:
             raise SplitError(f"classes_per_player is {classes_per_player}, expected 1 to {classes} (classes)")
         assignment = [[(i + k) % classes for k in range(classes_per_player)] for i in range(players)]
     elif assignment is None or classes_per_player is not None:
-        raise SplitError("give exactly one of classes_per_player and assignment")
+        raise SplitError("give exactly one of classes_per_player and assignment, unless assignment is random")
     owners = _class_owners(assignment, players, classes)
     parts: list[list[Rows]] = [[] for _ in range(players)]
     for label, owning in enumerate(owners):
@@ -564,6 +598,22 @@ def class_counts(labels: ArrayLike, parts: Sequence[Rows], classes: int | None =
     labels = _check_labels(labels)
     number = int(labels.max()) + 1 if classes is None else classes
     return np.stack([np.bincount(labels[rows], minlength=number) for rows in parts])
+
+
+def _random_assignment(
+    classes: NDArray[np.int64], players: int, each: int | None, rng: np.random.Generator
+) -> list[list[int]]:
+    """Draws `each` of the `classes` for every player, always among the classes with the fewest owners so far."""
+    if not isinstance(each, int) or not 1 <= each <= len(classes):
+        raise SplitError(
+            f"classes_per_player is {each}, expected 1 to {len(classes)} (classes with rows) for a random assignment"
+        )
+    owners, drawn = np.zeros(len(classes), np.int64), []
+    for _ in range(players):
+        chosen = np.lexsort((rng.random(len(classes)), owners))[:each]
+        owners[chosen] += 1
+        drawn.append(classes[chosen].tolist())
+    return [drawn[k] for k in rng.permutation(players)]  # consecutive draws avoid each other's classes
 
 
 def _class_owners(assignment: Sequence[Sequence[int]], players: int, classes: int) -> list[list[int]]:

@@ -17,7 +17,7 @@ from ...games import Dataset, Space, load_dataset, split_dataset
 from ...games.data.dataset import with_same_words
 from ...games.data.images import load_images
 from ...games.data.npz import load_npz
-from ...games.data.splits import Shard, holdout, limit_training_rows, split_by_owner
+from ...games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
 from ...games.data.table import TABLE_SUFFIXES, load_table, load_tables
 from ...games.data.texts import load_texts
 from ...games.data.words import Lexicon
@@ -107,10 +107,14 @@ def naming_options(where: str) -> Iterator[None]:
 
 @dataclass(frozen=True, eq=False)
 class Part:
-    """A player's share of a data set (`shard`), together with the whole data set."""
+    """A player's share of a data set (`shard`), together with the whole data set.
+
+    `notes` reports the rows of the data set that the split gave to no player.
+    """
 
     dataset: Dataset
     shard: Shard
+    notes: Sequence[str] = ()
 
 
 def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequence[int]) -> dict[int, Part]:
@@ -132,6 +136,7 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
         _, members = groups[number]
         private, _ = _split_off_tests(experiment, dataset)
         rng = spawned_rng(experiment, Purpose.SPLIT, number) if number else spawned_rng(experiment, Purpose.SPLIT)
+        labelled, notes = private, list[str]()
         if private.owners is not None or section.split.kind in BLIND_SPLITS:
             private = _unstratified(experiment, private)
         # With a schema the number of training rows must not depend on which rows have gaps.
@@ -149,7 +154,8 @@ def parts_of(experiment: Experiment, players: Sequence[Hashable], wanted: Sequen
             kind, more = section.split.kind, section.split.options
             with naming_options("data.split.options"):
                 shards = split_dataset(private, len(members), rng, kind=kind, **held, **more)
-        parts |= {k: Part(dataset, shard) for k, shard in zip(members, shards, strict=True)}
+            notes = unowned_notes(labelled, shards)
+        parts |= {k: Part(dataset, shard, notes) for k, shard in zip(members, shards, strict=True)}
     if section.train_rows is not None:
         limits = _training_limits(experiment, section.train_rows, len(players))
         for k in wanted:

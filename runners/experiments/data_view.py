@@ -126,26 +126,30 @@ def view_file(file: str, settings: Sequence[str] = ()) -> DataView:
 
 
 def data_notes(experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part]) -> tuple[str, ...]:
-    """Returns notes on how a user's data file was interpreted. No file is opened.
-
-    The result is empty if the data does not come from a user's file.
+    """Returns notes on how a user's data file was interpreted, and on rows that no player owns. No file is opened.
 
     Arguments:
         players: all nodes of the graph, in its order.
         parts: the loaded part of every player by position, as `parts_of` and `game_and_parts` return them.
     """
+    notes = list(dict.fromkeys(note for part in parts.values() for note in part.notes))
     if experiment.data.source not in LOADERS:
-        return ()
-    notes: list[str] = []
+        return tuple(notes)
     for _, members in groups_of(experiment, players):
         dataset = parts[members[0]].dataset
         notes += [*dataset.notes, *owner_notes(dataset, [str(players[k]) for k in members])]
-        if dataset.label is not None and not dataset.classed.all():
+        if dataset.label is not None and any(_has_unlabelled_rows(parts[k]) for k in members):
             count = int((~dataset.classed).sum())
             notes.append(
                 f"{count:,} rows have no {dataset.label}: players learn from them, but they count towards no class"
             )
     return tuple(dict.fromkeys(notes))
+
+
+def _has_unlabelled_rows(part: Part) -> bool:
+    """Returns whether a player trains on rows without a label. Splits by class give such rows to no player."""
+    gaps, names = part.shard.gaps, part.shard.train.space.names
+    return gaps is not None and bool(gaps[:, names.index(str(part.dataset.label))].any())
 
 
 def data_lines(game: Game | FleetGame, notes: Sequence[str], more: str, most: int = 9) -> list[str]:

@@ -68,7 +68,7 @@ class Prepared:
         examiner: the `Examiner` that compares generated rows with real rows. It is None for a `FleetGame`, or if it was
             not requested.
         ignored: a warning for each setting without effect, by key.
-        notes: sentences on how the user's data file was interpreted.
+        notes: sentences on how the user's data file was interpreted, and on rows that no player owns.
         timing_notes: how the network and the event files were interpreted, and which events the run covers.
     """
 

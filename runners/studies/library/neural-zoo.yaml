@@ -1,6 +1,8 @@
 name: neural-zoo
 description: Do neural networks follow the theory? Ten graphs of 100 neural players.
 experiment: crowd
+set:
+  data.split.options.assignment: random
 variants:
   graph:
     ring: {topology.generator: ring, topology.arguments: {n: 100}}

@@ -398,3 +398,41 @@ def test_split_dataset_refuses() -> None:
     with pytest.raises(SplitError, match="split 'label' needs labels, and data set 'own' has none"):
         split_dataset(unlabelled, 5, rng_of(), kind="label", classes_per_player=2)
     assert len(split_dataset(unlabelled, 5, rng_of(), kind="iid")) == 5
+
+
+@pytest.mark.parametrize(("players", "each"), [(5, 2), (3, 4), (10, 1), (23, 3), (2, 2), (4, 10)])
+def test_a_random_assignment_covers_as_many_classes_as_possible(players: int, each: int) -> None:
+    labels = np.arange(500) % 10
+    for seed in range(10):
+        parts = split_by_label(labels, players, rng_of(seed), classes_per_player=each, assignment="random", classes=12)
+        owns = class_counts(labels, parts) > 0
+        assert owns.sum(axis=1).tolist() == [each] * players
+        assert np.ptp(owns.sum(axis=0)) <= 1
+        assert sum(map(len, parts)) == 50 * min(10, players * each)
+
+
+def test_a_random_assignment_follows_the_seed_and_not_the_position() -> None:
+    labels = np.arange(100) % 10
+
+    def owned(seed: int) -> Any:
+        parts = split_by_label(labels, 10, rng_of(seed), classes_per_player=2, assignment="random")
+        return (class_counts(labels, parts) > 0).astype(int)
+
+    assert (owned(0) == owned(0)).all()
+    assert (owned(0) != owned(1)).any()
+    shared = np.array([(owns @ owns.T)[0, 1:] for owns in map(owned, range(400))])
+    # Player 0 shares each of its two classes with one of nine others.
+    assert (np.abs(shared.mean(axis=0) - 2 / 9) < 4 * shared.std(axis=0) / np.sqrt(len(shared))).all()
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"assignment": "random"}, "classes_per_player is None, expected 1 to 2"),
+        ({"assignment": "random", "classes_per_player": 3}, "classes_per_player is 3, expected 1 to 2"),
+        ({"assignment": "randm", "classes_per_player": 1}, "did you mean 'random'"),
+    ],
+)
+def test_an_invalid_random_assignment_is_refused(options: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValueError, match=message):
+        split_by_label([0, 0, 1, 1], 2, rng_of(), **options)

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Literal, TypeAlias, cast
 
 import numpy as np
@@ -11,7 +12,16 @@ from .blueprint import model_of
 from .gains import Gains, class_variable, compare
 from .models.exponential_family import ExponentialFamilyModel
 from .models.ngram import NgramModel
-from .models.protocol import GenerativeModel, HasClasses, HasLogDensity, ModelError, Request, State
+from .models.protocol import (
+    GenerativeModel,
+    HasClasses,
+    HasLogDensity,
+    ModelError,
+    Request,
+    State,
+    accountant_of,
+    lift_budget,
+)
 from .models.trees.model import TreeModel
 from .player import Player, new_rows, own_sources
 from .scores import model_failures, most_densities, visible_rows, visible_variables
@@ -44,10 +54,14 @@ class BaselineResult:
         gains: the gains over the baseline, on the player's held-out rows and on its test set.
         states: the state of the player's model and the state of the baseline. The driver uses them to compare the two
             models on further rows. The value is None if the model is expensive to train, or if the driver has no rows.
+            No privacy budget covers the state of the baseline.
+        noisy_state: the state of the baseline that was trained under the player's privacy budget. It is None if the
+            player has no budget, or if `states` is None.
     """
 
     gains: Gains
     states: tuple[State, State] | None = None
+    noisy_state: State | None = None
 
 
 def compare_with_baseline(
@@ -64,6 +78,9 @@ def compare_with_baseline(
     This function trains the baseline. It does not change the player or its random streams. A model failure during the
     comparison does not end the run. It is reported in the `note` of the resulting gains.
 
+    A player that trains alone sends nothing, so the baseline has no privacy noise. For a player with a privacy budget,
+    a second baseline is trained under that budget (`Gain.alone_with_noise`).
+
     Arguments:
         player: the player at the end of a run.
         baseline: whether to train the baseline. With `auto`, it is trained only if the model is cheap to train.
@@ -79,23 +96,29 @@ def compare_with_baseline(
     model, held_out, results = player.model, player.spec.holdout_parts, list[Gains]()
     try:
         with model_failures(player, "the baseline"):
-            alone = train_alone(player, streamed=streamed, last_fits=baseline == "auto")
+            train = partial(train_alone, player, streamed=streamed, last_fits=baseline == "auto")
+            alone, noisy = train(private=False), None if accountant_of(model) is None else train(private=True)
+            compare_on = partial(compare, model, alone, noisy=noisy)
             if held_out:
-                results.append(compare(model, alone, held_out, "held_out", class_variable(model, player.spec)))
+                results.append(compare_on(held_out, "held_out", class_variable(model, player.spec)))
             if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):
-                results.append(compare(model, alone, parts, "test", label or None, most_densities(model.space)))
+                results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
     except ModelError as error:
         return BaselineResult(Gains(note=error.cause))
     notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]
     gains = Gains(tuple(gain for one in results for gain in one.measured), notes[0] if notes else None)
-    return BaselineResult(gains, (model.state(), alone.state()) if states and _is_cheap(model) else None)
+    if not states or not _is_cheap(model):
+        return BaselineResult(gains)
+    return BaselineResult(gains, (model.state(), alone.state()), None if noisy is None else noisy.state())
 
 
-def train_alone(player: Player, *, streamed: bool = True, last_fits: bool = False) -> GenerativeModel:
+def train_alone(
+    player: Player, *, streamed: bool = True, last_fits: bool = False, private: bool = True
+) -> GenerativeModel:
     """Trains and returns the model that a player would have now if it had used only its private rows in every move.
 
-    The new model has the same specification, initial weights, privacy budget and random numbers as the player's model.
-    The training of an exponential family stops early once its parameters no longer change.
+    The new model has the same specification, initial weights and random numbers as the player's model. The
+    training of an exponential family stops early once its parameters no longer change.
 
     Arguments:
         player: the player, which is not changed.
@@ -104,6 +127,8 @@ def train_alone(player: Player, *, streamed: bool = True, last_fits: bool = Fals
         last_fits: whether to save time by making only the last call of `learn`, or the last few calls if values are
             missing. This applies only to models that each call refits from scratch. The result is equally good, but
             ties are broken with different random numbers.
+        private: whether to train under the player's privacy budget, if it has one. With False, the model is trained
+            without privacy noise, and nothing that it generates may be sent.
 
     Raises:
         ModelError: the model failed.
@@ -112,6 +137,8 @@ def train_alone(player: Player, *, streamed: bool = True, last_fits: bool = Fals
     spec, model = player.spec, model_of(player.spec)
     if model is player.model:
         raise ValueError("`PlayerSpec.model` returned the player's own model, expected a new one at each call")
+    if not private:
+        lift_budget(model)  # only after the check above, so that the player's own model keeps its budget
     if not player.data:
         return model
     drawn, rng = spec.stream if streamed else None, stream(*player._place, "learn")

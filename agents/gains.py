@@ -2,11 +2,12 @@
 
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final, Literal, NamedTuple, TypeAlias, cast
 
 import numpy as np
 from numpy.typing import NDArray
+from scipy.special import betainc, stdtrit
 
 from ..games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
 from ..games.player_spec import label_of
@@ -17,12 +18,24 @@ Rows: TypeAlias = Literal["held_out", "test", "pooled"]
 Metric: TypeAlias = Literal["log_likelihood", "auc", "accuracy"]
 
 CLEAR: Final = 2.0
-"""The number of standard errors above which a gain or a loss counts as significant."""
+"""The number of standard errors in the error bar of a gain. With few rows, a verdict needs more than that."""
 
-_UNANIMOUS = 6
-"""The minimum number of rows at which a gain counts as significant, if the gain is identical on every row.
+_LEVEL = 0.05
+"""The two-sided significance level of a verdict."""
 
-With this many rows, a two-sided sign test has p < 0.05.
+_SKEW_ALLOWANCE = 8.0
+"""The constant c in the factor 1 + c/n, which widens Student's critical value for n rows to allow for skewness.
+
+The Edgeworth expansion of the t statistic gives c = γ²(z⁴ + 2z² − 3)/18 − κ(z² − 3)/12 at z = 1.96, for the skewness γ
+and the excess kurtosis κ. This is 7.8 for a χ² variable with one degree of freedom, which is how the log-densities of
+two Gaussians differ if only their variances do.
+"""
+
+_UNANIMOUS: Final = {"log_likelihood": 29, "auc": 6}
+"""The minimum number of rows for a verdict if the standard error is 0. For the AUC, it applies to each class.
+
+A difference of log-densities is unbounded, so rare rows can outweigh all others. A sample of 29 rows misses a tenth of
+the distribution with a probability below 0.05. For the AUC, 6 is the minimum of a two-sided sign test.
 """
 
 _ROUNDING = 1e-9
@@ -44,6 +57,9 @@ class Gain:
         error: the standard error of `value` over the rows. It is None if there is only one row, or if `value` is
             infinite. For the AUC, it is also None if a class has only one row.
         count: the number of rows.
+        rarest: for the AUC, the number of rows of the rarer class; otherwise None.
+        alone_with_noise: the metric of a model that was trained alone under the player's privacy budget; None if the
+            player has no budget. The model behind `alone` is always trained without privacy noise.
 
     >>> gain = Gain("held_out", "accuracy", played=0.75, alone=0.5, error=0.1, count=40)
     >>> gain.value, gain.verdict
@@ -56,6 +72,8 @@ class Gain:
     alone: float
     error: float | None
     count: int
+    rarest: int | None = None
+    alone_with_noise: float | None = None
 
     @property
     def value(self) -> float:
@@ -66,13 +84,24 @@ class Gain:
     def verdict(self) -> Literal["gained", "lost", "unclear"]:
         """Whether the player `gained` or `lost` by playing, or whether the result is `unclear`.
 
-        The result is unclear unless the gain is infinite or more than two standard errors away from 0.
+        The result is unclear unless the gain is infinite or significant at the 5 % level. Accuracy is tested by
+        McNemar's exact test. The other metrics are tested by a paired t-test that allows for skewed differences.
         """
-        if not math.isinf(self.value):
-            unknown = self.error is None or (self.error == 0 and self.count < _UNANIMOUS)
-            if unknown or abs(self.value) <= CLEAR * (self.error or 0.0):
-                return "unclear"
+        if not math.isinf(self.value) and not self._is_significant():
+            return "unclear"
         return "gained" if self.value > 0 else "lost"
+
+    def _is_significant(self) -> bool:
+        size, n = abs(self.value), self.rarest or self.count
+        if self.error is None or size == 0:
+            return False
+        if self.metric == "accuracy":
+            # Each difference is −1, 0 or 1, so their sum of squares counts the rows that only one model gets right.
+            discordant, lead = n * (n - 1) * self.error**2 + n * size**2, n * size
+            return bool(2 * betainc((discordant + lead) / 2, (discordant - lead) / 2 + 1, 0.5) < _LEVEL)
+        if self.error == 0:
+            return n >= _UNANIMOUS[self.metric]
+        return bool(size > stdtrit(n - 1, 1 - _LEVEL / 2) * (1 + _SKEW_ALLOWANCE / n) * self.error)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +133,8 @@ def compare(
     rows: Rows,
     label: str | None,
     most: int | None = None,
+    *,
+    noisy: GenerativeModel | None = None,
 ) -> Gains:
     """Compares two models of one kind on the same rows.
 
@@ -114,6 +145,7 @@ def compare(
         rows: the kind of the rows, which is `held_out`, `test` or `pooled`.
         label: the class variable, or None. Rows that lack it are not classified.
         most: the maximum number of rows on which the log-density is computed; None for all.
+        noisy: the model that was trained alone under a privacy budget, for `Gain.alone_with_noise`; or None.
     """
     gains, note = list[Gain](), None
     dense = parts if most is None else thinned(parts, most)
@@ -130,6 +162,9 @@ def compare(
     first = _classify(played, parts, label)
     if first is not None and (second := _classify(alone, parts, label)) is not None:
         gains += _class_gains(rows, first.classes, first.probabilities, second.probabilities)
+    if noisy is not None:
+        with_noise = {gain.metric: gain.alone for gain in compare(played, noisy, parts, rows, label, most).measured}
+        gains = [replace(gain, alone_with_noise=with_noise.get(gain.metric)) for gain in gains]
     return Gains(tuple(gains), note)
 
 
@@ -213,8 +248,8 @@ def _class_gains(rows: Rows, classes: NDArray[np.int64], played: Array, alone: A
     """
     if played.shape[1] == 2 and 0 < classes.sum() < len(classes):
         (high, low), (high_alone, low_alone) = (auc_placements(p[:, 1], classes == 1) for p in (played, alone))
-        error = _standard_error(high - high_alone, low - low_alone)
-        yield Gain(rows, "auc", float(high.mean()), float(high_alone.mean()), error, len(classes))
+        error, rarest = _standard_error(high - high_alone, low - low_alone), min(len(high), len(low))
+        yield Gain(rows, "auc", float(high.mean()), float(high_alone.mean()), error, len(classes), rarest)
     right, right_alone = ((p.argmax(axis=1) == classes).astype(np.float64) for p in (played, alone))
     error = _standard_error(right - right_alone)
     yield Gain(rows, "accuracy", float(right.mean()), float(right_alone.mean()), error, len(classes))

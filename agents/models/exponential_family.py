@@ -81,7 +81,7 @@ class ExponentialFamilyModel:
         self.smoothing = smoothing
         self.step = step or StepSize()
         self._mean = None if mean is None else self._checked(np.array(mean, np.float64))
-        self._own = own
+        self._own, self._own_is_noisy = own, privacy is not None
         fits = all(v.kind != "real" or v.bounds == (-np.inf, np.inf) for v in family.space)
         agree = self._inherits_generate or type(self).at_once is not ExponentialFamilyModel.at_once
         self._batchable = fits and agree and getattr(family, "drawn_at_once", False)
@@ -221,7 +221,8 @@ class ExponentialFamilyModel:
             own_rows: the total number of private rows if `batch` holds private rows, and 0 if `batch` holds received
                 rows.
         """
-        if own_rows and self._own is not None:
+        lifted = self._own_is_noisy and self.accountant is None
+        if own_rows and self._own is not None and not lifted:
             return self._own
         if self._partial is not None and any(name not in batch.space for name in self.space.names):
             return self._smoothed(self._partial.expected_statistics(batch, self.mean_parameters), own_rows)

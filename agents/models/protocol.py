@@ -176,8 +176,8 @@ class Accountant(Protocol):
     `learn` has no effect.
 
     The model's own `state()` must also include the spent budget. A model must train without a budget if its
-    `accountant` is set to None. Regret estimation relies on this to train clones of the model, which never send
-    messages.
+    `accountant` is set to None. Regret estimation and the gain over training alone rely on this to train copies of the
+    model, which never send messages.
     """
 
     budget: Privacy
@@ -210,6 +210,16 @@ def accountant_of(model: Any) -> Accountant | None:
         spent = getattr(model, "privacy_spent", None)
         accountant = None if spent is None or spent() is None else released("agents.released.OwnAccountant")(model)
     return accountant
+
+
+def lift_budget(model: Any) -> None:
+    """Makes a model train without its privacy budget, if it has one. Use it only on copies that send nothing."""
+    if accountant_of(model) is None:
+        return
+    if hasattr(model, "accountant"):
+        model.accountant = None
+    else:  # models written for earlier versions
+        model.lift_privacy()
 
 
 # --- calls of a model -------------------------------------------------------------------------------------------------

@@ -99,7 +99,7 @@ def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
     """
     result: dict[str, dict[str, Any]] = {}
     for gain in () if gains is None else gains.measured:
-        names = ("error", "verdict", "played", "alone", "count")
+        names = ("error", "verdict", "played", "alone", "alone_with_noise", "count")
         result.setdefault(gain.rows, {})[gain.metric] = {"gain": gain.value, **{n: getattr(gain, n) for n in names}}
     return result or None
 
@@ -116,6 +116,7 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
         return None
     worst = min(each, key=lambda name: each[name].value)
     errors = [gain.error for gain in each.values() if gain.error is not None]
+    noisy = [gain.alone_with_noise for gain in each.values() if gain.alone_with_noise is not None]
     independent = rows == "held_out" and len(errors) == len(each)  # on common rows the errors are correlated
     return {
         "players": len(each),
@@ -125,6 +126,7 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
         "worst_player": worst,
         "played": sum(gain.played for gain in each.values()) / len(each),
         "alone": sum(gain.alone for gain in each.values()) / len(each),
+        "alone_with_noise": sum(noisy) / len(each) if len(noisy) == len(each) else None,
         **{verdict: [name for name in each if each[name].verdict == verdict] for verdict in ("gained", "lost")},
     }
 
@@ -167,9 +169,12 @@ def _verdicts(values: Mapping[str, Any], *, named: bool) -> str:
 
 def _cells(metric: Metric, values: Mapping[str, Any]) -> list[str]:
     error = "" if values["error"] is None else f" ± {values['error']:.2g}"
+    form = ".4g" if metric == "log_likelihood" else ".3f"
+    noisy = "" if values.get("alone_with_noise") is None else f" ({values['alone_with_noise']:{form}} with noise)"
     return [
         METRICS[metric],
-        *(_number(values[name], ".4g" if metric == "log_likelihood" else ".3f") for name in ("alone", "played")),
+        _number(values["alone"], form) + noisy,
+        _number(values["played"], form),
         _number(values["mean"], "+.3g") + error,
         f"{_number(values['worst'], '+.3g')} ({values['worst_player']:.12})",
         *(f"{len(values[verdict]):,}" for verdict in ("gained", "lost")),

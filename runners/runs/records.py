@@ -67,7 +67,8 @@ _GAIN = pa.struct(
     [
         *((name, pa.string()) for name in ("rows", "metric")),
         *((name, pa.float64()) for name in ("played", "alone", "error")),
-        ("count", pa.int64()),
+        *((name, pa.int64()) for name in ("count", "rarest")),
+        ("alone_with_noise", pa.float64()),
     ]
 )
 

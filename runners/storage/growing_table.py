@@ -252,9 +252,16 @@ def _with_schema(table: pa.Table, schema: pa.Schema) -> pa.Table:
     If the table lacks a column of the schema, that column is filled with nulls.
     """
     columns = {
-        field.name: table[field.name].cast(field.type)
+        field.name: _cast(table[field.name], field.type)
         if field.name in table.column_names
         else pa.chunked_array([pa.nulls(len(table), field.type)])
         for field in schema
     }
     return pa.table({**columns, **{name: table[name] for name in table.column_names if name not in columns}})
+
+
+def _cast(column: pa.ChunkedArray, wanted: pa.DataType) -> pa.ChunkedArray:
+    """Converts a column to a type. In a list of structs, the fields that an earlier version did not record are null."""
+    if pa.types.is_list(wanted) and pa.types.is_struct(wanted.value_type) and column.type != wanted:
+        return pa.chunked_array([column.to_pylist()], wanted)  # `cast` adds fields only in recent versions of pyarrow
+    return column.cast(wanted)

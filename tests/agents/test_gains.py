@@ -111,16 +111,55 @@ def test_rows_of_probability_zero_give_an_infinite_gain_or_none():
 @pytest.mark.parametrize(
     ("value", "error", "count", "verdict"),
     [
-        (0.21, 0.1, 50, "gained"),
+        (0.24, 0.1, 50, "gained"),
         (0.19, 0.1, 50, "unclear"),
-        (-0.21, 0.1, 50, "lost"),
+        (-0.24, 0.1, 50, "lost"),
         (1.0, 0.0, 2, "unclear"),
+        (1.0, 0.0, 5, "unclear"),
         (1.0, 0.0, 6, "gained"),
         (0.0, 0.0, 50, "unclear"),
     ],
 )
-def test_a_verdict_needs_two_standard_errors(value, error, count, verdict):
+def test_verdicts_on_accuracy(value, error, count, verdict):
     assert Gain("held_out", "accuracy", value, 0.0, error, count).verdict == verdict
+
+
+@pytest.mark.parametrize("rows", [2, 6, 11, 30])
+def test_the_verdict_on_accuracy_is_the_exact_sign_test(rows):
+    for wins in range(rows + 1):
+        for losses in range(rows + 1 - wins):
+            differences = np.repeat([1.0, -1.0, 0.0], [wins, losses, rows - wins - losses])
+            gain = Gain("held_out", "accuracy", differences.mean(), 0.0, differences.std(ddof=1) / rows**0.5, rows)
+            significant = 2 * stats.binom.cdf(min(wins, losses), wins + losses, 0.5) < 0.05
+            assert gain.verdict == ("unclear" if not significant else "gained" if wins > losses else "lost")
+
+
+@pytest.mark.parametrize("rows", [2, 3, 5, 10, 20, 50])
+def test_at_most_seven_percent_of_verdicts_are_false(rows):
+    rng = np.random.default_rng(rows)
+    normal = rng.normal(size=(5000, rows))
+    for differences in (normal, normal**2 - 1, 1 - rng.exponential(size=normal.shape)):
+        pairs = zip(differences.mean(axis=1), stats.sem(differences, axis=1), strict=True)
+        verdicts = [Gain("held_out", "log_likelihood", mean, 0.0, error, rows).verdict for mean, error in pairs]
+        assert verdicts.count("unclear") >= 0.93 * len(verdicts)
+
+
+@pytest.mark.parametrize(("rows", "critical"), [(10, 4.1), (50, 2.3), (1000, 2.0)])
+def test_the_critical_value_falls_to_two_standard_errors(rows, critical):
+    gains = [Gain("held_out", "log_likelihood", critical + step, 0.0, 1.0, rows) for step in (-0.05, 0.05)]
+    assert [gain.verdict for gain in gains] == ["unclear", "gained"]
+
+
+def test_identical_differences_of_log_densities_need_many_rows():
+    assert [Gain("held_out", "log_likelihood", 1.0, 0.0, 0.0, n).verdict for n in (28, 29)] == ["unclear", "gained"]
+
+
+@pytest.mark.parametrize(("positives", "verdict"), [(2, "unclear"), (10, "gained")])
+def test_the_verdict_on_the_auc_counts_the_rows_of_the_rarer_class(positives, verdict):
+    labels = (np.arange(50) < positives).astype(int)
+    rows = FAMILY.space.batch({"label": labels, "x": labels[:, None] * 1.0})
+    gain = compare(two_gaussians(0.5, [0, 1]), two_gaussians(0.5, [1, 0]), [rows], "held_out", "label").get("auc")
+    assert (gain.value, gain.rarest, gain.verdict) == (1.0, positives, verdict)
 
 
 @pytest.mark.parametrize("kind", [JointTable, NaiveBayesModel, TreeModel])

@@ -12,11 +12,12 @@ from rich.console import Console
 from scipy import stats
 
 from nashgossip.agents import ConditionalGaussianModel, EmpiricalModel, ExponentialFamilyModel, GeneratorWithClassifier
-from nashgossip.games import ClassConditional, Game, Gaussian, PlayerSpec, Space, Variable, family_for
+from nashgossip.games import ClassConditional, Game, Gaussian, PlayerSpec, Privacy, Space, Variable, family_for
 from nashgossip.runners import Measurements, load_experiment, play, read_run, run_experiment, study
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.printing import run_summary
 from nashgossip.runners.engines.observation import Observation
+from nashgossip.runners.evaluation.gain_summary import gain_cells
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.reports.gain_figure import draw_gains
 from nashgossip.runners.reports.run_page import render_report
@@ -73,7 +74,6 @@ SETTINGS = {
     "slow start": ["model.start=reference", "model.step.size=0.2"],
     "unequal moves": ["model.start=reference", "model.step.size=0.2", "play.runner=virtual", "network.speed={0: 3}"],
     "stream": ["data.stream={rows: 5}", "model.step.size=0.5"],
-    "privacy": ["privacy={epsilon: 1, clip: 3}"],
     "gaps": [*TABLE, f"model={{kind: naive-bayes, options: {{{COLUMNS}}}}}", "data.missing={default: {radius: 0.5}}"],
     "estimator": [*TABLE, "model={kind: kernel-density, options: {variables: [radius], rows: 20}}", "baseline=true"],
     "trees": [*TABLE, f"model={{kind: trees, options: {{{COLUMNS}}}}}", "play.baseline=true", "play.moves=1"],
@@ -88,7 +88,49 @@ def test_the_baseline_is_the_run_with_self_weight_one(name):
         assert player.gain.value == pytest.approx(player.held_out - isolated.held_out)
         assert player.gain.value != 0
         assert {(gain.value, gain.verdict) for gain in isolated.gains.measured} == {(0.0, "unclear")}
-        assert player.privacy == isolated.privacy
+        assert player.gain.alone_with_noise is None
+
+
+PRIVATE = {
+    "family": ([], "privacy={epsilon: 1, clip: 3}"),
+    "trees": ([*SETTINGS["trees"], "topology.arguments.n=3"], "privacy.epsilon=1"),
+    "network": (
+        [*TABLE, f"model={{kind: dependency-network, options: {{{COLUMNS}, steps: 2}}}}", "baseline=true", "moves=1"],
+        "privacy.epsilon=1",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", ["family", *(pytest.param(n, marks=pytest.mark.slow) for n in ("trees", "network"))])
+def test_the_baseline_of_a_private_player_has_no_noise(name):
+    settings, budget = PRIVATE[name]
+    private, plain = played(*settings, budget), played(*settings)
+    assert all(player.gains.measured for player in private.players)
+    for player, other in zip(private.players, plain.players, strict=True):
+        assert [gain.alone for gain in player.gains.measured] == [gain.alone for gain in other.gains.measured]
+        assert player.gain.alone_with_noise not in (None, player.gain.alone)
+    without = played(*settings, budget, "play.baseline=false")
+    np.testing.assert_equal(private.states, without.states)
+
+
+def test_the_noisy_baseline_is_the_private_run_with_self_weight_one(tmp_path):
+    budget = PRIVATE["family"][1]
+    run = run_experiment("ring", [*SMALL, budget], out=str(tmp_path), progress=False)
+    alone = played(budget, "alpha.self_weight=1")
+    for rows in ("held_out", "pooled"):
+        expected = [player.gains.get(rows=rows).played for player in alone.players]
+        assert [p["gains"][rows]["log_likelihood"]["alone_with_noise"] for p in run.players] == pytest.approx(expected)
+        assert run.summary["gain"][rows]["log_likelihood"]["alone_with_noise"] == pytest.approx(np.mean(expected))
+    assert all(player.gain.played == player.gain.alone_with_noise != player.gain.alone for player in alone.players)
+    assert all("with noise" in lines[0][1] for _, lines in gain_cells(run.summary["gain"]))
+
+
+def test_a_factory_that_returns_the_played_model_does_not_lift_its_budget():
+    game, model = game_of(), ExponentialFamilyModel(FAMILY, own=np.zeros(8), privacy=Privacy(1.0))
+    spec = replace(game.specs["small"], family=None, model=lambda: model, privacy=Privacy(1.0))
+    outcome = play(Game(game.graph, {**game.specs, "small": spec}), moves=1)
+    assert "returned the player's own model" in outcome.gain["note"]
+    assert model.accountant is not None
 
 
 def test_averaged_parameters_are_compared_with_training_alone():

@@ -1,0 +1,74 @@
+"""Measures how often a player is said to gain or lose although its true gain is 0, and how often a true gain is found.
+
+    python benchmarks/false_gains.py --players 10000
+
+Each player compares two fixed models on its own held-out rows. The table gives the percentage of players with the
+verdict `gained` or `lost`. The true gain is 0 in every line except the last.
+"""
+
+import argparse
+from collections.abc import Callable
+from functools import partial
+
+import numpy as np
+from numpy.typing import NDArray
+
+from nashgossip.agents.gains import Gain, _class_gains, _likelihood_gain
+
+ROWS = (2, 3, 5, 7, 10, 15, 20, 30, 40, 50)
+
+Draw = Callable[[np.random.Generator, int], Gain | None]
+
+
+def likelihood(differences: Callable[[np.random.Generator, int], NDArray[np.float64]]) -> Draw:
+    """Returns a sampler of gains in log-likelihood, given a sampler of the differences of the rows' log-densities."""
+    return lambda rng, n: _likelihood_gain("held_out", differences(rng, n), np.zeros(n))
+
+
+def classification(metric: str, share: float, skill: float, rng: np.random.Generator, n: int) -> Gain | None:
+    """Returns the gain between two equally good classifiers whose errors are independent.
+
+    `share` is the probability of class 1, and `skill` is the distance between the mean scores of the two classes.
+    """
+    classes = (rng.random(n) < share).astype(np.int64)
+    scores = rng.normal(skill * (classes - 0.5), 1.0, (2, n))
+    played, alone = 1 / (1 + np.exp(np.stack([scores, -scores], axis=2)))
+    return next((gain for gain in _class_gains("held_out", classes, played, alone) if gain.metric == metric), None)
+
+
+CASES: dict[str, Draw] = {
+    "log-likelihood, normal": likelihood(lambda rng, n: rng.normal(size=n)),
+    "log-likelihood, exponential": likelihood(lambda rng, n: rng.exponential(size=n) - 1),
+    "log-likelihood, chi-squared (1)": likelihood(lambda rng, n: rng.chisquare(1, n) - 1),
+    "log-likelihood, log-normal": likelihood(lambda rng, n: rng.lognormal(size=n) - np.exp(0.5)),
+    "log-likelihood, two values (20 %)": likelihood(lambda rng, n: (rng.random(n) < 0.2) - 0.2),
+    "log-likelihood, rare outliers (5 %)": likelihood(
+        lambda rng, n: 20 * (rng.random(n) < 0.05) + rng.normal(-1, 1, n)
+    ),
+    "accuracy, guessing": partial(classification, "accuracy", 0.5, 0.0),
+    "accuracy, 84 % correct": partial(classification, "accuracy", 0.5, 2.0),
+    "AUC, guessing": partial(classification, "auc", 0.5, 0.0),
+    "AUC, rare class (10 %)": partial(classification, "auc", 0.1, 1.0),
+    "true gain of one standard deviation": likelihood(lambda rng, n: rng.normal(1.0, size=n)),
+}
+
+
+def verdict_rate(draw: Draw, rows: int, players: int) -> float:
+    """Returns the fraction of players that are said to gain or lose."""
+    rng = np.random.default_rng(rows)
+    gains = (draw(rng, rows) for _ in range(players))
+    return sum(gain is not None and gain.verdict != "unclear" for gain in gains) / players
+
+
+def main() -> None:
+    """Prints the table."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--players", type=int, default=10_000)
+    players = parser.parse_args().players
+    print(f"{'held-out rows':36}", *(f"{rows:5}" for rows in ROWS))
+    for name, draw in CASES.items():
+        print(f"{name:36}", *(f"{100 * verdict_rate(draw, rows, players):5.1f}" for rows in ROWS), flush=True)
+
+
+if __name__ == "__main__":
+    main()

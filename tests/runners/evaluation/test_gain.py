@@ -108,7 +108,7 @@ def test_the_baseline_of_a_private_player_has_no_noise(name):
     assert all(player.gains.measured for player in private.players)
     for player, other in zip(private.players, plain.players, strict=True):
         assert [gain.alone for gain in player.gains.measured] == [gain.alone for gain in other.gains.measured]
-        assert player.gain.alone_with_noise not in (None, player.gain.alone)
+        assert player.gains.measured[0].alone_with_noise not in (None, player.gains.measured[0].alone)
     without = played(*settings, budget, "play.baseline=false")
     np.testing.assert_equal(private.states, without.states)
 

@@ -84,11 +84,12 @@ def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]
     """Yields a table of the gains over training alone for each set of rows on which gains were measured.
 
     Each item is a pair: a description of the set, such as `the test rows`, and the table. The table has one row per
-    metric, and its column headings are `GAIN_HEADS`.
+    metric, and its column headings are `GAIN_HEADS`. Under a privacy budget, a second row has the noisy baseline.
     """
     for rows, description in ROWS.items():
         if summary.get(rows):
-            yield description, [_cells(metric, summary[rows][metric]) for metric in METRICS if metric in summary[rows]]
+            metrics = [metric for metric in METRICS if metric in summary[rows]]
+            yield description, [line for metric in metrics for line in _lines(metric, summary[rows][metric])]
 
 
 def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
@@ -167,18 +168,18 @@ def _verdicts(values: Mapping[str, Any], *, named: bool) -> str:
     return f"{', '.join(phrases[:-1])} and {phrases[-1]}"
 
 
-def _cells(metric: Metric, values: Mapping[str, Any]) -> list[str]:
+def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
     error = "" if values["error"] is None else f" ± {values['error']:.2g}"
     form = ".4g" if metric == "log_likelihood" else ".3f"
-    noisy = "" if values.get("alone_with_noise") is None else f" ({values['alone_with_noise']:{form}} with noise)"
-    return [
+    yield [
         METRICS[metric],
-        _number(values["alone"], form) + noisy,
-        _number(values["played"], form),
+        *(_number(values[name], form) for name in ("alone", "played")),
         _number(values["mean"], "+.3g") + error,
         f"{_number(values['worst'], '+.3g')} ({values['worst_player']:.12})",
         *(f"{len(values[verdict]):,}" for verdict in ("gained", "lost")),
     ]
+    if (noisy := values.get("alone_with_noise")) is not None:
+        yield ["(with noise)", _number(noisy, form), *[""] * (len(GAIN_HEADS) - 2)]
 
 
 def _number(value: float | None, form: str) -> str:

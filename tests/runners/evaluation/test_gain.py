@@ -122,7 +122,8 @@ def test_the_noisy_baseline_is_the_private_run_with_self_weight_one(tmp_path):
         assert [p["gains"][rows]["log_likelihood"]["alone_with_noise"] for p in run.players] == pytest.approx(expected)
         assert run.summary["gain"][rows]["log_likelihood"]["alone_with_noise"] == pytest.approx(np.mean(expected))
     assert all(player.gain.played == player.gain.alone_with_noise != player.gain.alone for player in alone.players)
-    assert all("with noise" in lines[0][1] for _, lines in gain_cells(run.summary["gain"]))
+    _, (_, lines) = gain_cells(run.summary["gain"])
+    assert lines[1][:2] == ["(with noise)", f"{np.mean(expected):.4g}"]
 
 
 def test_a_factory_that_returns_the_played_model_does_not_lift_its_budget():

@@ -84,11 +84,12 @@ def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]
     """Yields a table of the gains over training alone for each set of rows on which gains were measured.
 
     Each item is a pair: a description of the set, such as `the test rows`, and the table. The table has one row per
-    metric, and its column headings are `GAIN_HEADS`.
+    metric, and its column headings are `GAIN_HEADS`. Under a privacy budget, a second row has the noisy baseline.
     """
     for rows, description in ROWS.items():
         if summary.get(rows):
-            yield description, [_cells(metric, summary[rows][metric]) for metric in METRICS if metric in summary[rows]]
+            metrics = [metric for metric in METRICS if metric in summary[rows]]
+            yield description, [line for metric in metrics for line in _lines(metric, summary[rows][metric])]
 
 
 def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
@@ -99,7 +100,7 @@ def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
     """
     result: dict[str, dict[str, Any]] = {}
     for gain in () if gains is None else gains.measured:
-        names = ("error", "verdict", "played", "alone", "count")
+        names = ("error", "verdict", "played", "alone", "alone_with_noise", "count")
         result.setdefault(gain.rows, {})[gain.metric] = {"gain": gain.value, **{n: getattr(gain, n) for n in names}}
     return result or None
 
@@ -116,6 +117,7 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
         return None
     worst = min(each, key=lambda name: each[name].value)
     errors = [gain.error for gain in each.values() if gain.error is not None]
+    noisy = [gain.alone_with_noise for gain in each.values() if gain.alone_with_noise is not None]
     independent = rows == "held_out" and len(errors) == len(each)  # on common rows the errors are correlated
     return {
         "players": len(each),
@@ -125,6 +127,7 @@ def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Row
         "worst_player": worst,
         "played": sum(gain.played for gain in each.values()) / len(each),
         "alone": sum(gain.alone for gain in each.values()) / len(each),
+        "alone_with_noise": sum(noisy) / len(each) if len(noisy) == len(each) else None,
         **{verdict: [name for name in each if each[name].verdict == verdict] for verdict in ("gained", "lost")},
     }
 
@@ -165,15 +168,18 @@ def _verdicts(values: Mapping[str, Any], *, named: bool) -> str:
     return f"{', '.join(phrases[:-1])} and {phrases[-1]}"
 
 
-def _cells(metric: Metric, values: Mapping[str, Any]) -> list[str]:
+def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
     error = "" if values["error"] is None else f" ± {values['error']:.2g}"
-    return [
+    form = ".4g" if metric == "log_likelihood" else ".3f"
+    yield [
         METRICS[metric],
-        *(_number(values[name], ".4g" if metric == "log_likelihood" else ".3f") for name in ("alone", "played")),
+        *(_number(values[name], form) for name in ("alone", "played")),
         _number(values["mean"], "+.3g") + error,
         f"{_number(values['worst'], '+.3g')} ({values['worst_player']:.12})",
         *(f"{len(values[verdict]):,}" for verdict in ("gained", "lost")),
     ]
+    if (noisy := values.get("alone_with_noise")) is not None:
+        yield ["(with noise)", _number(noisy, form), *[""] * (len(GAIN_HEADS) - 2)]
 
 
 def _number(value: float | None, form: str) -> str:

@@ -609,7 +609,7 @@ class NoStoryError(ValueError):
 
 
 def animate(run: RunPath | str | Run, out: RunPath | str | None = None) -> RunPath:
-    """Writes an animation of the graph. The animation shows how each player's samples change during a run.
+    """Writes an animation of the graph. The animation shows which classes each player generates during a run.
 
     Arguments:
         run: a run directory, its URL, or a `Run`.
@@ -674,7 +674,7 @@ def _frames(view: Run) -> Iterator[Image.Image]:
             picture.paste(cell.resize(size, Image.Resampling.NEAREST if scale >= 1 else Image.Resampling.BOX), (x, y))
             draw.text((places[k][0], frame[3] + 8), plan.names[k][:_LONGEST_LABEL], _INK, small, anchor="mm")
         moment = "before the first move" if sheet.time == 0 else f"after {view.clock.count(float(f'{sheet.time:.3g}'))}"
-        draw.text((_MARGIN, 12), f"What each player generates {moment}", _INK, large)
+        draw.text((_MARGIN, 12), f"{sheet.shows.capitalize()}, {moment}", _INK, large)
         done = _WIDTH * (sheet.time / end if end else 1)
         draw.rectangle((0, _HEIGHT - 4, done, _HEIGHT), COLOURS[0])
         yield picture

@@ -416,7 +416,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
         name. `predicted` holds the predicted noise floor and convergence rate. `reference` holds the name of the point
         from which errors are measured: `equilibrium` or `long-run mean`. `names` and `classes` hold the names
         of the players and of the classes. `graph` holds the players' positions in [0, 1], and the edges with their
-        weights α. `sheets` and `story` hold images of generated samples.
+        weights α. `sheets` holds images of generated samples, and `story` the frames of the animation.
 
         `measures` holds the player metrics in order of time. They are stored as base64 of 16-bit codes on a logarithmic
         scale, where 0 means unknown. `bands` holds the limits that theory predicts for the errors. Its entries `low`
@@ -451,7 +451,7 @@ def _script_data(view: Run, at: NDArray[np.int64], drawing: Drawing | None, axis
         "measures": measures,
         "graph": None if drawing is None else drawing.data(),
         "sheets": [_sheet_data(sheet, titles) for sheet in read_sheets(view.folder)],
-        "story": [_sheet_data(sheet, titles) for sheet in read_story(view.folder)],
+        "story": [_sheet_data(sheet, titles) | {"shows": sheet.shows} for sheet in read_story(view.folder)],
         "classes": [escaped(str(name)) for name in (view.summary or {}).get("class_names") or []],
     }
 

@@ -34,6 +34,9 @@ _SHEETS, _STORY = "sheets", "story"
 _PLAYERS_KEY = "players"
 """The key of the PNG text chunk that lists the players."""
 
+_SHOWS_KEY = "shows"
+"""The key of the PNG text chunk that states what an animation frame shows."""
+
 _MOST_SHEETS = 60
 """The maximum number of image grids (sheets) that are read from a run."""
 
@@ -46,11 +49,13 @@ class Sheet:
         time: the `time` of the record.
         players: the names of the players, from top to bottom. Each player's part of the image has the same height.
         png: the image, encoded as PNG.
+        shows: what a frame of the animation shows of each player, for use in a caption. It is empty for other sheets.
     """
 
     time: float
     players: tuple[str, ...]
     png: bytes
+    shows: str = ""
 
 
 def write_sheet(sheet: Sheet, run: RunPath, kind: str = _SHEETS) -> RunPath:
@@ -81,8 +86,9 @@ def read_sheets(run: RunPath | str, kind: str = _SHEETS) -> list[Sheet]:
     sheets = []
     for file in (files[k] for k in evenly_spaced(len(files), _MOST_SHEETS).tolist()):
         png = file.read_bytes()
-        names = parse_json(Image.open(io.BytesIO(png)).info[_PLAYERS_KEY])
-        sheets.append(Sheet(float(file.stem), tuple(names), png))
+        about = Image.open(io.BytesIO(png)).info
+        shows = str(about.get(_SHOWS_KEY, _SUMMARY if kind == _STORY else ""))[:_LONGEST_CAPTION]
+        sheets.append(Sheet(float(file.stem), tuple(parse_json(about[_PLAYERS_KEY])), png, shows))
     return sheets
 
 
@@ -91,7 +97,9 @@ def read_story(run: RunPath | str) -> list[Sheet]:
     return read_sheets(run, _STORY)
 
 
-def _encode_sheet(time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8], *, enlarge: int = 0) -> Sheet:
+def _encode_sheet(
+    time: float, players: Sequence[Hashable], pixels: NDArray[np.uint8], *, enlarge: int = 0, shows: str = ""
+) -> Sheet:
     """Encodes an image as the PNG of a `Sheet`, after enlarging it up to a width of `enlarge` pixels.
 
     `pixels` has the shape `[rows, columns]` or `[rows, columns, 3]`.
@@ -104,9 +112,11 @@ def _encode_sheet(time: float, players: Sequence[Hashable], pixels: NDArray[np.u
     names = tuple(str(player) for player in players)
     about = PngImagePlugin.PngInfo()
     about.add_itxt(_PLAYERS_KEY, json.dumps(names))
+    if shows:
+        about.add_itxt(_SHOWS_KEY, shows)
     buffer = io.BytesIO()
     image.quantize(64).save(buffer, format="PNG", pnginfo=about, optimize=True)
-    return Sheet(time, names, buffer.getvalue())
+    return Sheet(time, names, buffer.getvalue(), shows)
 
 
 # --- sheets of images ------------------------------------------------------------------------------------------------
@@ -271,15 +281,23 @@ A single generated image of this size would be unrecognisable.
 _RING, _HOLE = 128, 52
 """The outer and inner diameters of a ring chart of class proportions, in pixels."""
 
+_MEANS = "class averages of generated images"
+_EXAMPLES = "one generated image per class"
+_SHARES = "class shares of generated rows"
+_SUMMARY = "summary of generated classes"
+"""The captions of frames. `_SUMMARY` is for frames that mix the other kinds, or that were stored without a caption."""
+
+_LONGEST_CAPTION = 80
+
 Pixels = NDArray[np.uint8]
 
 
 class Story:
     """Records about 30 animation frames of what players generate during a run, more densely at its beginning.
 
-    For a player that generates images, a frame has one cell per class. The image in a cell is fainter the less often
-    the player generates that class. For other data, a ring chart shows the class proportions. Only the variables that a
-    player may publish are shown.
+    For a player that generates images, a frame has one cell per class. A cell shows one generated image, or the class
+    average if the images are tiny. It is fainter the less often the player generates that class. For other data, a ring
+    chart shows the class proportions. Only the variables that a player may publish are shown.
 
     Arguments:
         examiner: the object that classifies the generated rows.
@@ -303,13 +321,16 @@ class Story:
             return
         game, self._game = self._game, None  # restored below, unless drawing raises
         samples = observed.samples or _from_means(game, observed)
-        cells = [_player_picture(batch, self._examiner) for batch in samples.values()]
-        if shapes := [cell.shape for cell in cells if cell is not None]:
-            canvas = np.full((len(cells), *np.max(shapes, axis=0)), 255, np.uint8)  # [players, height, width, 3]
-            for k, cell in enumerate(cells):
-                if cell is not None:
-                    canvas[k, : cell.shape[0], : cell.shape[1]] = cell
-            write_sheet(_encode_sheet(observed.time, tuple(samples), np.concatenate(canvas)), self._run, _STORY)
+        pictures = [_player_picture(batch, self._examiner) for batch in samples.values()]
+        if cells := [(k, *picture) for k, picture in enumerate(pictures) if picture is not None]:
+            shape = np.max([cell.shape for _, cell, _ in cells], axis=0)
+            canvas = np.full((len(pictures), *shape), 255, np.uint8)  # [players, height, width, 3]
+            for k, cell, _ in cells:
+                canvas[k, : cell.shape[0], : cell.shape[1]] = cell
+            captions = {caption for *_, caption in cells}
+            shows = captions.pop() if len(captions) == 1 else _SUMMARY
+            frame = _encode_sheet(observed.time, tuple(samples), np.concatenate(canvas), shows=shows)
+            write_sheet(frame, self._run, _STORY)
         self._game, self._last = game, observed.time
 
 
@@ -324,8 +345,8 @@ def _from_means(game: Game, observed: Observation) -> dict[Hashable, Batch | Non
     return samples
 
 
-def _player_picture(batch: Batch | None, examiner: Examiner) -> Pixels | None:
-    """Returns a player's part of an animation frame, or None if its published rows cannot be classified."""
+def _player_picture(batch: Batch | None, examiner: Examiner) -> tuple[Pixels, str] | None:
+    """Returns a player's part of a frame and its caption, or None if its published rows cannot be classified."""
     if batch is None or (space := batch.space.publishable()) is None:
         return None
     batch = batch.restrict(space)
@@ -333,13 +354,15 @@ def _player_picture(batch: Batch | None, examiner: Examiner) -> Pixels | None:
     if shares is None or not 1 < len(shares) <= _MOST_CLASSES:
         return None
     if image is None:
-        return _ring(shares)
+        return _ring(shares), _SHARES
     classes = examiner.classes(batch)
     return None if classes is None else _class_grid(batch[image], np.asarray(classes), shares)
 
 
-def _class_grid(images: NDArray[np.generic], classes: NDArray[np.int64], shares: NDArray[np.float64]) -> Pixels:
-    """Returns a grid with one generated image per class.
+def _class_grid(
+    images: NDArray[np.generic], classes: NDArray[np.int64], shares: NDArray[np.float64]
+) -> tuple[Pixels, str]:
+    """Returns a grid with one generated image per class, and its caption.
 
     The image of a rare class is fainter, and the cell of a very rare class is blank.
 
@@ -353,14 +376,15 @@ def _class_grid(images: NDArray[np.generic], classes: NDArray[np.int64], shares:
     lines = max(1, round(math.sqrt(count / 2)))
     across = -(-count // lines)
     shown = np.ones((lines * height, across * width, 3))
+    averaged = max(height, width) <= _COARSE
     for k in np.flatnonzero(shares >= CAN_GENERATE):
         of_class = np.flatnonzero(classes == k)
         if len(of_class):
-            drawn = pixels[of_class].mean(axis=0) if max(height, width) <= _COARSE else pixels[of_class[0]]
+            drawn = pixels[of_class].mean(axis=0) if averaged else pixels[of_class[0]]
             top, left = k // across * height, k % across * width
             strength = min(1.0, math.sqrt(count * shares[k]))
             shown[top : top + height - 1, left : left + width - 1] = 1 - strength * (1 - drawn)
-    return (255 * shown).round().astype(np.uint8)
+    return (255 * shown).round().astype(np.uint8), _MEANS if averaged else _EXAMPLES
 
 
 def _ring(shares: NDArray[np.float64]) -> Pixels:

@@ -90,7 +90,7 @@ function drawGraph() {
     c.strokeText(text, u, y + 4); c.fillText(text, u, y + 4);
   }
 }
-/* Draws each player as its latest generated samples at the selected time. */
+/* Draws each player as its latest frame of the animation at the selected time. */
 function lastOf(sheets) { const seen = sheets.filter((s) => s.time <= (T ? data.times[now] : 0) + 1e-9).length; return Math.max(0, seen - 1); }
 function drawStory(c, w, h, order) {
   const at = lastOf(data.story), lines = data.story[at].players, image = story[at];
@@ -205,12 +205,13 @@ function drawSheet() {
   box.querySelector("figcaption").textContent = `Generated samples after ${tellTime(sheet.time)} ${data.unit}, ${names.length ? `player ${names.join(", ")} from top to bottom` : "one row per player"}. The slider selects among ${data.sheets.length} snapshots.`;
 }
 
+const storyCaption = (shows) => `Shown for each player: ${shows}.${shows.includes("image") ? " Rarer classes are fainter." : ""}`;
 function update() {
   const m = measures[chosen];
   $("when").textContent = T ? `${tellTime(data.times[now])} ${data.unit}` : "no record";
   $("slider").setAttribute("aria-valuetext", $("when").textContent);
   $("legend").hidden = !m || !data.graph;
-  if (chosen === STORY) $("scale").textContent = "Each player is shown by its generated samples, with one slot per class. Rarer classes are fainter." + (data.classes.length ? ` Classes in order: ${data.classes.join(", ")}.` : "");
+  if (chosen === STORY) $("scale").textContent = storyCaption(data.story[lastOf(data.story)].shows) + (data.classes.length ? ` Classes in order: ${data.classes.join(", ")}.` : "");
   if (m) { const [low, high] = rangeOf(m); $("scale").textContent = `Colour: ${m.label}, on a logarithmic scale`; $("low").textContent = tell(low); $("high").textContent = tell(high); }
   $("told").textContent = picked >= 0 && T ? `Player ${data.names[picked]}: ${Object.values(measures).map((x) => `${x.label} ${tell(valueOf(x, now, picked))}`).join(", ")}` : "";
   drawGraph();
@@ -220,7 +221,7 @@ function update() {
 function redraw() { edges = null; drawCurves(); update(); }
 function moveTo(t) { now = Math.max(0, Math.min(T - 1, t)); $("slider").max = Math.max(0, T - 1); $("slider").value = now; }
 function offerChoices() {
-  const told = firstChoice() === STORY ? [new Option("generated samples", STORY, false, chosen === STORY)] : [];
+  const told = firstChoice() === STORY ? [new Option(data.story.at(-1).shows, STORY, false, chosen === STORY)] : [];
   $("measure").replaceChildren(...told, ...Object.entries(measures).map(([name, m]) => new Option(m.label, name, false, name === chosen)));
   $("player").replaceChildren(new Option("none", -1), ...data.names.map((name, k) => new Option(name, k, false, k === picked)));
 }

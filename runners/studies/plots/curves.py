@@ -7,7 +7,7 @@ import pyarrow as pa
 from matplotlib.lines import Line2D
 
 from ...engines.clocks import Axis, mixed_clocks_note
-from ...evaluation.pictures import Picture, curve_style, plain_texts
+from ...evaluation.pictures import LINE_STYLES, Picture, curve_style, plain_texts
 from ..clock_columns import clocks_of, require_axis
 from ..column_checks import require_columns
 from ..curves import PREDICTED_CURVES
@@ -17,9 +17,19 @@ from ..results import Rows, Study
 from ..study import FigureSection, StudyError
 from .labels import Labels
 from .layout import LONGEST, add_legend, describe, new_panel
-from .trials import describe_means, mean_and_interval, omitted_series, require_numbers, series_of, shown_trials
+from .trials import (
+    MOST_SERIES,
+    describe_means,
+    mean_and_interval,
+    omitted_series,
+    require_numbers,
+    series_of,
+    shown_trials,
+)
 
 _WORK = "the runs share no clock: moves measure work, and do not show which run is faster"
+
+_INTERPOLATED = "lines without markers are interpolated, because their trials were measured at different positions"
 
 _PREDICTED: dict[str, Any] = {"linewidth": 0.9, "color": "black", "linestyle": (0, (3, 2))}
 
@@ -29,9 +39,10 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
     """Draws the mean over seeds of the curve `y` against `x`, with a colour and a marker for each value of `by`.
 
     If `x` is not given, the horizontal axis is a clock that all trials share; see `shared_axis`. Trials with different
-    record times are interpolated over the range that all of them cover. Confidence intervals are computed as in
-    `draw_lines`. If `y` also names `predicted_error_rms`, the predicted band is drawn instead of the intervals. On a
-    logarithmic axis the logarithms are averaged. The result is None if the study kept no curves.
+    record times are interpolated over the range that all of them cover. Their mean is drawn without markers,
+    because a marker stands for a measurement. Confidence intervals are computed as in `draw_lines`. If `y` also names
+    `predicted_error_rms`, the predicted band is drawn instead of the intervals. On a logarithmic axis the logarithms
+    are averaged. The result is None if the study kept no curves.
 
     Raises:
         StudyError: a column does not exist, or the axis does not mean the same in all trials.
@@ -51,10 +62,13 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
     predicted = trial_curves(found.curves, over, PREDICTED_CURVES, log_x=log_x, log_y=log) if banded else {}
     drawn: list[tuple[int, str, Any, Sample]] = []
     bands: dict[int, Any] = {}
+    interpolated: set[int] = set()
     for k, (label, series) in enumerate(series_of(rows, section.by)):
         if trials := [row for row in series if row["trial"] in curves]:
             lines = [curves[row["trial"]] for row in trials]
             places = common_grid(lines, log=log_x)
+            if not all(np.array_equal(line.x, places) for line in lines):
+                interpolated.add(k)
             drawn.append((k, label, places, Sample([row["seed"] for row in trials], on_grid(lines, places, log=log))))
             if all(row["trial"] in predicted for row in trials):
                 bands[k] = mean_band([predicted[row["trial"]] for row in trials], places, log=log)
@@ -65,8 +79,13 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
     figure, panel = new_panel(section)
     entries = []
     for (k, label, places, sample), half in zip(drawn, intervals.halves, strict=True):
-        middle, low, high = mean_and_interval(sample, half, log)
-        (line,) = panel.plot(places, middle, linewidth=1.3, **curve_style(k, len(places)))
+        middle, low, high = mean_and_interval(sample, half, log, y)
+        style = curve_style(k, len(places))
+        if k in interpolated:
+            turn = k + k // (MOST_SERIES // 2)  # a colour that is used again gets another line style
+            dashes = "-" if bands else LINE_STYLES[turn % len(LINE_STYLES)]  # predictions are dashed
+            style |= {"marker": "none", "linestyle": dashes}
+        (line,) = panel.plot(places, middle, linewidth=1.3, **style)
         entries += [(line, label)] if section.by else []
         if k in bands:
             expected, low, high = bands[k]
@@ -81,7 +100,8 @@ def draw_curves(found: Study, section: FigureSection) -> Picture | None:
     warning = _WORK if over == "moves" and mixed_clocks_note(clocks) else ""
     shows = describe_means([sample for *_, sample in drawn], log)
     unpredicted = "these trials have no predicted band" if banded and not bands else ""
-    describe(figure, shows, [note, unpredicted, warning, omitted_series(rows, section.by)])
+    between = _INTERPOLATED if interpolated else ""
+    describe(figure, shows, [note, between, unpredicted, warning, omitted_series(rows, section.by)])
     labels, is_clock = Labels.of(found, section, rows), over in get_args(Axis) and over not in section.labels
     panel.set(xlabel=next(iter(clocks)).label(over) if is_clock else labels.axis(over), ylabel=labels.axis(y))
     add_legend(panel, entries, labels.setting(section.by, rows))

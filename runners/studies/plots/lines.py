@@ -26,7 +26,7 @@ def draw_lines(found: Study, section: FigureSection) -> Picture | None:
     If all settings have the same seeds, each interval is computed from the seed-by-seed differences to a reference
     point, which is circled. Otherwise each interval is Student's interval of the mean. A note in the figure states
     which kind of interval is shown. No interval is drawn for a single seed, or for a prediction that is drawn beside
-    another column.
+    another column. Intervals end at the limits of a built-in metric, such as 1 for an accuracy.
 
     A setting is left out if one of its trials has no value. On a logarithmic axis the logarithms are averaged.
     Non-numeric values of `x` are placed side by side as categories. If `x` has both numeric and non-numeric values,
@@ -163,7 +163,7 @@ def _means(
     reference = None
     lines: list[list[tuple[float, ...]]] = [[] for _ in series]
     for number, ((k, x), sample) in enumerate(samples.items()):
-        lines[k].append((x, *mean_and_interval(sample, intervals.halves[number] if note else 0.0, log)))
+        lines[k].append((x, *mean_and_interval(sample, intervals.halves[number] if note else 0.0, log, y)))
         if note and number == intervals.reference:
             reference = k, x, lines[k][-1][1]
     return _Means([sorted(line) for line in lines], list(samples.values()), note, reference)
@@ -193,7 +193,7 @@ def _draw_levels(
     for number, ((value,), trials) in enumerate(rows_by(rows, section.x).items()):
         if (sample := _sample(trials, y, log)) is None:
             continue
-        height = mean_and_interval(sample, 0.0, log)[0]
+        height = mean_and_interval(sample, 0.0, log, y)[0]
         label = value_text(value) + (f" ({', '.join(suffix)})" if suffix else "")
         if same := [line for line in levels if np.asarray(line.get_ydata())[0] == height]:
             same[0].set(color="0.3", label=f"{same[0].get_label()},\n{label}")

@@ -10,6 +10,7 @@ from ..column_checks import require_columns, selecting_columns
 from ..curves import mean_or_none
 from ..intervals import Sample
 from ..mean_curves import LARGEST
+from ..ranges import range_of
 from ..results import Rows, Study, rows_by, successful_trials
 from ..study import FigureSection, StudyError
 from .labels import value_text
@@ -70,13 +71,21 @@ def categories_of(rows: Rows, x: str) -> dict[Any, int]:
     return {} if all(isinstance(v, int | float) for v in values) else {v: k for k, v in enumerate(values)}
 
 
-def mean_and_interval(sample: Sample, half: Any, log: bool) -> list[Any]:
+def mean_and_interval(sample: Sample, half: Any, log: bool, column: str) -> list[Any]:
     """Returns the mean of a sample, and the lower and the upper end of its confidence interval.
 
     With `log`, the sample holds logarithms, and the three results are converted back to the original scale.
+
+    The interval is cut to the values that `column` can take, such as [0, 1] for an accuracy. This keeps its coverage,
+    because the true mean lies in that range. A user's column may have the name of a built-in one, so the interval is
+    not cut if the sample itself leaves the range.
     """
     mean = sample.values.mean(axis=0)
-    return [np.exp(value) if log else value for value in (mean, mean - half, mean + half)]
+    values, mean, low, high = (np.exp(v) if log else v for v in (sample.values, mean, mean - half, mean + half))
+    lowest, highest = range_of(column)
+    if lowest <= values.min() and values.max() <= highest:
+        low, high = np.maximum(low, np.minimum(lowest, mean)), np.minimum(high, np.maximum(highest, mean))
+    return [mean, low, high]
 
 
 def describe_means(samples: Sequence[Sample], log: bool) -> str:

@@ -165,3 +165,46 @@ def draw_figure_of(section: FigureSection, **first: float) -> Figure | None:
     table, _ = tabulate({"row": row, "curve": None} for row in rows)
     file = FILE.model_copy(update={"figures": {"one": section}})
     return draw_figure(replace(study, table=table, file=file), "one")
+
+
+def of_seeds(column, values, times=([0.0, 1.0],) * 3):
+    """One setting with three seeds. Each trial has one value of `column`, and measures it at its own times."""
+    trials = [
+        {
+            "row": {"trial": k, "point": 0, "x": 1, "kind": "a", "seed": k, "outcome": "finished", column: value},
+            "curve": {"time": at, column: [value] * len(at)},
+        }
+        for k, (value, at) in enumerate(zip(values, times, strict=True))
+    ]
+    return Study(Path("nowhere"), FILE, 3, *tabulate(trials))
+
+
+@pytest.mark.parametrize(("last", "marked"), [([0.0, 5.0, 9.0], True), ([0.0, 4.0, 9.0], False)])
+def test_curves_have_markers_only_where_all_seeds_were_measured(last, marked):
+    found = of_seeds("accuracy", [0.5, 0.6, 0.7], [[0.0, 5.0, 9.0], [0.0, 5.0, 9.0], last])
+    figure = draw_curves(found, FigureSection(kind="curves", x="time", y=["accuracy"]))
+    (line,) = figure.axes[0].get_lines()
+    assert (line.get_marker() != "none") == marked == (list(line.get_xdata()) == [0, 5, 9])
+    assert ("interpolated" in figure.get_supxlabel()) != marked
+
+
+@pytest.mark.parametrize("scale", ["linear", "log"])
+@pytest.mark.parametrize(
+    ("column", "values", "lowest", "highest"),
+    [
+        ("accuracy_group_3", [0.1, 0.6, 0.95], 0, 1),
+        ("mean_auc", [0.1, 0.6, 0.95], 0, 1),
+        ("equilibrium_error_rms", [0.1, 0.6, 0.95], 0, np.inf),
+        ("gain_mean", [0.1, 0.6, 0.95], -np.inf, np.inf),
+        ("accuracy", [10.0, 60.0, 95.0], -np.inf, np.inf),  # a user's column in per cent
+    ],
+)
+def test_intervals_end_at_the_limits_of_their_metric(column, values, lowest, highest, scale):
+    sample, back = (np.log(values), np.exp) if scale == "log" else (values, np.array)
+    expected = back(stats.t.interval(0.95, 2, np.mean(sample), stats.sem(sample))).clip(lowest, highest)
+    found = of_seeds(column, values)
+    bars = draw_lines(found, FigureSection(x="x", y=[column], y_scale=scale)).axes[0].collections[0]
+    band = draw_curves(found, FigureSection(kind="curves", x="time", y=[column], y_scale=scale)).axes[0].collections[0]
+    for drawn in (bars, band):
+        heights = drawn.get_paths()[0].vertices[:, 1]
+        assert (heights.min(), heights.max()) == pytest.approx(expected)

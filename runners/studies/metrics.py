@@ -1,12 +1,15 @@
 """Study metrics: numbers that are computed from the outcome of each trial."""
 
+import json
 import math
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from typing import Any, Protocol
 
 from ...agents.plugins import Plugin, describe_exception, is_number
 from ...topology.plugins import load_plugin, plugin_name
 from ..evaluation.outcome import Outcome
+from .code_digest import code_digest
 from .metric_references import OBJECT, ROLE, column_name, reference_of
 from .study import StudyError
 
@@ -45,6 +48,25 @@ def load_metric(name: str, entry: Any) -> StudyMetric:
                 f"script again with the same `out`, or call study(DIRECTORY, measure={{{name!r}: ...}})"
             )
     return Plugin(ROLE, load_plugin(ROLE, entry)).function
+
+
+def metric_code(study_metrics: Mapping[str, Any], player_metrics: Iterable[Any]) -> dict[str, str]:
+    """Returns the `code_digest` of each of the user's metrics, by name.
+
+    A metric that cannot be loaded is left out. A finished study does not need it, and a trial reports the error.
+
+    Arguments:
+        study_metrics: the user's entries of `StudyFile.measure`, or Python objects in their place.
+        player_metrics: the references in `play.metrics` of all points.
+    """
+    given = {name: one if callable(one) else reference_of(name, one) for name, one in study_metrics.items()}
+    of_players = {one if isinstance(one, str) else json.dumps(one, sort_keys=True): one for one in player_metrics}
+    loaded = {}
+    for role, references in ((ROLE, given), ("player metric", of_players)):
+        for name, reference in references.items():
+            with suppress(Exception):  # Importing the user's module can raise anything.
+                loaded[name] = load_plugin(role, reference)
+    return {name: code_digest(metric) for name, metric in loaded.items()}
 
 
 def metric_columns(name: str, entry: Any, outcome: Outcome, taken: Collection[str], trial: str) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, TypeAlias
 
 import numpy as np
@@ -17,10 +18,14 @@ _Row: TypeAlias = Mapping[str, Any]
 
 @dataclass(frozen=True)
 class Objective:
-    """A column by which a study ranks its settings, and whether higher values are better."""
+    """A column by which a study ranks its settings, and whether higher values are better.
+
+    `failed_points` holds the numbers of the points at which a trial failed. These points are not ranked.
+    """
 
     column: str
     maximise: bool
+    failed_points: frozenset[int] = frozenset()
 
     @staticmethod
     def parse(text: str) -> "Objective":
@@ -38,11 +43,11 @@ class Objective:
         return f"{'max' if self.maximise else 'min'}:{self.column}"
 
     def is_known(self, point: _Row) -> bool:
-        """Returns whether every trial of a point has a value in the objective's column.
+        """Returns whether every trial of a point succeeded and has a value in the objective's column.
 
         A mean over only some of the seeds would be biased.
         """
-        return bool(point.get(f"{self.column}_count") == point["trials"])
+        return point["point"] not in self.failed_points and point.get(f"{self.column}_count") == point["trials"]
 
     def ranked(self, points: Sequence[_Row]) -> list[_Row]:
         """Sorts rows of `Study.points` from the best to the worst. Rows that cannot be ranked come last."""
@@ -61,9 +66,7 @@ def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row
     """
     column, ranked = objective.column, [point for point in objective.ranked(points) if objective.is_known(point)]
 
-    def setting(point: _Row) -> str:
-        return ", ".join(f"{key}={point[key]}" for key in varied)
-
+    setting = partial(setting_text, varied)
     if not ranked:
         return f"No setting is ranked, because none has a value of {column} for all its seeds."
     best, *others = ranked
@@ -75,7 +78,8 @@ def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row
         values.setdefault(row["point"], []).append((row["seed"], row[column]))
     leads = [_difference(values[best["point"]], values[other["point"]]) for other in others]
     lead, second = leads[0], setting(others[0])
-    sentences = [f"{setting(best)} has the {'highest' if objective.maximise else 'lowest'} {column}, {value}."]
+    among = f"Among the {len(ranked)} ranked settings, " if objective.failed_points else ""
+    sentences = [f"{among}{setting(best)} has the {'highest' if objective.maximise else 'lowest'} {column}, {value}."]
     evidence = f"{with_error(lead.size, lead.error, 2)} ({lead.test})"
     if lead.size == 0 and not lead.error:
         sentences.append(f"It is tied with {second}.")
@@ -89,9 +93,15 @@ def headline(objective: Objective, points: Sequence[_Row], trials: Sequence[_Row
     if close and lead.p is not None:
         which = setting(close[0]) if len(close) == 1 else f"{len(close)} further settings"
         sentences.append(f"It is not distinguishable from {which}{' either' if lead.p > _LEVEL else ''}.")
-    if left_out := len(points) - len(ranked):
-        sentences.append(f"Not ranked for lack of values: {left_out} of {len(points)} settings.")
+    settings = {point["point"] for point in points} | objective.failed_points
+    if left_out := len(settings - objective.failed_points) - len(ranked):
+        sentences.append(f"Not ranked for lack of values: {left_out} of {len(settings)} settings.")
     return " ".join(sentences)
+
+
+def setting_text(varied: Sequence[str], row: _Row) -> str:
+    """Returns the values of the varied keys in the row of a point or a trial, as `key=value, …`."""
+    return ", ".join(f"{key}={row[key]}" for key in varied)
 
 
 @dataclass(frozen=True)

@@ -41,6 +41,7 @@ from .results import (
     mean_words,
     read_study,
     successful_trials,
+    trial_count,
 )
 from .study import StudyError, finding_cells
 from .titles import axis_title, column_title, reference_of
@@ -108,7 +109,7 @@ def render_study(found: Study) -> str:
         "report_study.html",
         settings=file.model_dump(mode="json", by_alias=True),
         name=file.name,
-        outcome=f"{len(rows)} of {found.planned} trials",
+        outcome=trial_count(found),
         about=origin,
         notes=notes,
         answer=found.answer,

@@ -6,7 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 from functools import cached_property
 from html import escape
@@ -26,7 +26,7 @@ from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
 from .column_checks import measure_columns
 from .measures import built_in_measures
-from .objective import Objective, headline
+from .objective import Objective, headline, setting_text
 from .overwrites import applying_order
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study
 
@@ -36,7 +36,16 @@ FAILED = "failed"
 REORDERED = "reordered"
 """The optional key that marks a trial whose varied keys were applied in another order than the study file lists."""
 
+METRIC_CODE = "metric_code"
+"""The optional key under which a trial's result holds the `code_digest` of each of the user's metrics."""
+
 _WARNINGS = "warnings.json"
+
+_METRIC_CODE = "metric_code.json"
+"""The file with the digests of the metrics with which the study was last played."""
+
+_MOST_NAMED = 3
+"""The largest number of settings that a sentence about failed trials names."""
 
 MAIN_COLUMNS = (
     "accuracy_mean",
@@ -119,7 +128,7 @@ class Study:
     notes: tuple[str, ...] = ()
 
     def __repr__(self) -> str:
-        return f"<Study {self.file.name} in {self.path}: {len(self.table):,} of {self.planned:,} trials>"
+        return f"<Study {self.file.name} in {self.path}: {trial_count(self)}>"
 
     @property
     def varied(self) -> list[str]:
@@ -139,17 +148,20 @@ class Study:
 
         If the study has no objective, the settings are ranked by accuracy. If accuracy was not measured either, they
         are not ranked. The value is None if there are fewer than two settings, or if the study only checks a claim.
+
+        A setting with a failed trial is not ranked. The text begins by stating any failed or unplayed trials.
         """
         points, objective = self.points.to_pylist(), objective_of(self)
-        if len(points) < 2 or not self.varied:
+        if len(rows_by(self.table.to_pylist(), "point")) < 2 or not self.varied:
             return None
         if objective is not None:
-            return headline(objective, points, successful_trials(self), self.varied)
+            return _with_gaps(self, headline(objective, points, successful_trials(self), self.varied))
         if self.file.claim is not None:
             return None
-        return (
+        return _with_gaps(
+            self,
             "The settings are not ranked, because the study has no objective. Name one with --objective max:COLUMN or "
-            "min:COLUMN; for example, max:gain_mean ranks them by the mean gain over training alone."
+            "min:COLUMN; for example, max:gain_mean ranks them by the mean gain over training alone.",
         )
 
     @cached_property
@@ -167,12 +179,14 @@ class Study:
             return None
         counts = Counter(finding.verdict for finding in self.findings)
         if counts["does not agree"]:
-            return f"The measurement contradicts the claim in {counts['does not agree']} of {counts.total()} points."
-        if counts["not measured"]:
+            text = f"The measurement contradicts the claim in {counts['does not agree']} of {counts.total()} points."
+        elif counts["not measured"]:
             return f"{counts['not measured']} of {counts.total()} points were not measured: see which trials failed."
-        if counts["undecided"]:
-            return f"{counts['undecided']} of {counts.total()} points are undecided: play more seeds."
-        return f"The measurement agrees with the claim in all of its {counts.total()} points."
+        elif counts["undecided"]:
+            text = f"{counts['undecided']} of {counts.total()} points are undecided: play more seeds."
+        else:
+            text = f"The measurement agrees with the claim in all of its {counts.total()} points."
+        return _with_gaps(self, text)
 
     @cached_property
     def figures(self) -> dict[str, FigureSection]:
@@ -326,9 +340,35 @@ class Study:
         rows = points.slice(0, _MOST_SHOWN).to_pylist()
         cells = pd.DataFrame([[mean_words(row, name) for name in names] for row in rows], columns=names)
         more = f"<p>{len(points) - len(rows)} more points</p>" if len(points) > len(rows) else ""
-        title = f"{self.file.name}: {len(self.table)} of {self.planned} trials, {self.failed} failed"
+        title = f"{self.file.name}: {trial_count(self)}{'' if self.failed else ', 0 failed'}"
         best = "" if self.answer is None else f"<p><b>{escape(self.answer)}</b></p>"
         return f"{best}<p>{escape(title)}; mean ± standard error over seeds</p>{cells.to_html(index=False)}{more}"
+
+
+def trial_count(study: Study) -> str:
+    """Returns how many of the planned trials succeeded, and how many failed if any did."""
+    count = f"{len(study.table) - study.failed:,} of {study.planned:,} trials"
+    return f"{count} succeeded, {study.failed:,} failed" if study.failed else count
+
+
+def failure_note(study: Study) -> str:
+    """Returns a sentence that counts the failed trials and names their settings, or an empty string if none failed."""
+    if not study.failed:
+        return ""
+    settings = []
+    for trials in rows_by(study.table.to_pylist(), "point").values() if study.varied else ():
+        if failed := sum(row["outcome"] == FAILED for row in trials):
+            settings.append(f"{failed} of {len(trials)} with {setting_text(study.varied, trials[0])}")
+    if len(settings) > _MOST_NAMED:
+        settings[_MOST_NAMED:] = [f"others at {len(settings) - _MOST_NAMED} of the remaining settings"]
+    return f"{study.failed:,} of {study.planned:,} trials failed{': ' * bool(settings)}{'; '.join(settings)}."
+
+
+def _with_gaps(study: Study, conclusion: str) -> str:
+    """Puts sentences about failed and unplayed trials before a conclusion that was drawn without them."""
+    played = len(study.table)
+    partial = f"Only {played:,} of {study.planned:,} trials have been played." if played < study.planned else ""
+    return " ".join(filter(None, [failure_note(study), partial, conclusion]))
 
 
 def successful_trials(study: Study) -> Rows:
@@ -350,10 +390,13 @@ def objective_of(study: Study) -> Objective | None:
     The default is the highest accuracy. The result is None if the study names no objective and measured no accuracy.
     """
     if study.file.objective is not None:
-        return Objective.parse(study.file.objective)
-    if _DEFAULT_OBJECTIVE.column not in study.table.column_names:
+        objective = Objective.parse(study.file.objective)
+    elif any(map(_DEFAULT_OBJECTIVE.is_known, study.points.to_pylist())):
+        objective = _DEFAULT_OBJECTIVE
+    else:
         return None
-    return _DEFAULT_OBJECTIVE if any(map(_DEFAULT_OBJECTIVE.is_known, study.points.to_pylist())) else None
+    rows = study.table.to_pylist() if study.failed else []
+    return replace(objective, failed_points=frozenset(row["point"] for row in rows if row["outcome"] == FAILED))
 
 
 def leading_columns(study: Study) -> list[str]:
@@ -425,6 +468,7 @@ def read_study(path: RunPath | str) -> Study:
     """Reads the finished trials from the directory of a study. The study may be complete, running or killed.
 
     If a trial's file cannot be read, the trial counts as not played. The problem is logged and listed in `Study.notes`.
+    The same holds for a trial that was measured before a metric was edited, and has not been played again yet.
 
     Arguments:
         path: the directory, or its URL.
@@ -439,6 +483,11 @@ def read_study(path: RunPath | str) -> Study:
         raise StudyError(f"{where} is not a study directory: it holds no study.yaml")
     file = load_study(where / "study.yaml")
     results, notes = read_trials(where, file)
+    code = read_metric_code(where)
+    if edited := edited_metrics(results, code):
+        results = [result for result in results if not edited_metrics([result], code)]
+        notes += (f"trials that were measured before {edited} changed are left out; resume the study in {where}",)
+        logging.getLogger(__name__).warning(notes[-1])
     if wrong := sum(is_mislabelled(result, file) for result in results):
         notes += (
             f"{wrong} trials were played by an earlier version, in which a varied mapping replaced a varied key inside "
@@ -459,6 +508,30 @@ def is_mislabelled(result: Result, study: StudyFile) -> bool:
         return applying_order(study, {**study.experiment.get("variants", {}), **study.variants}) != list(study.vary)
     except ValueError:  # a study that cannot be played again can still be read
         return False
+
+
+def edited_metrics(results: Iterable[Result], code: Mapping[str, str]) -> str:
+    """Names the metrics that measured any of these trials with other code, or returns an empty string.
+
+    `code` holds the digest of each metric by name. A trial that has no digest of a metric is not compared.
+    """
+    names = {name for one in results for name, old in one.get(METRIC_CODE, {}).items() if code.get(name, old) != old}
+    return " and ".join(f"the metric {name!r}" for name in sorted(names))
+
+
+def write_metric_code(where: RunPath, code: Mapping[str, str]) -> None:
+    """Stores the digests of the metrics with which a study is being played."""
+    if code:
+        _write(where / _METRIC_CODE, _json(code))
+
+
+def read_metric_code(where: RunPath) -> dict[str, str]:
+    """Returns the digests of the metrics with which a study was last played. Earlier versions stored none."""
+    file = where / _METRIC_CODE
+    try:
+        return dict(load_json(file, dict)) if file.is_file() else {}
+    except ValueError as error:
+        raise StudyError(f"{file} is damaged ({error}); remove it and resume the study") from None
 
 
 def write_warnings(where: RunPath, messages: Sequence[str]) -> None:

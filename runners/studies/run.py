@@ -1,6 +1,7 @@
 """Plays the trials of a study in parallel."""
 
 import contextlib
+import logging
 import os
 import time
 import warnings
@@ -36,17 +37,22 @@ from .curves import PREDICTED_CURVES, RECORDED_CURVES, curve_of
 from .inputs import study_search
 from .measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
 from .metric_references import metric_entries, stored_entries
-from .metrics import StudyMetric, StudyMetricError, load_metric, metric_columns
+from .metrics import StudyMetric, StudyMetricError, load_metric, metric_code, metric_columns
 from .overwrites import applying_order, overwrite_warnings
 from .results import (
     FAILED,
+    METRIC_CODE,
     REORDERED,
     Result,
     Study,
     as_begun,
+    edited_metrics,
+    failure_note,
     is_mislabelled,
     open_study,
+    read_metric_code,
     read_trials,
+    write_metric_code,
     write_tables,
     write_trial,
     write_warnings,
@@ -90,6 +96,11 @@ def study(
 
     Failed trials are played again when a study is resumed. A setting causes one `IgnoredSettingWarning` if it has no
     effect in any trial, or if another setting overwrites it. The warning is also kept in `Study.notes`.
+
+    A failed trial raises no exception. It is logged and counted in `Study.failed`, and its setting is not ranked.
+
+    If the code of a metric has changed since an unfinished study was last played, the trials that the old code measured
+    are played again. A finished study keeps its values, with a note.
 
     Arguments:
         source: the name of a built-in study, a YAML file, a mapping with the same keys, or the directory of a study
@@ -138,6 +149,7 @@ def study(
     inputs: dict[int, tuple[Input, ...]] = {}  # by point, until they are recorded
     reviews: list[Review] = []
     player_metrics: dict[str, Any] = {}
+    player_references: list[Any] = []
     with_actors: dict[int, Experiment] = {}
     devices: dict[int, set[str]] = {}
 
@@ -149,6 +161,7 @@ def study(
             devices[len(reviews)] = devices_of(plan)
         reviews.append(review_settings(plan))
         player_metrics.update(plan.play.metrics)
+        player_references.extend(plan.play.metrics.values())
 
     trials = plan_trials(file, base, on_point)
     require_figures(file, player_metrics)
@@ -168,10 +181,16 @@ def study(
         write_warnings(where, messages)
         stored, _ = read_trials(where, file)
         finished = [one for one in stored if one["row"]["outcome"] != FAILED and not is_mislabelled(one, file)]
+        code = metric_code(user_metrics(measures), player_references)
+        finished, code, notes = _measured_alike(finished, len(trials), read_metric_code(where), code)
         numbers = {result["row"]["trial"] for result in finished}
         pending = [trial for trial in trials if trial.number not in numbers]
         if pending and changed_input is not None:
             raise StudyError(changed_input)
+        for note in notes:
+            logging.getLogger(__name__).warning(note)
+        if pending:
+            write_metric_code(where, code)
         if on_start is not None:
             on_start(where, len(finished), len(pending))
         written = time.monotonic()
@@ -188,6 +207,7 @@ def study(
                     # The inputs of a failed trial are not recorded, so that the user can still correct them.
                     if result["row"]["outcome"] != FAILED:
                         record_inputs(where, inputs.pop(result["row"]["point"], ()))
+                        result |= {METRIC_CODE: code} if code else {}
                     finished.append(result)
                     write_trial(where, result)
                     if on_trial is not None:
@@ -210,7 +230,39 @@ def study(
             messages.append(late[key])
             warn_ignored(late[key])
         write_warnings(where, messages)
-        return write_tables(where, file, finished)
+        found = write_tables(where, file, finished)
+    if found.failed:
+        logging.getLogger(__name__).warning("%s The column `error` gives the reasons.", failure_note(found))
+    return replace(found, notes=(*found.notes, *notes))
+
+
+def _measured_alike(
+    finished: list[Result], planned: int, stored: dict[str, str], current: dict[str, str]
+) -> tuple[list[Result], dict[str, str], list[str]]:
+    """Selects the finished trials that can be kept without mixing two versions of a metric in one column.
+
+    Arguments:
+        finished: the successful trials in the study's directory.
+        planned: the number of trials of the study.
+        stored: the digests of the metrics with which the study was last played.
+        current: the digests of the metrics that can be loaded now.
+
+    Returns:
+        The trials to keep, the digests of their metrics, and warnings.
+    """
+    edited = edited_metrics(finished, stored | current)
+    if len(finished) == planned and not edited_metrics(finished, stored):
+        old = f"{edited} changed after the study ended, and the table holds the old values; choose another --out"
+        return finished, stored, [old] if edited else []
+    code = stored | current
+    kept = [result for result in finished if not edited_metrics([result], code)]
+    notes = [f"{edited} changed, so {len(finished) - len(kept)} finished trials are played again"] if edited else []
+    if unknown := sum(not code.keys() <= result.get(METRIC_CODE, {}).keys() for result in kept):
+        notes.append(
+            f"{unknown} finished trials have no record of the code of their metrics; if you have edited a metric since "
+            "they were played, choose another --out"
+        )
+    return kept, code, notes
 
 
 def _read(
@@ -239,9 +291,11 @@ def _read(
 
 
 def _stored_rows(out: RunPath | str | None, file: StudyFile) -> list[dict[str, Any]]:
-    """Returns the rows of the successful trials that a directory already holds."""
-    results = [] if out is None else read_trials(run_path(out), file)[0]
-    return [result["row"] for result in results if result["row"]["outcome"] != FAILED]
+    """Returns the rows of the successful trials that a directory already holds, except those with outdated metrics."""
+    if out is None:
+        return []
+    results, code = read_trials(run_path(out), file)[0], read_metric_code(run_path(out))
+    return [one["row"] for one in results if one["row"]["outcome"] != FAILED and not edited_metrics([one], code)]
 
 
 _LATE = 0.75

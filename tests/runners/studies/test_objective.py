@@ -1,6 +1,7 @@
 """The objective of a study: ranking, significance, the printed table, and the paired intervals of figures."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -19,6 +20,8 @@ from nashgossip.runners.studies.study import parse_study
 SEED_EFFECT = np.array([0.0, 10.0, 20.0, 30.0])
 LOW, HIGH = SEED_EFFECT + np.array([0.1, -0.1, 0.0, 0.05]), SEED_EFFECT + 1
 
+FAILS = object()
+
 TINY = {
     "experiment": "ring",
     "set": {"play.moves": 4, "play.samples": 50, "play.measure": 0, "topology.arguments": {"n": 3}},
@@ -33,8 +36,8 @@ def made(*settings, paired=True, objective="max:y", columns=("y",), **keys):
     for x, values in enumerate(settings):
         for r, y in enumerate(values):
             row = {"trial": len(trials), "point": x, "replicate": r, "x": x, "seed": r if paired else len(trials)}
-            row |= {"outcome": "converged", **dict.fromkeys(columns, y)}
-            trials.append({"row": row, "curve": {"time": [0.0, 1.0], "error_rms": [y, y]}})
+            row |= {"outcome": "failed"} if y is FAILS else {"outcome": "converged", **dict.fromkeys(columns, y)}
+            trials.append({"row": row, "curve": None if y is FAILS else {"time": [0.0, 1.0], "error_rms": [y, y]}})
     vary = {"x": list(range(len(settings)))}
     file = parse_study({"experiment": "ring", "vary": vary, "seeds": len(values), "objective": objective, **keys})
     return Study(Path("nowhere"), file, len(trials), *tabulate(trials))
@@ -75,6 +78,41 @@ def test_p_values_agree_with_scipy():
 )
 def test_the_headline_claims_only_what_the_seeds_show(settings, end):
     assert made(*settings).answer.endswith(end)
+
+
+def test_failed_settings_are_named_and_not_ranked():
+    found = made(LOW, HIGH, [FAILS] * 4, [99.0, 99.0, 99.0, FAILS])
+    assert repr(found).endswith(": 11 of 16 trials succeeded, 5 failed>")
+    assert found.answer.startswith(
+        "5 of 16 trials failed: 4 of 4 with x=2; 1 of 4 with x=3. Among the 2 ranked settings, x=1 has the highest y"
+    )
+    assert found.summary()["best"] == {"x": 1}
+    alone = made(LOW, [FAILS] * 4).answer
+    assert alone.startswith("4 of 8 trials failed: 4 of 4 with x=1.")
+    assert alone.endswith("so nothing is ranked.")
+    assert made([FAILS], [FAILS]).answer.startswith("2 of 2 trials failed")
+
+
+def test_an_unfinished_study_says_so_before_its_answer():
+    assert replace(made(LOW, HIGH), planned=12).answer.startswith("Only 8 of 12 trials have been played. x=1 has")
+
+
+def test_a_verdict_mentions_failed_trials():
+    claim = {"says": "y is positive", "source": "test", "expected": [{"of": "y", "where": {"x": 0}, "above": 0}]}
+    verdict = made([5.0, 5.1, FAILS], claim=claim).verdict
+    assert verdict.startswith("1 of 3 trials failed: 1 of 3 with x=0. The measurement agrees")
+
+
+@pytest.mark.slow_after(1)
+def test_a_study_in_python_logs_its_failed_setting(tmp_path, caplog):
+    found = study(
+        TINY | {"set": {"play.moves": 2}, "vary": {"topology.arguments.n": [3, 4, -1]}, "seeds": 1},
+        out=tmp_path,
+        jobs=1,
+    )
+    assert "1 of 3 trials failed: 1 of 1 with topology.arguments.n=-1. The column `error`" in caplog.text
+    assert "2 of 3 trials succeeded, 1 failed" in repr(found)
+    assert "2 of 3 trials succeeded, 1 failed" in render_study(found)
 
 
 def test_only_accuracy_is_a_default_objective():

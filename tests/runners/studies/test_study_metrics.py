@@ -117,7 +117,7 @@ def test_a_failing_metric_stops_the_study_which_resumes_after_the_fix(result, ca
     with pytest.raises(StudyError, match=rf"the study metric 'f' \(.*\) failed for trial 1 \(seed 2\): {cause}"):
         study(TINY, measure={"f": lambda outcome: 1 if outcome.seed == 1 else result()}, out=tmp_path, jobs=1)
     assert read_study(tmp_path).table["f"].to_pylist() == [1]
-    assert study(TINY, measure={"f": lambda outcome: 7}, out=tmp_path, jobs=1).table["f"].to_pylist() == [1, 7]
+    assert study(TINY, measure={"f": lambda outcome: 7}, out=tmp_path, jobs=1).table["f"].to_pylist() == [7, 7]
 
 
 @pytest.mark.slow

@@ -1,0 +1,107 @@
+"""A hash of the code of a user's function, by which a study notices that a metric was edited."""
+
+import hashlib
+import sys
+import sysconfig
+from collections.abc import Iterator, Mapping
+from functools import partial
+from pathlib import PurePath
+from types import CodeType, FunctionType, MethodType, ModuleType
+from typing import Any
+
+import numpy as np
+
+from ...topology.plugins import plugin_name
+
+_INSTALLED = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
+
+
+def code_digest(function: Any) -> str:
+    """Returns a hash of a callable's bytecode, and of the functions, classes and values that it refers to.
+
+    Comments, line numbers and unrelated code do not affect the hash. Neither do the files that
+    the callable reads, nor installed packages other than its own. Bytecode differs between minor versions of Python.
+
+    >>> code_digest(lambda x: x + 1) == code_digest(lambda y: y + 1) != code_digest(lambda x: x + 2)
+    True
+    """
+    package = plugin_name(function).partition(":")[0].partition(".")[0]
+    return hashlib.sha256(repr(_describe(function, package, {})).encode()).hexdigest()[:16]
+
+
+def _describe(value: Any, package: str, seen: dict[int, tuple[int, Any]]) -> Any:
+    """Converts a value to nested lists whose `repr` is the same in every process.
+
+    `package` is the package of the hashed callable. `seen` numbers the mutable objects that were already described,
+    by their `id`. It also holds the objects, so that no `id` is reused.
+    """
+    if value is None or isinstance(value, int | float | complex | str | bytes | range | PurePath | np.generic):
+        return value
+    if id(value) in seen:
+        return ["seen", seen[id(value)][0]]
+    if not isinstance(value, tuple | frozenset | CodeType):  # Whether equal constants are shared depends on the loader.
+        seen[id(value)] = len(seen), value
+    if isinstance(value, np.ndarray) and not value.dtype.hasobject:
+        return [value.shape, hashlib.sha256(value.tobytes()).hexdigest()]
+    parts = [_describe(part, package, seen) for part in _parts(value, package)]
+    return sorted(parts, key=repr) if isinstance(value, set | frozenset) else parts
+
+
+def _parts(value: Any, package: str) -> list[Any]:
+    """Returns the values that determine what a value computes."""
+    if isinstance(value, list | tuple | set | frozenset):
+        return [*value]
+    if isinstance(value, Mapping):
+        return [*value.items()]
+    if isinstance(value, CodeType):
+        return [value.co_code, value.co_names, value.co_consts]
+    if isinstance(value, partial):
+        return [value.func, value.args, value.keywords]
+    if isinstance(value, MethodType):
+        return [value.__func__, value.__self__]
+    if isinstance(value, property):
+        return [value.fget]
+    if isinstance(value, staticmethod | classmethod):
+        return [value.__func__]
+    if isinstance(value, ModuleType):
+        return [value.__name__]
+    owner = value if isinstance(value, FunctionType | type) else type(value)
+    if not _is_followed(owner.__module__, package):
+        return [owner.__qualname__, getattr(value, "__dict__", {}).get("__wrapped__")]
+    if isinstance(value, FunctionType):
+        code = value.__code__
+        constants = [None if one is value.__doc__ else one for one in code.co_consts]
+        closure = [cell.cell_contents for cell in value.__closure__ or ()]
+        defaults = [value.__defaults__, value.__kwdefaults__]
+        return [code.co_code, code.co_names, constants, defaults, closure, [*_globals(value, package)]]
+    attributes = getattr(value, "__dict__", {})
+    kept = {name: one for name, one in attributes.items() if not name.startswith("__") or isinstance(one, FunctionType)}
+    return [value.__bases__ if isinstance(value, type) else owner, kept]
+
+
+def _globals(function: FunctionType, package: str) -> Iterator[Any]:
+    """Yields the global values that a function names, including attributes of the user's modules."""
+    names = dict.fromkeys(_names(function.__code__))
+    spaces = [function.__globals__]
+    for space in spaces:  # The list grows while it is read.
+        for value in (space[name] for name in names if name in space):
+            yield value
+            is_own = isinstance(value, ModuleType) and _is_followed(value.__name__, package)
+            if is_own and not any(vars(value) is seen for seen in spaces):
+                spaces.append(vars(value))
+
+
+def _names(code: CodeType) -> Iterator[str]:
+    yield from code.co_names
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _names(constant)
+
+
+def _is_followed(module: str | None, package: str) -> bool:
+    """Returns whether a module is the user's: it belongs to `package`, or its file is not installed."""
+    top = (module or "").partition(".")[0]
+    if top == __name__.partition(".")[0] or top in sys.stdlib_module_names - {"__main__"}:
+        return False
+    file = getattr(sys.modules.get(module or ""), "__file__", None)
+    return top in (package, "__main__") or (file is not None and not file.startswith(_INSTALLED))

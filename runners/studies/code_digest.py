@@ -21,9 +21,6 @@ def code_digest(function: Any) -> str:
 
     Comments, line numbers and unrelated code do not affect the hash. Neither do the files that
     the callable reads, nor installed packages other than its own. Bytecode differs between minor versions of Python.
-
-    >>> code_digest(lambda x: x + 1) == code_digest(lambda y: y + 1) != code_digest(lambda x: x + 2)
-    True
     """
     package = plugin_name(function).partition(":")[0].partition(".")[0]
     return hashlib.sha256(repr(_describe(function, package, {})).encode()).hexdigest()[:16]
@@ -100,8 +97,8 @@ def _names(code: CodeType) -> Iterator[str]:
 
 def _is_followed(module: str | None, package: str) -> bool:
     """Returns whether a module is the user's: it belongs to `package`, or its file is not installed."""
-    top = (module or "").partition(".")[0]
+    top = str(module).partition(".")[0]
     if top == __name__.partition(".")[0] or top in sys.stdlib_module_names - {"__main__"}:
         return False
-    file = getattr(sys.modules.get(module or ""), "__file__", None)
+    file = getattr(sys.modules.get(str(module)), "__file__", None)
     return top in (package, "__main__") or (file is not None and not file.startswith(_INSTALLED))

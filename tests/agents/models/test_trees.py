@@ -165,7 +165,7 @@ def test_the_noise_of_all_releases_adds_up_to_the_budget(monkeypatch):
         def standard_normal(self, size=()):
             return np.asarray(super().standard_normal(size)).view(Normal)
 
-    monkeypatch.setattr(release, "_noise_stream", lambda cells, budget: Recording(np.random.PCG64(0)))
+    monkeypatch.setattr(release, "noise_generator", lambda *query: Recording(np.random.PCG64(0)))
     fitted(patients(500)[["age", "city", "country"]], schema=SCHEMA, privacy=Privacy(1.0, 1e-5, seed=1))
     assert len(scales) == 3 + 3 + 2
     assert sum(scale**-2 for scale in scales) == pytest.approx(noise_multiplier(1.0, 1e-5) ** -2)

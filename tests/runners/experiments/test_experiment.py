@@ -302,13 +302,17 @@ def test_weights_by_the_size_of_the_data() -> None:
 
 def test_an_engine_and_a_model_may_be_the_users_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text = "from nashgossip.agents import EmpiricalModel as Model\nfrom nashgossip.runners import rounds as engine\n"
-    (tmp_path / "own_parts.py").write_text(text)
+    (tmp_path / "own_engine_and_model.py").write_text(text)
     monkeypatch.syspath_prepend(tmp_path)
-    settings = ["play.runner=own_parts:engine", "model={kind: 'own_parts:Model'}", "play.samples=20"]
+    settings = [
+        "play.runner=own_engine_and_model:engine",
+        "model={kind: 'own_engine_and_model:Model'}",
+        "play.samples=20",
+    ]
     plan = load_experiment("digits", settings)
     with pytest.raises(UnknownNameError, match="not imported unless you trust it"):
         build_game(plan)
-    trust("own_parts")
+    trust("own_engine_and_model")
     game = build_game(plan)
     outcome = play(game, plan.play.runner, moves=2, **prepare(plan, game=game, examined=False).options)
     assert outcome.summary()["moves"] == 20

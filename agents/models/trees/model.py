@@ -15,10 +15,10 @@ from .chain import Chain
 from .release import private_rows
 
 _RECEIVED = 2.0
-"""The extra weight of received rows when trees are pruned and their histograms are smoothed.
+"""The largest relative increase of the effective number of rows, which applies if all rows were received.
 
-A received row counts as up to 1 + `_RECEIVED` rows, so it is smoothed less than a private row. Its sender's model has
-already smoothed it. Smoothing it as much again would weaken the dependence between columns with every round.
+Received rows come from models that are already pruned and smoothed. Regularising them as much again would weaken the
+dependence between columns with every round.
 """
 
 
@@ -96,8 +96,7 @@ class TreeModel:
         others = self._grid.cells([s.batch for s in received])
         cells = Cells(*(np.asfortranarray(np.concatenate(pair)) for pair in zip(mine, others, strict=True)))
         weights = np.r_[shares, _row_weights(received)]
-        kish = (weights**2).sum() / weights.sum()  # the weight of one effective row
-        one_row = kish / (1 + _RECEIVED * (1 - shares.sum() / weights.sum()))
+        kish, one_row = _effective_row(weights), _counted_row(weights, len(shares))
         self._chain = Chain.fit(
             self._grid.fields,
             cells,
@@ -204,3 +203,22 @@ class TreeModel:
 
 def _row_weights(sources: Sequence[Source]) -> Array:
     return np.repeat([s.weight / len(s.batch) for s in sources], [len(s.batch) for s in sources]).astype(np.float64)
+
+
+def _effective_row(weights: Array) -> float:
+    """Returns the total weight divided by Kish's effective sample size."""
+    return float((weights**2).sum() / weights.sum())
+
+
+def _counted_row(weights: Array, real: int) -> float:
+    """Returns the weight that counts as one row in pruning, smoothing and significance tests.
+
+    The first `real` weights are those of private rows. The effective sample size is increased by `_RECEIVED`, but only
+    until a received row counts as one row. Beyond that, the sampling noise of a message would look significant, and the
+    trees would fit it and pass it on.
+    """
+    kish = _effective_row(weights)
+    if real == len(weights):
+        return kish
+    increased = kish / (1 + _RECEIVED * (1 - weights[:real].sum() / weights.sum()))
+    return float(min(kish, max(increased, _effective_row(weights[real:]))))

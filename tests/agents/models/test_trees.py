@@ -180,3 +180,35 @@ def test_rounded_values_that_repeat_in_messages_do_not_become_a_closed_list():
     seen, generated = data.table(data.batch)["bmi"], data.table(model.generate(5000, rng))["bmi"]
     assert set(generated) - set(seen)
     assert generated.nunique() > seen.nunique()
+
+
+def answers(n, rng):
+    columns = {f"q{k}": rng.choice(list("abcde"), n, p=[0.5, 0.3, 0.12, 0.05, 0.03]) for k in range(10)}
+    return Dataset.of(columns, model_gaps=True).batch
+
+
+def test_the_sampling_noise_of_a_message_is_fitted_no_more_than_that_of_private_rows():
+    rows = answers(2500, np.random.default_rng(0))
+    train, test, densities = rows.select(slice(500)), rows.select(slice(500, None)), []
+    for own in (True, False):
+        model = TreeModel(rows.space)
+        model.learn([Source(train, 1.0, own=own)], np.random.default_rng(0))
+        densities.append(model.log_density(test))
+    assert densities[1] == pytest.approx(densities[0])
+
+
+@pytest.mark.parametrize("samples", [240, 500])
+def test_iid_players_gain_by_gossiping(samples):
+    rng = np.random.default_rng(0)
+    rows = answers(720 + 4000, rng)
+    owned, test = [rows.select(slice(k, 720, 3)) for k in range(3)], rows.select(slice(720, None))
+    models = [TreeModel(rows.space) for _ in owned]
+    for model, own in zip(models, owned, strict=True):
+        model.learn([Source(own, 1.0, own=True)], rng)
+    alone = np.mean([model.log_density(test) for model in models], axis=0)
+    for _ in range(5):
+        messages = [Source(model.generate(samples, rng), 0.35) for model in models]
+        for k, model in enumerate(models):
+            model.learn([Source(owned[k], 0.3, own=True), messages[k - 1], messages[k - 2]], rng)
+    gains = np.mean([model.log_density(test) for model in models], axis=0) - alone
+    assert gains.mean() > 3 * gains.std() / np.sqrt(len(gains))

@@ -1,12 +1,12 @@
 """Why exchanging data is less accurate than averaging parameters: an ablation on digits, clothes and Adult.
 
 Digits and clothes are those of the study `baselines`, with its seeds. Adult has 8 owners of 200 rows on a complete
-graph, and is read from $NASHGOSSIP_DATA. docs/baselines.md discusses the results. The methods are:
+graph, and comes from the loader `adult`. docs/baselines.md discusses the results. The methods are:
 
 - real rows: messages hold real rows of all players, in the proportions of the sender's equilibrium mixture.
 - more rows: messages have 2,000 rows, instead of 500 for images and 330 for Adult.
 - better generator: PPCA generates the images. On Adult, the sender's classifier labels real feature values.
-- no repeated prior: the class prior is adaptive on digits. On Adult, the regularisation counts once against all rows.
+- no repeated prior: the class prior is adaptive on digits.
 - averaging: neighbours average their networks. On Adult, FedAvg trains an L2-regularised logistic regression.
 - common start: all networks have the same initial weights.
 
@@ -23,11 +23,9 @@ import os
 import sys
 import tempfile
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from contextlib import nullcontext
 from dataclasses import dataclass
 from functools import cache, partial
 from pathlib import Path
-from unittest.mock import patch
 
 os.environ.setdefault("OMP_NUM_THREADS", "1")
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -43,7 +41,6 @@ from tables import MESSAGE, OWNED, OWNERS, adult
 from nashgossip.agents import Message, Player, blueprints
 from nashgossip.agents.deferred_calls import run_batched
 from nashgossip.agents.models import allocate
-from nashgossip.agents.models.trees import model as tree_model
 from nashgossip.games import Batch, Game, Space
 from nashgossip.runners import Experiment
 from nashgossip.runners.engines.averaging import average_parameters
@@ -99,13 +96,11 @@ class Method:
     Arguments:
         settings: overrides of the experiment.
         message: returns the rows that a player sends in place of those of its model.
-        received: replaces the factor by which `TreeModel` weakens its prior for received rows.
         fedavg: whether a logistic regression is trained by FedAvg in place of the game.
     """
 
     settings: tuple[str, ...] = ()
     message: Callable[[Trial, Player], Batch] | None = None
-    received: float | None = None
     fedavg: bool = False
 
 
@@ -124,8 +119,7 @@ METHODS: dict[str, dict[str, Method]] = {
     "more rows": dict.fromkeys(TASKS, Method(("play.samples=2000",))),
     "better generator": images(CLASSIFIER, "model.options.generator={kind: ppca}")
     | {"adult": Method(message=real_features)},
-    # With 3.6 the prior counts once against the 1,600 private rows at equilibrium, as it does in pooled training.
-    "no repeated prior": {"digits": Method((ADAPTIVE,)), "adult": Method(received=3.6)},
+    "no repeated prior": {"digits": Method((ADAPTIVE,))},
     "naive Bayes": {"adult": Method(("model.kind=naive-bayes",))},
     "averaging": images(AVERAGE) | {"adult": Method(fedavg=True)},
     "averaging, no repeated prior": {"digits": Method((AVERAGE, ADAPTIVE))},
@@ -142,8 +136,7 @@ def measure(task: str, method: Method, replicates: Sequence[int], folder: Path) 
     trials = [build(experiment(task, replicate, method.settings, folder)) for replicate in replicates]
     if method.fedavg:
         return [logistic_fedavg(trial) for trial in trials]
-    with nullcontext() if method.received is None else patch.object(tree_model, "_RECEIVED", method.received):
-        play(trials, method.message)
+    play(trials, method.message)
     return [float(np.mean([score(task, trial, player) for player in trial.players.values()])) for trial in trials]
 
 

@@ -4,15 +4,17 @@ Modes:
   quality  the default model and the baselines, on three splits of Adult, heart disease and the census table
   privacy  the same scores at ε = 1 and 10, with a declared schema
   game     8 owners of 200 rows of Adult on a complete graph, after 1 and after 20 rounds
+  gain     the gain over training alone of 3 IID owners of 300 rows, after 20 rounds with messages of 500 rows
+  copies   how often generated rows equal real rows, on Adult without the nearly unique column `fnlwgt`
   scale    CPU time and peak memory with ten times the rows, and ten times the columns
 
 Files in $NASHGOSSIP_DATA, and their labels:
-  adult/adult.csv.gz              with a header, `unknown` for `?`, and the label `income` as `high` or `low`
+  adult/                          read by the loader `adult`, which removes repeated rows; the label is `income`
   heart-disease/processed.*.data  the four hospitals; the label is whether there is any disease
   census/national2019.csv         the label is `SEX`
 
 A split has 8,000 training and 8,000 held-out rows, or 460 of each for heart disease. The model was developed on other
-rows of Adult and of the census table; the heart-disease table is too small for that. Repeated rows of Adult are kept.
+rows of the census table. Some of the rows of Adult and of the heart-disease table were used in its development.
 
 Each method writes as many rows as it was trained on, and these are scored:
   shapes, trends  SDMetrics' Column Shapes and Column Pair Trends against the training rows, over all pairs
@@ -38,7 +40,7 @@ import tempfile
 import time
 import warnings
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -52,6 +54,7 @@ import pandas as pd
 ROWS, OWNERS, OWNED, MESSAGE, DELTA = 8_000, 8, 200, 330, 1e-6
 FORMATS = {"shapes": ".3f", "trends": ".3f", "detector": ".3f", "TSTR": ".3f", "impossible": ".2%"}
 FORMATS |= {"out of range": ".2%", "nearer": ".3f", "copies": ".2%", "CPU s": ".2f"}
+FORMATS |= {"in training": ".2%", "in held-out": ".2%", "gain": "+.2f", "worst gain": "+.2f"}
 
 
 @dataclass(frozen=True)
@@ -77,16 +80,20 @@ def read(file: Path, numeric: Sequence[str], **options: Any) -> pd.DataFrame:
 
 
 def adult(data: Path) -> Table:
-    """Returns the first 32,000 rows of Adult. The model was developed on the others."""
+    """Returns 17,000 random rows of Adult, which are all distinct."""
+    from nashgossip.games.data.adult import load_adult
+
     numeric = ["age", "fnlwgt", "education_num", "capital_gain", "capital_loss", "hours_per_week"]
-    whole = read(data / "adult/adult.csv.gz", numeric)
+    loaded = load_adult(root=data)
+    whole = loaded.table(loaded.batch)
+    whole = whole.astype({name: float if name in numeric else object for name in whole})
 
     def impossible(rows: pd.DataFrame) -> Any:
         spouse = (rows.relationship + rows.sex).isin(["HusbandFemale", "WifeMale"])
         both = (rows.capital_gain > 0) & (rows.capital_loss > 0)
         return spouse | both | ~among(rows, whole, ["education", "education_num"])
 
-    return Table("Adult", whole[:32_000], "income", numeric, impossible)
+    return Table("Adult", whole.sample(frac=1, random_state=0)[:17_000], "income", numeric, impossible)
 
 
 def heart(data: Path) -> Table:
@@ -120,8 +127,8 @@ TABLES = {"adult": adult, "heart": heart, "census": census}
 # --- the methods: each reads train.csv in a folder, writes a file, and returns the CPU seconds of its fit -------------
 
 
-def trees(table: Table, out: Path, seed: int, epsilon: float | None = None) -> float:
-    """Fits `TreeModel` with its default settings, or with a privacy budget and a declared schema."""
+def trees(table: Table, out: Path, seed: int, epsilon: float | None = None, **options: Any) -> float:
+    """Fits `TreeModel` with its default settings or `options`, or with a privacy budget and a declared schema."""
     import sklearn.tree  # noqa: F401  the import is no part of the fit
 
     from nashgossip.agents import Source, TreeModel
@@ -133,7 +140,8 @@ def trees(table: Table, out: Path, seed: int, epsilon: float | None = None) -> f
     data = load_table(out.with_name("train.csv"), table.label, model_gaps=True, **declared)
     parts = (data.batch,) if data.gaps is None else by_variables(data.batch, ~data.gaps)
     privacy = None if epsilon is None else Privacy(epsilon, DELTA, seed=seed)
-    model, rng = TreeModel(data.batch.space, label=data.label, privacy=privacy), np.random.default_rng(seed)
+    model = TreeModel(data.batch.space, label=data.label, privacy=privacy, **options)
+    rng = np.random.default_rng(seed)
     start = time.process_time()
     model.learn([Source(part, len(part) / len(data), own=True) for part in parts], rng)
     seconds = time.process_time() - start
@@ -344,6 +352,37 @@ def game(table: Table, seed: int, folder: Path, sdv: Sdv | None) -> Iterator[Res
             yield f"{whose}, round {rounds}", score_file(table, train, test, out, sdv) | move
 
 
+def gain(table: Table, seed: int, folder: Path) -> Iterator[Result]:
+    """Yields the mean gain of three players in nats per row, each on 1,000 held-out rows of its own."""
+    from nashgossip.runners import run_experiment
+
+    file = folder / "train.csv"
+    table.split(seed, 3 * 1_300)[0].to_csv(file, index=False, float_format="%.10g")
+    plan = {
+        "seed": seed,
+        "topology": {"generator": "complete", "arguments": {"n": 3}},
+        "data": {"source": "table", "file": str(file), "label": table.label, "holdout": 0.0, "train_rows": 300},
+        "play": {"runner": "rounds", "moves": 20, "samples": 500, "measure": 0},
+    }
+    run_experiment(plan, out=str(folder / "run"), progress=False)
+    gains = json.loads((folder / "run/summary.json").read_text())["gain"]
+    yield "trees", {"gain": gains["mean"], "worst gain": gains["worst"]}
+
+
+def copies(table: Table, seed: int, folder: Path) -> Iterator[Result]:
+    """Yields the fractions of rows that equal a training row and a held-out row, if `fnlwgt` is left out."""
+    numeric = [name for name in table.numeric if name != "fnlwgt"]
+    table = replace(table, rows=table.rows.drop(columns="fnlwgt"), numeric=numeric)
+    (train, test), out = table.split(seed), folder / "out.csv"
+    train.to_csv(folder / "train.csv", index=False, float_format="%.10g")
+    yield "held-out rows", {"in training": among(test, train, list(train)).mean()}
+    for method, fit in {"trees": trees, "trees, leaf=100": partial(trees, leaf=100), "cart": cart}.items():
+        fit(table, out, seed)
+        made = read(out, numeric)
+        found = {"in training": among(made, train, list(train)), "in held-out": among(made, test, list(train))}
+        yield method, scores(table, train, test, made) | {name: rows.mean() for name, rows in found.items()}
+
+
 def cost(table: Table, rows: int, copies: int) -> None:
     """Prints the cost of Adult resampled to a number of rows, and with copies of its columns from other rows."""
     rng = np.random.default_rng(0)
@@ -359,10 +398,23 @@ def cost(table: Table, rows: int, copies: int) -> None:
     print(f"| {rows:,} | {copies * table.rows.shape[1]} | {fit:.2f} | {total:.1f} | {peak:.0f} |", flush=True)
 
 
+def print_table(results: dict[tuple[str, str], list[dict[str, float]]]) -> None:
+    """Prints a Markdown table with the mean of each score over the splits, and the ranges of detector and gain."""
+    keys = [key for key in FORMATS if any(key in splits[0] for splits in results.values())]
+    print(f"| {' | '.join(['table', 'method', *keys])} |\n" + "|---" * (len(keys) + 2) + "|")
+    for names, splits in results.items():
+        frame = pd.DataFrame(splits)
+        cells = {key: format(frame[key].mean(), FORMATS[key]) if key in frame else "" for key in keys}
+        for key in {"detector", "gain"}.intersection(frame):
+            cells[key] += f" ({frame[key].min():.2f} to {frame[key].max():.2f})"
+        print(f"| {' | '.join([*names, *cells.values()])} |")
+
+
 def main() -> None:
-    """Prints a Markdown table with the mean of each score over the splits, and the range of the detector's."""
+    """Runs one mode and prints its results."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("mode", nargs="?", default="quality", choices=["quality", "privacy", "game", "scale", "serve"])
+    modes = ["quality", "privacy", "game", "gain", "copies", "scale", "serve"]
+    parser.add_argument("mode", nargs="?", default="quality", choices=modes)
     parser.add_argument("--sdv", metavar="PYTHON", help="the interpreter of an environment with SDV 2")
     parser.add_argument("--tables", nargs="+", default=list(TABLES), choices=list(TABLES))
     parser.add_argument("--methods", nargs="+", choices=["real", "trees", "cart", "copula", "ε=1", "ε=10"])
@@ -386,19 +438,19 @@ def main() -> None:
     methods = arguments.methods or (
         ["ε=1", "ε=10"] if arguments.mode == "privacy" else ["real", "trees", "cart", "copula"]
     )
-    print(f"| table | method | {' | '.join(FORMATS)} |\n" + "|---" * (len(FORMATS) + 2) + "|")
-    for name in ["adult"] if arguments.mode == "game" else arguments.tables:
-        table, results = TABLES[name](data), dict[str, list[dict[str, float]]]()
-        measure = partial(game, table) if arguments.mode == "game" else partial(compare, table, methods)
+    measures = {"game": partial(game, sdv=sdv), "gain": gain, "copies": copies}
+    measure = measures.get(arguments.mode, partial(compare, methods=methods, sdv=sdv))
+    names = ["adult"] if arguments.mode in ("game", "copies") else arguments.tables
+    if arguments.mode == "gain":  # the heart-disease table is too small
+        names = [name for name in names if name != "heart"]
+    results: dict[tuple[str, str], list[dict[str, float]]] = {}
+    for name in names:
+        table = TABLES[name](data)
         for seed in range(arguments.splits):
             with tempfile.TemporaryDirectory() as folder:
-                for method, result in measure(seed, Path(folder), sdv):
-                    results.setdefault(method, []).append(result)
-        for method, splits in results.items():
-            frame = pd.DataFrame(splits)
-            cells = {key: format(frame[key].mean(), spec) if key in frame else "" for key, spec in FORMATS.items()}
-            cells["detector"] += f" ({frame.detector.min():.2f}–{frame.detector.max():.2f})"
-            print(f"| {table.name} | {method} | {' | '.join(cells.values())} |", flush=True)
+                for method, result in measure(table, seed=seed, folder=Path(folder)):
+                    results.setdefault((table.name, method), []).append(result)
+    print_table(results)
     if sdv is not None:
         sdv.process.communicate()
     return None

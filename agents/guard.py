@@ -11,7 +11,6 @@ from .. import games
 from ..games import Batch, Space
 from ..games.adversaries import clipped
 from ..games.families.base import Array
-from ..topology.old_names import compatible, forward_moved_names
 from .mailbox import Received
 from .streams import PURPOSES, keyed_stream
 from .weighting import WeightContext
@@ -35,7 +34,6 @@ class EnergyTest:
     p_value: float | None
 
 
-@compatible
 @final
 class Guard:
     """The weighting rule that `games.Defence` configures: it screens messages, adapts trust and clips weights.
@@ -240,6 +238,3 @@ class _Record:
     trust: float = 1.0
     judged: int = -1  # the highest sequence number that a move has processed
     tests: dict[int, EnergyTest] = field(default_factory=dict)  # by sequence number, as long as the message is held
-
-
-forward_moved_names(__name__)

@@ -10,7 +10,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, Memory, Space
-from ..topology.old_names import compatible
 from .saved_rows import saved_rows
 from .streams import keyed_stream
 
@@ -65,7 +64,6 @@ class Received(NamedTuple):
         return Received(index(state["sequence"]), batch, index(state["arrived"]), keys, verified, in_transit)
 
 
-@compatible
 @final
 class Mailbox:
     """Stores the messages of a player's neighbours. What is stored does not depend on their order of arrival.

@@ -6,7 +6,6 @@ from functools import partial
 from typing import Final
 
 from ..games import Batch
-from ..topology.old_names import forward_moved_names
 from .metrics import MetricContext, PlayerMetric
 from .models.protocol import ModelError, Request
 from .player import Player
@@ -114,6 +113,3 @@ def measure(player: Player, n: int) -> Batch | None:
 def _context(player: Player) -> MetricContext:
     stream = partial(player.stream_at_move, "metrics")
     return MetricContext(player.name, player.moves, player.model, player.data, player.spec.holdout_parts, stream)
-
-
-forward_moved_names(__name__)

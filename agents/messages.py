@@ -12,7 +12,6 @@ from numpy.typing import NDArray
 
 from ..games import Batch, BatchError, Space
 from ..games.encoding import Encoding, pack_rows, packed_bytes, unpack_rows
-from ..topology.old_names import forward_moved_names
 
 _MADE = object()
 
@@ -197,6 +196,3 @@ def _is_plain(values: Any) -> bool:
     if type(values) is list:
         return all(map(_is_plain, values))
     return type(values) in (np.ndarray, float, int, bool) or isinstance(values, np.generic)
-
-
-forward_moved_names(__name__)

@@ -19,7 +19,6 @@ from ..games.former_edges import weights_with_former
 from ..games.learned_weights import NOT_PRIVATE, LearnedWeights
 from ..games.player_spec import MAX_ROWS, Stream
 from ..games.stratified import Stratified
-from ..topology.old_names import compatible
 from .deferred_calls import call_model, flush, run_batched
 from .guard import Guard
 from .learned.rule import CrossValidation
@@ -62,7 +61,6 @@ class FormerNeighbour:
     self_weight: float
 
 
-@compatible
 @final
 class Player:
     """One player of the game. The same class is used by every engine that has player objects.

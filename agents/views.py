@@ -8,7 +8,6 @@ from numpy.typing import NDArray
 
 from ..games.model_traits import Tabulated
 from ..games.privacy import PrivacySpent
-from ..topology.old_names import compatible
 from .models.exponential_family import PartialFamily
 from .models.protocol import (
     ModelError,
@@ -18,7 +17,6 @@ from .models.protocol import (
 from .player import Player
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class PlayerView:
     """A snapshot of one player's counters and mean parameters, taken when a run records its progress.

@@ -18,10 +18,10 @@ import numpy as np
 from scipy.special import ndtr, stdtrit
 
 from nashgossip.games import Game, StepSize
-from nashgossip.games.released import forecast_tables, total_variation_law
+from nashgossip.games._compat.released import forecast_tables, total_variation_law
 from nashgossip.games.theory import table_equilibrium
 from nashgossip.runners import Deployment, Duration, Network, rounds, virtual
-from nashgossip.runners.released import random_table_game
+from nashgossip.runners._compat.released import random_table_game
 
 SEEDS, PLAYERS = (0, 1, 2), (3, 4, 5, 6)
 ROUNDS, RUNS = 300, 12

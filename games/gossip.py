@@ -4,7 +4,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from ..topology.old_names import compatible, forward_moved_names
 from ..topology.plugins import check_reference
 from .encoding import Encoding, require_encoding
 from .peer_sampling import SAMPLERS
@@ -55,7 +54,6 @@ class Memory:
         return Memory(window=given)
 
 
-@compatible
 @dataclass(frozen=True)
 class Gossip:
     """A player's gossip policy: push or pull, fan-out, peer sampling, interval and memory.
@@ -132,6 +130,3 @@ class Gossip:
     def pulls(self) -> bool:
         """Whether the player requests messages from its neighbours."""
         return self.style != "push"
-
-
-forward_moved_names(__name__)

@@ -13,7 +13,6 @@ from numpy.typing import NDArray
 
 from ..topology import GraphSequence
 from ..topology.graph import isolated_players, keep_company
-from ..topology.old_names import compatible
 from .game import Game, game_on, gossip_degrees
 from .theory.equilibrium import ClosedForm
 from .theory.joint_tables import TableClosedForm, closed_form_or_none
@@ -85,7 +84,6 @@ class Change:
         return text if self.shift is None else f"{text}; equilibria shift by up to {self.shift:.3g}"
 
 
-@compatible
 @final
 class Phases:
     """The phases of a run in which players join and leave, with one phase for each graph of a sequence.

@@ -7,7 +7,7 @@ from typing import Any, Literal, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ..topology.old_names import compatible, forward_moved_names, warn_old
+from ..topology._compat.adapters import warn_old
 from ..topology.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
 from .data.columns import Column
@@ -46,7 +46,6 @@ class Stream:
         require_count("rows of a stream are", self.rows)
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class PlayerSpec:
     """The model, data and behaviour of one player.
@@ -473,6 +472,3 @@ def _loaded_metrics(metrics: Any) -> dict[str, Callable[..., Any]]:
             f"metrics are {metrics!r:.80}, expected a mapping from names of letters, digits and _ to functions"
         )
     return {name: load_plugin("player metric", metric) for name, metric in metrics.items()}
-
-
-forward_moved_names(__name__)

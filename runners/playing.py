@@ -10,7 +10,6 @@ from ..games.game import sampling_warning
 from ..games.phases import Change
 from ..games.rounding_warning import warn_of_rounding
 from ..topology.ignored import warn_ignored
-from ..topology.old_names import compatible, forward_moved_names
 from .engines.base import BaseEngine
 from .engines.clocks import Clock
 from .engines.observation import Measurements, Observation
@@ -24,7 +23,6 @@ from .evaluation.outcome import Outcome
 from .evaluation.prediction import monitor_of
 
 
-@compatible
 def play(
     game: Game | FleetGame,
     runner: BaseEngine | str = "rounds",
@@ -114,7 +112,6 @@ class Step:
 
 
 @final
-@compatible
 class Playthrough:
     """A game in progress. Iterate over its steps to play it, then call `outcome`.
 
@@ -240,6 +237,3 @@ class Playthrough:
 def _batch(space: Iterable[Mapping[str, Any]], arrays: Iterable[Any]) -> Batch:
     variables = Space(tuple(Variable(**{**v, "shape": tuple(v["shape"])}) for v in space))
     return variables.batch(dict(zip(variables.names, arrays, strict=True)))
-
-
-forward_moved_names(__name__)

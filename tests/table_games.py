@@ -1,7 +1,7 @@
 """Random games of joint tables and the law of their noise."""
 
-from nashgossip.games.released import forecast_tables, total_variation_law
-from nashgossip.runners.released import random_table_game
+from nashgossip.games._compat.released import forecast_tables, total_variation_law
+from nashgossip.runners._compat.released import random_table_game
 
 __all__ = ["predicted_tables", "random_table_game", "total_variation_law"]
 

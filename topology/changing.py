@@ -30,7 +30,6 @@ from .graph import (
     validate,
 )
 from .names import UnknownNameError, require_name
-from .old_names import compatible
 
 if TYPE_CHECKING:
     from .recurring import Recurrence
@@ -207,7 +206,6 @@ def _in_force_from(time: float) -> Iterator[None]:
         raise type(error)(f"graph from time {time:g}: {error}", error.players) from error
 
 
-@compatible
 def sequence(
     pieces: Iterable[tuple[float, AnyGraph]],
     *,
@@ -539,7 +537,6 @@ def _without(G: DiGraph, edges: EdgeArrays, away: frozenset[Hashable], rule: str
 # --- edges that move --------------------------------------------------------------------------------------------------
 
 
-@compatible
 def rewired(
     G: AnyGraph,
     *,

@@ -16,7 +16,6 @@ from scipy.sparse import linalg as sla
 from scipy.spatial.distance import cdist, pdist
 
 from .graph import Array, DiGraph, EdgeArrays, GraphError, edge_arrays, positions, validate
-from .old_names import compatible
 
 SparseMatrix: TypeAlias = "sp.csr_array[np.float64, tuple[int, int]]"
 
@@ -421,7 +420,6 @@ def _clipped_like(rhs: Array, X: Array) -> Array:
 # --- the slowest mode: ρ(W) and its eigenvector -----------------------------------------------------------------------
 
 
-@compatible
 def spectral_radius(network: "DiGraph | SparseMatrix") -> float:
     """Returns ρ(W), the largest modulus of an eigenvalue of the matrix W of weights between players.
 

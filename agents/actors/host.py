@@ -5,7 +5,6 @@ from collections import Counter
 from collections.abc import Callable, Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NoReturn, final
 
-from ...topology.old_names import forward_moved_names
 from ..blueprint import Blueprint
 from ..messages import Message
 from ..models.protocol import ModelError, State, accountant_of
@@ -263,6 +262,3 @@ def take_back(player: Player, state: State) -> None:
     player.load(state)
     if spent and (accountant := accountant_of(player.model)) is not None:
         accountant.keep(spent)
-
-
-forward_moved_names(__name__)

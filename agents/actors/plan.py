@@ -6,7 +6,6 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol
 
-from ...topology.old_names import compatible
 from ..blueprint import Blueprint
 from ..messages import Message
 from ..models.protocol import ModelError
@@ -73,7 +72,6 @@ def tell(log: Log | None, origin: str, event: str, **fields: Any) -> None:
         logging.getLogger(__name__).error("%s: %s, %s (%s)", origin, event, fields, error)
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class HostPlan:
     """The settings from which an actor is built, and rebuilt after a crash.
@@ -191,7 +189,6 @@ class Failure:
         return error
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class Report:
     """A snapshot of an actor, which the driver reads.

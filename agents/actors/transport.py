@@ -5,7 +5,6 @@ from collections.abc import Awaitable, Callable, Hashable, Iterable
 from dataclasses import dataclass, field
 from typing import Any, TypeAlias, final
 
-from ...topology.old_names import forward_moved_names
 from ..messages import Message
 
 Packet: TypeAlias = tuple[list[tuple[Hashable, int, list[Hashable], Any]], list[tuple[Hashable, Hashable]]]
@@ -151,6 +150,3 @@ class Outbox:
             if not arrived:
                 self.unreachable += len(batch)
                 await asyncio.sleep(_BACK_OFF_S)
-
-
-forward_moved_names(__name__)

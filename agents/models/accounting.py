@@ -10,7 +10,6 @@ from numpy.typing import NDArray
 
 from ...games import Privacy
 from ...games.privacy import PrivacyError, PrivacySpent
-from ...topology.old_names import compatible
 from .protocol import State
 
 ORDERS = (*range(2, 65), 80, 96, 128, 192, 256, 512, 1024)
@@ -112,7 +111,6 @@ class ReleaseAccountant:
         self.looked = self.looked or bool(state["looked"])
 
 
-@compatible
 @final
 class GradientAccountant:
     """The privacy accountant for DP-SGD, which charges gradient steps to a budget (ε, δ) with Rényi DP.
@@ -202,7 +200,6 @@ class GradientAccountant:
         self._rho, self.steps = rho, int(state["steps"])
         self._rate, self._order = state["rate"], state["order"]
 
-    @compatible
     def keep(self, state: State) -> None:
         """Ensures that a rollback does not refund privacy budget. `state` is the `state()` from before the rollback.
 

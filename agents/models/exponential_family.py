@@ -14,13 +14,12 @@ from ...games import Batch, ExponentialFamily, Privacy, Space, StepSize
 from ...games.families.composite import ClassConditional
 from ...games.privacy import PrivacyError
 from ...games.stratified import Stratified
-from ...topology.old_names import OldKeys, compatible
+from ...topology._compat.adapters import OldKeys
 from ..streams import Streams
 from .accounting import ReleaseAccountant
 from .protocol import Array, Source, State
 
 
-@compatible
 class ExponentialFamilyModel:
     """An exponential family model p_μ, which is trained by exact updates of its mean parameters μ.
 

@@ -14,7 +14,7 @@ from threadpoolctl import ThreadpoolController
 
 from ...games import Batch, BatchError, Privacy, Space, SpaceError
 from ...games.privacy import PrivacySpent
-from ...topology.old_names import released
+from ...topology._compat.adapters import released
 
 Array: TypeAlias = NDArray[np.float64]
 
@@ -208,7 +208,9 @@ def accountant_of(model: Any) -> Accountant | None:
         accountant: Accountant | None = model.accountant
     except AttributeError:  # models written for earlier versions have their own privacy methods
         spent = getattr(model, "privacy_spent", None)
-        accountant = None if spent is None or spent() is None else released("agents.released.OwnAccountant")(model)
+        accountant = (
+            None if spent is None or spent() is None else released("agents._compat.released.OwnAccountant")(model)
+        )
     return accountant
 
 

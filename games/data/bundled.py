@@ -4,7 +4,6 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from ...topology.old_names import forward_moved_names
 from ..families.discrete import MOST_CELLS, Cells
 from ..space import Space, Variable
 from .dataset import Dataset
@@ -175,6 +174,3 @@ def load_zipf(
     vocabulary, word = np.unique(drawn, return_inverse=True)
     space = Space((Variable("word", "categorical", categories=max(len(vocabulary), 2)),))
     return Dataset("zipf", space.batch({"word": word}), None)
-
-
-forward_moved_names(__name__)

@@ -9,7 +9,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import require_name
-from ...topology.old_names import compatible
 from ..space import BatchError, Variable
 from .columns import Column, alike
 from .dataset import Dataset, Values, batch_with_gaps, numbered
@@ -20,7 +19,6 @@ _IMAGE = 3
 """The minimum number of dimensions for which an array of bytes is read as images, `[n, rows, columns]`."""
 
 
-@compatible
 def load_npz(
     file: str | Path, label: str | None = None, classes: int | None = None, binarize: float | None = None
 ) -> Dataset:

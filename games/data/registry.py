@@ -6,7 +6,6 @@ from functools import partial
 from typing import Any
 
 from ...topology import named, require_name
-from ...topology.old_names import forward_moved_names
 from .adult import load_adult
 from .bundled import load_breast_cancer, load_digits, load_random_tables, load_zipf
 from .census import load_census
@@ -60,6 +59,3 @@ DATA_SETS: Mapping[str, Callable[..., Dataset]] = {
     "zipf": load_zipf,
 }
 """The loader of each built-in data set, by name."""
-
-
-forward_moved_names(__name__)

@@ -6,7 +6,7 @@ from typing import Any, ClassVar, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ...topology.old_names import compatible, released
+from ...topology._compat.adapters import released
 from ..space import Batch, Kind, Space, SpaceError, Variable
 from ..stratified import Stratified
 
@@ -27,7 +27,6 @@ class BoundaryError(ValueError):
     """
 
 
-@compatible
 class ExponentialFamily(ABC):
     """An exponential family p_θ(x) = h(x) exp(⟨θ, φ(x)⟩ − A(θ)), with mean parameters μ = ∇A(θ) = E φ(x).
 
@@ -70,7 +69,7 @@ class ExponentialFamily(ABC):
 
     def __init_subclass__(cls) -> None:
         if "sample_rows" in vars(cls):  # the name of `draw` in earlier versions
-            released("games.released.adopt_family")(cls)
+            released("games._compat.released.adopt_family")(cls)
 
     @abstractmethod
     def statistics(self, batch: Batch) -> Array:

@@ -11,7 +11,6 @@ from scipy import sparse as sp
 from ...topology import UnanchoredError, listening_matrix, self_weights
 from ...topology.graph import name_some
 from ...topology.ignored import warn_ignored
-from ...topology.old_names import forward_moved_names
 from ..encoding import Encoding, is_lossy, message_bytes, require_encoding
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
@@ -339,6 +338,3 @@ def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFa
 def _scalar_if_equal(values: NDArray[Any]) -> Any:
     """Returns a scalar if all values are equal, and otherwise the array. A scalar saves time in each round."""
     return values[0].item() if (values == values[0]).all() else values
-
-
-forward_moved_names(__name__)

@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import GeneratorError, named
-from ...topology.old_names import forward_moved_names
 
 _TRIES = 1000
 
@@ -113,6 +112,3 @@ _GRAPHS: Mapping[str, Callable[..., Any]] = {
 
 ARRAY_GRAPHS: tuple[str, ...] = tuple(_GRAPHS)
 """The names of the built-in generators of `array_graph`."""
-
-
-forward_moved_names(__name__)

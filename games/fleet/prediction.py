@@ -9,7 +9,6 @@ from numpy.typing import NDArray
 
 from ...topology import spectral_radius
 from ...topology.matrices import left_eigenvector
-from ...topology.old_names import compatible
 from ..families.base import Array
 from ..theory.prediction import ABOVE_NOISE, Mode, Prediction, lasts
 from ..theory.schedule import Schedule, mode_rates, settling_time
@@ -92,7 +91,6 @@ class Floor:
     standard_error: float
 
 
-@compatible
 def predict_fleet(
     game: FleetGame, schedule: FleetSchedule, *, closed_form: FleetClosedForm | None = None, seed: int = 0
 ) -> tuple[Prediction, Floor | None]:

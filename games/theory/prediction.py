@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology import named, spectral_radius
-from ...topology.old_names import compatible, warn_old
+from ...topology._compat.adapters import warn_old
 from ..families.base import Array
 from ..families.discrete import TableSizeError
 from ..game import Game, heard_by, weights_with_echo
@@ -112,7 +112,6 @@ class Prediction:
     long_run: Literal["formula", "simulation", "unknown"] | None = None
 
 
-@compatible
 def predict(
     game: Game, schedule: Schedule | str = "rounds", *, closed_form: ClosedForm | TableClosedForm | None = None
 ) -> Prediction:
@@ -621,7 +620,6 @@ _STRAIGHT = 0.02
 """The relative tolerance within which an observed slope must match a mode's rate for the decay to be exponential."""
 
 
-@compatible
 def predict_tables(game: Game, schedule: Schedule, closed_form: TableClosedForm) -> Prediction:
     """Predicts the convergence rate and the noise floor of a game of joint tables near its fixed point.
 

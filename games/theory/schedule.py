@@ -10,8 +10,6 @@ from typing import Any, Literal
 
 import numpy as np
 
-from ...topology.old_names import compatible
-
 _ROUNDING = 1e-9
 
 _LONGEST_LAG = 100  # in rounds; it sets the degree of the polynomial in `mode_rates`
@@ -21,7 +19,6 @@ _LARGEST_EXPONENT = 300.0
 _NOTHING = 1e-12
 
 
-@compatible
 @dataclass(frozen=True)
 class Schedule:
     """A model of when players move and messages arrive, in units of the mean time between two moves of a player.

@@ -19,7 +19,6 @@ from ...games.fleet.message_noise import edge_noise, law_of
 from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
 from ...topology.machine_limits import usable_cpus
-from ...topology.old_names import compatible
 from .observation import Measurements, Observation, PlayerArrays
 
 Ints: TypeAlias = NDArray[np.int64]
@@ -38,7 +37,6 @@ _ROUNDING = 1e-6
 """The tolerance for comparing times, which keeps a rounding error from adding an extra time slice."""
 
 
-@compatible
 def fleet(
     game: Game | FleetGame,
     *,

@@ -29,7 +29,6 @@ from ...games.peer_sampling import is_built_in
 from ...games.phases import present_game
 from ...topology import GraphSequence
 from ...topology.ignored import warn_ignored, warn_unknown
-from ...topology.old_names import compatible
 from ..storage.checkpoints import CheckpointError
 from .averaging import Exchange, average_parameters, parameters_of
 from .event_queue import MOVE
@@ -245,7 +244,6 @@ class Simulation:
         """Processes all events that precede the observation at time `until`."""
         self._play(self._world.advance(until))
 
-    @compatible
     def observe(
         self,
         began: float,
@@ -336,7 +334,6 @@ def _moves_of(players: Mapping[Hashable, Player], name: Hashable) -> int:
     return players[name].moves
 
 
-@compatible
 def virtual(
     game: Game,
     *,
@@ -397,7 +394,6 @@ def virtual(
             on_observation(simulation)
 
 
-@compatible
 def rounds(
     game: Game,
     *,

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, Literal
 from ...games import Game
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
-from ...topology.old_names import forward_moved_names
 from .durations import Duration, DurationLike
 from .routes import Routes
 from .units import Timed, quantity
@@ -318,6 +317,3 @@ def schedule_of(network: Network, game: Game, *, changing: bool) -> Schedule:
             return unknown  # The delivery probability differs between senders.
         arrives *= shares.pop()
     return Schedule(clock, delay=link.latency.mean / network.compute.mean, delivery=arrives, fresh=gossip.fresh)
-
-
-forward_moved_names(__name__)

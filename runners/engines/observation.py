@@ -15,10 +15,8 @@ from ...agents.scores import Scores, score
 from ...agents.views import PlayerView as PlayerView
 from ...games import Batch
 from ...games.space import is_text
-from ...topology.old_names import compatible
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class Observation:
     """A snapshot of all players.

@@ -6,7 +6,6 @@ from difflib import get_close_matches
 from typing import Any
 
 from ...topology import named
-from ...topology.old_names import compatible
 from .base import BaseEngine, BuiltInEngine
 from .cluster.engine import Cluster
 from .fleet_engine import Fleet
@@ -49,7 +48,6 @@ def engine_of(runner: str | BaseEngine, options: Mapping[str, Any] | None = None
     return cluster(**options) if runner == "ray" else _build(runner, options)
 
 
-@compatible
 def cluster(**options: Any) -> BaseEngine:
     """Builds a `Cluster` engine. It also accepts the deprecated keyword arguments of the function `cluster`."""
     return _build("ray", options)

@@ -10,7 +10,6 @@ from typing import Any, TypeAlias, final
 from ...agents import Message
 from ...agents.streams import stream
 from ...topology import GraphSequence
-from ...topology.old_names import forward_moved_names
 from .durations import CheckedDuration, Duration, identity_of
 from .event_queue import BEGIN, CHANGE, DELIVER, MOVE, OBSERVE, REQUEST, TRANSMIT, EventQueue
 from .network import Link, Network
@@ -461,6 +460,3 @@ class World:
             self._postponed = {names[k]: [names[j] for j in asked] for k, *asked in state.get("postponed", ())}
         for one, saved in zip(self._instances.values(), state.get("durations", ()), strict=True):
             one.plugin.load(saved, "any", int(self.time))
-
-
-forward_moved_names(__name__)

@@ -13,7 +13,6 @@ import numpy as np
 from ...games import FleetGame, Game, Prediction
 from ...games.theory.prediction import floor_limits
 from ...topology.graph import names_of
-from ...topology.old_names import forward_moved_names
 from .comparison import Array, Comparison, SenderScores, compare, critical, fit
 from .confirmation import distances, noise_level, refusals
 from .costs import has_hostile
@@ -22,8 +21,6 @@ from .monitor import Record, average
 from .signatures import Signature as Signature
 from .signatures import find_signatures, misleading_senders
 from .stratified_collapse import frozen, hidden_collapse
-
-forward_moved_names(__name__)
 
 OUTCOMES = ("diverging", "stalled", "collapsing", "oscillating", "converged", "budget reached")
 """The names of the ways in which a run can end, in the order in which the diagnosis tests them."""

@@ -27,7 +27,6 @@ from ...games.player_spec import class_histogram, class_shares_among, label_of
 from ...games.space import is_text
 from ...games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
 from ...topology import UnanchoredError
-from ...topology.old_names import compatible
 from ..engines.observation import Observation
 from .class_presence import ClassPresence
 from .pooled_gains import with_pooled_gains
@@ -58,7 +57,6 @@ class Variety:
     unknown: float | None = None
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class Measurement:
     """The metrics of all players at one measurement, in the order of the graph. A metric that does not apply is None.
@@ -221,7 +219,6 @@ _MOST_COMPARED = 200
 """The largest number of players for which diversity is computed."""
 
 
-@compatible
 @final
 @dataclass(frozen=True, eq=False)
 class Examiner:

@@ -31,7 +31,6 @@ from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
 from ...games.theory.schedule import Schedule, settling_time
 from ...topology import GraphSequence
 from ...topology.machine_limits import usable_cpus
-from ...topology.old_names import compatible
 from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
 from .comparison import RunningMean, SenderScores, is_certain, measured_slope, score_senders
 from .examiner import Examiner, Measurement
@@ -302,7 +301,6 @@ Beyond the limit, only the newest records keep their per-player metrics.
 """
 
 
-@compatible
 class Monitor:
     """Turns observations into records, and keeps a bounded trace of them for the summary.
 

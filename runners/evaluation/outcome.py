@@ -19,7 +19,6 @@ from ...games.phases import Change
 from ...games.privacy import PrivacySpent
 from ...games.theory.mixtures import total_variation
 from ...topology import require_name
-from ...topology.old_names import compatible, forward_moved_names
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
 from ..plain_values import finite
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
@@ -42,7 +41,6 @@ CAN_GENERATE = 0.005
 """The smallest share of a player's generated rows at which a class counts as generated."""
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class PlayerOutcome:
     """The results of one player at the end of a run. A metric that does not apply is None.
@@ -175,7 +173,6 @@ class PlayerOutcome:
         return [c for c in frequent if self.classes_present is None or c in self.classes_present]
 
 
-@compatible
 @dataclass(frozen=True, eq=False)
 class Outcome:
     """The result of a run.
@@ -469,6 +466,3 @@ def _main_figures(figures: Mapping[str, Any]) -> dict[str, str]:
     texts = {name: f"{value:.4g}" if isinstance(value, float) else f"{value:,}" for name, value in values.items()}
     timed = {name: Clock.stored_in(figures).duration(v) for name, v in values.items() if name.startswith("simulated")}
     return texts | timed
-
-
-forward_moved_names(__name__)

@@ -8,7 +8,6 @@ import numpy as np
 
 from ...games import FleetGame, Game, Prediction, predict
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
-from ...topology.old_names import forward_moved_names
 from ..engines.base import BaseEngine
 from ..engines.registry import engine_of
 from .examiner import Examiner
@@ -120,6 +119,3 @@ def simulate_run(
     falling = falling[len(falling) // 2 :]
     slope = float(np.polyfit(falling, np.log(bias[falling]), 1)[0]) if len(falling) > 1 else None
     return replace(prediction, asymptotic_rate=slope, rate=slope if prediction.rate is None else prediction.rate)
-
-
-forward_moved_names(__name__)

@@ -2,8 +2,6 @@
 
 from importlib import resources
 
-from ...topology.old_names import forward_moved_names
-
 _YAML = ".yaml"
 _KEY = "description: "
 
@@ -32,6 +30,3 @@ def built_in_list(folder: str) -> list[str]:
 def built_in_text(folder: str, name: str) -> str:
     """Returns the YAML text of a built-in experiment or study."""
     return resources.files("nashgossip.runners").joinpath(folder, "library", f"{name}{_YAML}").read_text("utf-8")
-
-
-forward_moved_names(__name__)

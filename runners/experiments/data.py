@@ -23,12 +23,9 @@ from ...games.data.texts import load_texts
 from ...games.data.words import Lexicon
 from ...games.space import is_text
 from ...topology import require_name
-from ...topology.old_names import forward_moved_names
 from .experiment import Experiment, ExperimentError, SizeRange, given, inputs_of
 from .graph import by_player
 from .needs import NO_DATA_SET, require_unused
-
-forward_moved_names(__name__)
 
 T = TypeVar("T")
 

@@ -24,7 +24,6 @@ from ...games.data.schema import Schema
 from ...games.player_spec import MAX_ROWS, Stream
 from ...games.step_size import StepSize
 from ...topology import RULES
-from ...topology.old_names import forward_moved_names
 from ...topology.plugins import check_reference
 from ..engines.averaging import Exchange
 from ..engines.cluster.deployment import Resources
@@ -727,6 +726,3 @@ def _defaults(kind: type) -> dict[str, Any]:
     if issubclass(kind, BaseModel):
         return {key: field.get_default(call_default_factory=True) for key, field in kind.model_fields.items()}
     return vars(kind())
-
-
-forward_moved_names(__name__)

@@ -17,6 +17,7 @@ from ...topology import UnknownNameError
 from ...topology.ignored import warn_ignored
 from ...topology.json_text import load_json
 from ...topology.plugins import reference_to
+from .._compat.old_keys import is_whole_of_format_1, renewed
 from ..engines.durations import Duration
 from ..engines.units import Timed
 from ..storage.directory import format_of, has_consent, require_readable
@@ -25,7 +26,6 @@ from .built_in import built_in_list, built_in_names, built_in_text
 from .experiment import USED_BY, ClusterSection, Experiment, ExperimentError, ObserveSection, given, inputs_of
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised
-from .old_keys import is_whole_of_format_1, renewed
 from .overrides import override, put_key, unknown_key, with_settings
 from .plain_yaml import YamlError, dump_yaml, read_yaml
 

@@ -9,9 +9,9 @@ from typing import Any, get_type_hints
 
 from pydantic import BaseModel
 
+from .._compat.old_keys import renewed_settings
 from ..engines.units import is_quantity
 from .experiment import Experiment, ExperimentError, Section
-from .old_keys import renewed_settings
 from .plain_yaml import YamlError, read_yaml
 
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}

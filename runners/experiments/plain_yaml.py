@@ -7,8 +7,6 @@ from typing import Any
 
 import yaml
 
-from ...topology.old_names import forward_moved_names
-
 _LONGEST, _MOST_VALUES, _LONGEST_NUMBER, _DEEPEST = 1 << 24, 1_000_000, 100, 100
 _LONGEST_CACHED = 1 << 14
 _TOO_DEEP = f"it is nested more than {_DEEPEST} deep; make it flatter"
@@ -195,6 +193,3 @@ def _require_plain(node: yaml.Node) -> None:
             node.value.encode()
         except UnicodeEncodeError:
             raise YamlError(f"it holds {node.value!r:.40}, which is not valid Unicode; remove the surrogates") from None
-
-
-forward_moved_names(__name__)

@@ -18,7 +18,6 @@ from ...games.peer_sampling import SAMPLERS
 from ...games.player_spec import class_histogram
 from ...games.privacy import PrivacyError
 from ...topology import require_name
-from ...topology.old_names import forward_moved_names
 from ...topology.plugins import load_plugin
 from .adversaries import attacks_of, defences_of, verifiers_of
 from .budgets import budgets_of, private_learning
@@ -252,6 +251,3 @@ def _distilled(
         copies = [rows.space.batch({**rows.arrays, label: classes}) for classes in labels]
         distilled.append(Batch.concatenate([rows, *copies]))
     return distilled
-
-
-forward_moved_names(__name__)

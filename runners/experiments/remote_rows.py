@@ -11,7 +11,6 @@ from typing import TypeAlias
 from ...games import Game, PlayerSpec
 from ...games.player_spec import without_rows
 from ...topology.graph import first_names
-from ...topology.old_names import compatible
 from .building import game_of
 from .data import groups_of
 from .experiment import Experiment, ExperimentError
@@ -33,7 +32,6 @@ the order of the list.
 _READING = Lock()
 
 
-@compatible
 def build_lean_game(experiment: Experiment, read: SpecReader) -> Game:
     """Builds a game from summary statistics instead of rows, for an experiment that sets `data.where: players`.
 

@@ -21,7 +21,6 @@ from ...games import Game
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import title_of, titles_of
 from ...topology import UnanchoredError, influence, require_name, solve_listening
-from ...topology.old_names import compatible
 from ..engines.clocks import Axis
 from ..evaluation.examiner import Measurement
 from ..evaluation.long_run import reference_name
@@ -305,7 +304,6 @@ def draw_mixtures(run: Run | Outcome) -> Picture | None:
     return figure
 
 
-@compatible
 @plain_texts
 def draw_influence(run: Game | Outcome | Run) -> Picture | None:
     """Draws the influence matrix B as a heat map.
@@ -368,7 +366,6 @@ _MOST_BY_PATHS = 60
 """The largest number of players for which the Kamada-Kawai layout is used."""
 
 
-@compatible
 @plain_texts
 def draw_graph(run: Game | Outcome | Run, by: str | None = None) -> Picture | None:
     """Draws the graph, with edge widths that grow with α and players coloured by a metric.

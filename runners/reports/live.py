@@ -11,7 +11,6 @@ from collections.abc import Awaitable, Callable, Iterable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, final
 
-from ...topology.old_names import forward_moved_names
 from ..runs.run import Run, RunDirectoryError
 from ..storage.paths import RunPath, is_local, listing, run_path
 from .figures import Drawing, drawing_of
@@ -260,6 +259,3 @@ def _server(page: _LivePage, host: str, port: int) -> ThreadingHTTPServer:
 
 def _reply(status: int, body: bytes, kind: str = "text/plain") -> _Reply:
     return status, {**_HEADERS, "Content-Type": f"{kind}; charset=utf-8", "Content-Length": str(len(body))}, body
-
-
-forward_moved_names(__name__)

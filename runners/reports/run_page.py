@@ -17,7 +17,6 @@ from ...games import Gossip
 from ...games.game import titles_of
 from ...topology.characters import escaped
 from ...topology.graph import names_of
-from ...topology.old_names import forward_moved_names
 from ...topology.plugins import split_reference
 from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
@@ -503,6 +502,3 @@ def _packed(values: NDArray[np.float64]) -> dict[str, Any]:
 
 def _json_numbers(values: NDArray[np.float64]) -> list[float | None]:
     return [float(f"{v:.6g}") if np.isfinite(v) else None for v in values]
-
-
-forward_moved_names(__name__)

@@ -6,7 +6,6 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from ...topology.old_names import forward_moved_names
 from ..engines.base import BaseEngine
 from ..engines.checkpointing import Checkpointing, RunStorage
 from ..engines.checkpointing import Interrupted as Interrupted
@@ -44,6 +43,3 @@ def _last_totals(run: Run) -> dict[str, Any]:
             totals: dict[str, Any] = {name: getattr(last, name) for name in names}
             return totals | {"moves": [view.moves for view in last.players], "heard": heard}
     return {}
-
-
-forward_moved_names(__name__, warn=False)

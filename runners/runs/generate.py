@@ -15,6 +15,7 @@ from ...games.data.columns import Column
 from ...games.data.gap_variables import without_gaps
 from ...topology import require_name
 from ...topology.json_text import load_json
+from .._compat.upgrade import upgraded_checkpoint
 from ..engines.observation import Observation
 from ..evaluation.examiner import table_columns
 from ..evaluation.outcome import Outcome
@@ -33,7 +34,6 @@ from .conditions import condition_of, rows_given
 from .records import MOST_PLAYERS, evenly_spaced
 from .run import Run, RunDirectoryError
 from .synthetic import IN_MEMORY, DeferredBatches, GenerationError, Synthetic
-from .upgrade import upgraded_checkpoint
 
 _COLUMNS = "columns.json"
 

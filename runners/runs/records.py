@@ -16,7 +16,7 @@ from ...agents.regret import RegretEstimate
 from ...agents.scores import Scores
 from ...agents.views import PlayerView
 from ...games.theory.replay import Replay
-from ...topology.old_names import compatible, warn_old
+from ...topology._compat.adapters import warn_old
 from ..engines.observation import PlayerArrays
 from ..evaluation.examiner import Measurement, Variety
 from ..evaluation.monitor import Record
@@ -146,7 +146,6 @@ _SCHEMAS = {
 # --- writing ---------------------------------------------------------------------------------------------------------
 
 
-@compatible
 class RecordWriter:
     """A context manager that writes the records of a run as tables; see `GrowingTable`.
 

@@ -25,7 +25,6 @@ from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
 from ...topology.json_text import load_json
-from ...topology.old_names import compatible
 from ..engines.clocks import Clock
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, outcome_rows
 from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblance_of
@@ -79,7 +78,6 @@ class RunDirectoryError(ValueError):
     """
 
 
-@compatible
 class Run:
     """A run in its directory, which may be new, in progress, killed or finished.
 

@@ -9,6 +9,7 @@ from typing import Any
 from ...agents.saved_rows import sharing_rows
 from ...games import Game, Prediction
 from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
+from .._compat.upgrade import upgrade_run
 from ..engines.base import BaseEngine
 from ..engines.clocks import Clock
 from ..engines.observation import Observation, total_moves
@@ -39,7 +40,6 @@ from .records import RecordWriter, read_measurements, read_trace
 from .run import Run
 from .samples import Story, draw_sheet, write_sheet
 from .trackers import Observer, PlayerMetrics, open_observers
-from .upgrade import upgrade_run
 
 _FEW = 20
 """For a run on Ray, the live page shows the expected errors only if there are at most this many players.

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 
 from ...agents.measures import MEASURES, Measure, own_metrics
 from ...games.theory.equilibrium import ClosedForm
-from ...topology.old_names import compatible, released, warn_old
+from ...topology._compat.adapters import released, warn_old
 from ..engines.observation import total_moves, total_rejected
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
@@ -47,7 +47,6 @@ class Observer(Protocol):
         """Receives the outcome once at the end, or None if the run failed or was interrupted."""
 
 
-@compatible
 @final
 class Observers:
     """A group of observers of one run. The group can be used as a context manager.
@@ -59,7 +58,8 @@ class Observers:
 
     def __init__(self, observers: Iterable[Observer] = ()) -> None:
         self._observers = [
-            one if hasattr(one, "on_step") else released("runners.released.OldObserver")(one) for one in observers
+            one if hasattr(one, "on_step") else released("runners._compat.released.OldObserver")(one)
+            for one in observers
         ]
 
     def __enter__(self) -> Self:
@@ -240,7 +240,6 @@ def _safe_names(names: Iterable[str]) -> list[str]:
 # --- TensorBoard, MLflow, and Weights & Biases -----------------------------------------------------------------------
 
 
-@compatible
 @final
 class TensorBoardObserver:
     """An observer that writes TensorBoard event files to `DIR/tensorboard`, where DIR is the run directory.
@@ -290,7 +289,6 @@ _LONGEST, _MOST = 6000, 100
 _TAG = "nashgossip.directory"
 
 
-@compatible
 @final
 class MlflowObserver:
     """An observer that logs the settings and metrics of a run to MLflow.
@@ -355,7 +353,6 @@ class MlflowObserver:
             self._client.log_batch(self._run, **{kind: entries[start : start + _MOST]})
 
 
-@compatible
 @final
 class WandbObserver:
     """An observer that logs the settings and metrics of a run to Weights & Biases (W&B).

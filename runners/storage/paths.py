@@ -14,7 +14,6 @@ from urllib.parse import unquote, urlsplit
 from fsspec import get_filesystem_class
 from upath import UPath
 
-from ...topology.old_names import forward_moved_names
 from .credentials import LOGIN, without_credentials
 from .file_names import LONGEST_NAME, LONGEST_PATH
 
@@ -176,6 +175,3 @@ def _require_valid(text: str) -> str:
             "the path"
         )
     return text
-
-
-forward_moved_names(__name__)

@@ -9,7 +9,6 @@ import numpy as np
 import yaml
 
 from ...agents.measures import MEASURES
-from ...topology.old_names import forward_moved_names
 from ..engines.clocks import Axis, AxisError, shared_axis
 from ..experiments.loading import dump_experiment
 from ..plain_values import finite
@@ -156,6 +155,3 @@ def _curve_figures(curves: Sequence[Mapping[str, list[Any]]], x: str, by: str | 
         )
         for name in names
     }
-
-
-forward_moved_names(__name__)

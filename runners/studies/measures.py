@@ -22,7 +22,6 @@ from ...games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ...games.theory.joint_tables import closed_form_of
 from ...games.theory.volume import log_volume, predict_log_volume
 from ...topology import UnanchoredError, fates, homogenisation, influence, self_weights
-from ...topology.old_names import forward_moved_names
 from ...topology.plugins import check_reference
 from ..engines.published import PublishedBatch
 from ..evaluation.columns import PLAYER_COLUMNS, Number, player_columns
@@ -611,6 +610,3 @@ def _initial_means(game: Game) -> NDArray[np.float64]:
 
 def _mean_distance(points: NDArray[np.float64]) -> float:
     return float(pdist(points).mean()) if len(points) > 1 else 0.0
-
-
-forward_moved_names(__name__)

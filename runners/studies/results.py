@@ -17,7 +17,7 @@ import numpy as np
 import pyarrow as pa
 
 from ...topology.json_text import load_json
-from ..experiments.old_keys import renewed_column
+from .._compat.old_keys import renewed_column
 from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
 from ..storage.atomic import write_whole

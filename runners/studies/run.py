@@ -16,7 +16,6 @@ from threadpoolctl import threadpool_limits
 
 from ...games import Game
 from ...topology.ignored import IgnoredSettingWarning, warn_ignored
-from ...topology.old_names import forward_moved_names
 from ...topology.plugins import Reference
 from ..engines.published import PublishedBatches
 from ..evaluation.monitor import aggregates_of
@@ -386,6 +385,3 @@ def _curve(outcome: Outcome) -> dict[str, list[Any]]:
     if replay is not None:
         columns |= {name: values.tolist() for name, values in zip(PREDICTED_CURVES, replay.band(), strict=True)}
     return curve_of(columns, outcome.measurements)
-
-
-forward_moved_names(__name__)

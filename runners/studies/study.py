@@ -11,6 +11,7 @@ import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, field_validator, model_validator
 
 from ...topology import UnknownNameError
+from .._compat.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
 from ..engines.clocks import Axis
 from ..experiments.built_in import built_in_names, built_in_text
 from ..experiments.experiment import Experiment, Section
@@ -24,7 +25,6 @@ from ..experiments.loading import (
     with_stored_roles,
     with_stored_split,
 )
-from ..experiments.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
 from ..experiments.plain_yaml import YamlError, dump_yaml, read_yaml
 from ..reports.numbers import number_text
 from ..storage.credentials import without_credentials

@@ -17,13 +17,13 @@ from nashgossip.games import (
     PlayerSpec,
     stratify_by,
 )
+from nashgossip.games._compat.released import adopt_family
 from nashgossip.games.families.base import stratified_means
 from nashgossip.games.families.composite import Product
 from nashgossip.games.families.discrete import Poisson
 from nashgossip.games.families.real import Exponential, GaussianDiagonal, GaussianFull
 from nashgossip.games.families.strata import category_covariance, category_variance, threshold_variance
 from nashgossip.games.fleet.message_noise import law_of
-from nashgossip.games.released import adopt_family
 from nashgossip.games.stratified import Stratified
 
 MIXED = Product([Poisson(variable="n"), Categorical(3, variable="c"), GaussianDiagonal()])

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from nashgossip.runners.experiments.old_keys import renewed_settings
+from nashgossip.runners._compat.old_keys import renewed_settings
 
 from .surface import described, surface
 

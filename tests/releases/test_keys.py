@@ -9,7 +9,7 @@ import yaml
 
 from nashgossip.games import Memory
 from nashgossip.runners import build_game
-from nashgossip.runners.experiments import old_keys
+from nashgossip.runners._compat import old_keys
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.loading import dump_experiment, experiment_of, load_experiment
 from nashgossip.runners.experiments.prepare import build_changes, prepare

@@ -18,7 +18,7 @@ from nashgossip import agents, games, runners, topology
 from nashgossip.agents.models.accounting import ReleaseAccountant
 from nashgossip.agents.models.protocol import accountant_of
 from nashgossip.games import Game, Gaussian, PlayerSpec, Privacy, Space, Variable
-from nashgossip.topology.old_names import OldKeys, takes_old
+from nashgossip.topology._compat.adapters import OldKeys, takes_old
 
 FIRST = json.loads((Path(__file__).parent / "0e8a37a" / "surface.json").read_text("utf-8"))["names"]
 FAMILY = Gaussian((2,))
@@ -107,7 +107,7 @@ def test_a_field_is_replaced_by_its_old_name():
 
 
 def test_a_call_with_more_arguments_than_today_goes_through_its_old_function():
-    call = takes_old("topology.released.sequence", "sizes")(lambda pieces: "today")
+    call = takes_old("topology._compat.released.sequence", "sizes")(lambda pieces: "today")
     assert call(1) == "today"
     with pytest.warns(DeprecationWarning, match="so many arguments"), pytest.raises(TypeError):
         call(1, 2)

@@ -11,7 +11,6 @@ from numpy.typing import ArrayLike, NDArray
 from torch import Tensor, nn
 
 from ....games.data.dataset import user_cache
-from ....topology.old_names import compatible
 from ..protocol import State
 from .steps import as_arrays, load_arrays, use_threads
 from .tensors import initial_weights
@@ -114,7 +113,6 @@ class Judge:
         return judge
 
     @classmethod
-    @compatible
     def cached(
         cls, images: ArrayLike, labels: ArrayLike, *, classes: int, seed: int, epochs: int | None = None
     ) -> "Judge":

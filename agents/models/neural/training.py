@@ -17,7 +17,6 @@ from torch import Tensor, nn
 from ....games import Batch, Privacy, Space, SpaceError
 from ....games.privacy import PrivacyError
 from ....topology.machine_limits import usable_cpus
-from ....topology.old_names import compatible
 from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches
@@ -92,7 +91,6 @@ class SourceRows:
     private: bool
 
 
-@compatible
 class TorchModel(ABC, Generic[Net]):
     """The base class of generative models with a PyTorch network.
 

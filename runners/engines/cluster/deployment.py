@@ -12,7 +12,6 @@ from typing import Any, Literal
 
 from ....games import Game, PlayerSpec
 from ....topology.json_text import load_json
-from ....topology.old_names import forward_moved_names
 from ...storage.atomic import write_whole
 from ...storage.paths import RunPath
 from ..published import PublishedBatches
@@ -306,6 +305,3 @@ def packed(deployment: Deployment, game: Game, there: Sequence[Node]) -> Deploym
         storage.mkdir(parents=True, exist_ok=True)
         write_whole(storage / PACKING, json.dumps({"run": deployment.run, key: deployment.players_per_actor}).encode())
     return deployment
-
-
-forward_moved_names(__name__)

@@ -2,8 +2,6 @@
 
 from collections.abc import Hashable, Sequence
 
-from ....topology.old_names import forward_moved_names
-
 
 class LoopbackError(ValueError):
     """This version of Ray cannot be restricted to the loopback interface.
@@ -59,6 +57,3 @@ def named(players: Sequence[Hashable]) -> str:
     """Lists at most ten players for an error message."""
     shown = ", ".join(map(str, players[:10])) + (", …" if len(players) > 10 else "")
     return f"player {shown}" if players else "a player"
-
-
-forward_moved_names(__name__)

@@ -12,7 +12,6 @@ from ....agents.actors.plan import HostPlan
 from ....games import Game
 from ....games.game import game_on
 from ....topology import GraphSequence, trusted
-from ....topology.old_names import forward_moved_names
 from ...storage.checkpoints import CheckpointStore
 from ...storage.journal import Journal
 from ...storage.paths import is_listed
@@ -155,6 +154,3 @@ class Layout:
             # Ray limits the threads of a process to the CPUs that it requested.
             built[graph] = [replace(one, players=1) for one in blueprints(played, self._seed, self.deployment.source)]
         return [built[graph] for graph in self._graphs]
-
-
-forward_moved_names(__name__)

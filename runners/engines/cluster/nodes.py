@@ -6,8 +6,6 @@ from dataclasses import dataclass, field, replace
 
 from rich.filesize import decimal
 
-from ....topology.old_names import compatible
-
 RESOLUTION = 1e-4
 """The smallest amount of a resource that Ray distinguishes."""
 
@@ -120,7 +118,6 @@ def _times(amount: float, part: float) -> float:
 MIB = 2**20
 
 
-@compatible
 @dataclass(frozen=True)
 class StartEstimate:
     """The estimated cost of starting a run's actors.

@@ -26,7 +26,6 @@ from ....games import Batch, Game
 from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
 from ....topology.ignored import warn_unknown
-from ....topology.old_names import compatible
 from ...storage.journal import Journal
 from ..observation import Measurements, Observation, measured, require_whole
 from .actors import ActorPool, FailurePolicy, Lost, Rollback, Silent, ready_of
@@ -56,7 +55,6 @@ _REST_S = 5.0
 """The seconds that players get to finish their current move when the run is asked to stop."""
 
 
-@compatible
 def cluster(
     game: Game,
     *,

@@ -13,9 +13,9 @@ from nashgossip.games.fleet.prediction import FleetSchedule
 from nashgossip.games.player_spec import Stream
 from nashgossip.games.space import Variable
 from nashgossip.runners import Measurements, play
+from nashgossip.runners._compat.released import random_table_game
 from nashgossip.runners.engines.durations import Duration
 from nashgossip.runners.engines.network import Link, Network, Partition
-from nashgossip.runners.released import random_table_game
 from nashgossip.topology import attach_alpha, membership, sequence
 
 N, MOVES = 8, 100

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, TypeVar
 
-from .deployment import Deployment
+from ..engines.cluster.deployment import Deployment
 
 T = TypeVar("T")
 

@@ -11,11 +11,11 @@ import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
 from ..experiments.loading import dump_experiment, load_experiment
+from ..runs.records import unrecorded_moves
 from ..storage.atomic import whole_file, write_whole
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ..storage.credentials import without_credentials
 from ..storage.directory import FORMAT, format_of, write_format
-from .records import unrecorded_moves
 
 _PARTS = {"run": "run", "players": "players", "measurements": "looks", "shares": "shares"}
 """A mapping from the current name of each record table to its name in format 1."""

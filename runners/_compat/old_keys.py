@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import Any
 
 from ...topology.json_text import load_json
-from ...topology.old_names import forward_moved_names
 
 _NEW_KEYS = {
     "changes.file": "changes.files",
@@ -160,6 +159,3 @@ def _graph_files(file: Any) -> list[Any]:
 def _tell(sentence: str) -> None:
     """Logs a warning once per process."""
     logging.getLogger(__name__).warning("%s", sentence)
-
-
-forward_moved_names(__name__)

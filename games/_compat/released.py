@@ -8,18 +8,18 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from ..topology import GraphSequence, listening_matrix, named, self_weights, time_average
-from .adversaries import ATTACKS, Attack, AttackError
-from .errors import GameError
-from .families.base import Array, ExponentialFamily
-from .game import Game
-from .gossip import Gossip
-from .space import Batch
-from .step_size import StepSize
-from .stratified import Stratified
-from .theory import schedule as today
-from .theory.equilibrium import ClosedForm, NoClosedFormError
-from .theory.joint_tables import Linearised, TableGame
+from ...topology import GraphSequence, listening_matrix, named, self_weights, time_average
+from ..adversaries import ATTACKS, Attack, AttackError
+from ..errors import GameError
+from ..families.base import Array, ExponentialFamily
+from ..game import Game
+from ..gossip import Gossip
+from ..space import Batch
+from ..step_size import StepSize
+from ..stratified import Stratified
+from ..theory import schedule as today
+from ..theory.equilibrium import ClosedForm, NoClosedFormError
+from ..theory.joint_tables import Linearised, TableGame
 
 # --- players ---------------------------------------------------------------------------------------------------------
 

@@ -7,16 +7,16 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Protocol, final, runtime_checkable
 
-from .. import games
-from ..games import Batch, Gossip, PlayerSpec, Privacy, Space
-from ..games.adversaries import Attack
-from ..games.player_spec import MAX_ROWS
-from ..games.privacy import PrivacySpent
-from .guard import Guard
-from .models.protocol import GenerativeModel, State, accountant_of
-from .player import Neighbour, Player
-from .plugins import Plugin
-from .weighting import RuleWeighting, Weighting, Weights
+from ... import games
+from ...games import Batch, Gossip, PlayerSpec, Privacy, Space
+from ...games.adversaries import Attack
+from ...games.player_spec import MAX_ROWS
+from ...games.privacy import PrivacySpent
+from ..guard import Guard
+from ..models.protocol import GenerativeModel, State, accountant_of
+from ..player import Neighbour, Player
+from ..plugins import Plugin
+from ..weighting import RuleWeighting, Weighting, Weights
 
 # --- privacy ---------------------------------------------------------------------------------------------------------
 

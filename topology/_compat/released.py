@@ -8,11 +8,11 @@ from typing import Any
 import networkx as nx
 import numpy as np
 
-from . import changing as today
-from .files import read_graph
-from .graph import AnyGraph, GraphFileError, attach_alpha
-from .json_text import load_json
-from .names import require_name
+from .. import changing as today
+from ..files import read_graph
+from ..graph import AnyGraph, GraphFileError, attach_alpha
+from ..json_text import load_json
+from ..names import require_name
 
 Weight = float | Mapping[Any, float]
 

@@ -1,6 +1,6 @@
-"""The former names of objects in `games`, for backward compatibility. See `topology.old_names`."""
+"""The names that released versions used in `games`. `topology._compat.hook` explains the tables."""
 
-from ..topology.old_names import Adapter, old_members, takes_old
+from ...topology._compat.adapters import Adapter, old_members, takes_old
 
 MOVED: dict[str, dict[str, str]] = {
     "games": {
@@ -26,7 +26,7 @@ MOVED: dict[str, dict[str, str]] = {
         "games.model_traits": "Tabulated",
         "games.player_spec": "DataSummary MAX_ROWS class_histogram label_of without_rows",
         "games.privacy": "PrivacyError PrivacySpent noise_multiplier release_noise released_mean",
-        "games.released": (
+        "games._compat.released": (
             "Schedule TableForecast Tracking conduct_for dual_residual equilibria forecast_tables predict_tracking "
             "total_variation_law tracking_error"
         ),
@@ -43,7 +43,6 @@ MOVED: dict[str, dict[str, str]] = {
 GONE: dict[str, str] = {}
 
 MODULES: dict[str, str] = {
-    "games.gossip": "games.peer_sampling games.released",
     "games.collapse": "games.theory",
     "games.data.bundled": "games.data",
     "games.data.cells": "games.data.columns",
@@ -52,8 +51,10 @@ MODULES: dict[str, str] = {
     "games.fleet.arrays": "games.fleet.game",
     "games.fleet.game": "games.fleet.blocks games.fleet.closed_form games.fleet.graphs games.fleet.message_noise",
     "games.fleet.graphs": "games.fleet.game",
+    "games.gossip": "games.peer_sampling games._compat.released",
     "games.listening": "games.game",
-    "games.player_spec": "games.errors games.gossip games.model_traits games.released games.step_size",
+    "games.player_spec": "games.errors games.gossip games.model_traits games._compat.released games.step_size",
+    "games.released": "games._compat.released",
     "games.scripts": "games.data.words",
     "games.theory.curation": "games.theory.costs",
     "games.theory.noise_floor": "games.theory.prediction",
@@ -63,16 +64,20 @@ MODULES: dict[str, str] = {
     "games.verifier": "games.adversaries",
 }
 
-ADAPTERS: dict[str, list[Adapter]] = {
-    "games.data.npz.load_npz": [takes_old(path="file")],
-    "games.families.base.ExponentialFamily": [old_members(sample_rows="games.released.one_row_each")],
-    "games.fleet.prediction.predict_fleet": [takes_old(oracle="closed_form")],
-    "games.gossip.Gossip": [takes_old(keep="memory"), old_members(keep="keeps.window")],
-    "games.phases.Phases": [old_members(look="runners.released.look_at_present")],
-    "games.player_spec.PlayerSpec": [old_members(anchor="private_mean")],
-    "games.theory.prediction.predict": [takes_old(oracle="closed_form")],
-    "games.theory.prediction.predict_tables": [takes_old(oracle="closed_form")],
-    "games.theory.schedule.Schedule": [
-        old_members(called=True, instant="games.released.instant", picks="games.released.picks")
-    ],
+ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
+    "games.data.npz": {"load_npz": [takes_old(path="file")]},
+    "games.families.base": {"ExponentialFamily": [old_members(sample_rows="games._compat.released.one_row_each")]},
+    "games.fleet.prediction": {"predict_fleet": [takes_old(oracle="closed_form")]},
+    "games.gossip": {"Gossip": [takes_old(keep="memory"), old_members(keep="keeps.window")]},
+    "games.phases": {"Phases": [old_members(look="runners._compat.released.look_at_present")]},
+    "games.player_spec": {"PlayerSpec": [old_members(anchor="private_mean")]},
+    "games.theory.prediction": {
+        "predict": [takes_old(oracle="closed_form")],
+        "predict_tables": [takes_old(oracle="closed_form")],
+    },
+    "games.theory.schedule": {
+        "Schedule": [
+            old_members(called=True, instant="games._compat.released.instant", picks="games._compat.released.picks")
+        ]
+    },
 }

@@ -1,121 +1,31 @@
-"""Backward compatibility: keeps the names, modules, arguments and members of released versions working.
-
-This module is the mechanism. The data is in `released_names.py` of each top-level package, in four tables:
-
-- `MOVED` lists, for each package, the names that it used to export, grouped by the package or module that has them now.
-  A renamed object is written as `old=new`.
-- `GONE` maps each removed name to advice on what to use instead. A name may be removed only if no page or example of
-  its release showed it.
-- `MODULES` maps each old module to the modules that have its names now. If an old module still exists, it calls
-  `forward_moved_names`.
-- `ADAPTERS` maps a class or function to the decorators that `@compatible` applies to it.
-
-`tests/releases` reports missing entries. An old function is kept in `released.py` if it has no successor with the same
-signature. Its docstring begins with what to use instead.
-"""
+"""Decorators that restore the former arguments and members of a class or function; see `hook`."""
 
 import importlib
 import math
 import sys
 import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from functools import partial, wraps
-from importlib.abc import Loader, MetaPathFinder
-from importlib.machinery import ModuleSpec
 from inspect import signature
 from operator import attrgetter
-from types import ModuleType
 from typing import Any, TypeAlias, TypeVar
 
 T = TypeVar("T", bound=Callable[..., Any])
 
-_ROOT = __name__.rpartition(".topology.")[0]
-_ROOMS = ("agents", "games", "runners", "topology")
+ROOT = __name__.rpartition(".topology.")[0]
+ROOMS = ("agents", "games", "runners", "topology")
 
 Adapter: TypeAlias = Callable[[Any], Any]
 """A decorator that restores the former arguments, members or fields of a class or function."""
 
 
-def compatible(thing: T) -> T:
-    """Decorates a class or function so that programs written against a released version still work.
-
-    It applies the decorators that are listed for the object in the table `ADAPTERS` of `released_names.py`.
-    """
-    place = f"{thing.__module__.removeprefix(f'{_ROOT}.')}.{thing.__qualname__}"
-    for adapt in _tables(place).ADAPTERS[place]:
-        thing = adapt(thing)
-    return thing
-
-
-def hand_on(package: str, now: Callable[[str], Any]) -> Callable[[str], Any]:
-    """Builds the `__getattr__` function of a package.
-
-    That function resolves both the current names of the package and the names that it had in released versions.
-
-    Arguments:
-        package: the `__name__` of the package.
-        now: the function that looks up a current name.
-    """
-    prefix = package.removeprefix(f"{_ROOT}.")
-    tables = _tables(prefix)
-    places = {
-        old: f"{place}.{new or old}"
-        for place, names in tables.MOVED[prefix].items()
-        for old, _, new in (name.partition("=") for name in names.split())
-    }
-
-    def __getattr__(name: str) -> Any:
-        if advice := tables.GONE.get(f"{prefix}.{name}"):
-            raise ImportError(f"{package}.{name} is gone; {advice}")
-        if name not in places:
-            return now(name)
-        found, place = released(places[name]), places[name]
-        warn_old(f"{package}.{name}", _advice(found) if ".released." in place else f"it is now {_ROOT}.{place}")
-        return found
-
-    return __getattr__
-
-
-def forward_moved_names(module: str, *, warn: bool = True) -> None:
-    """Lets programs still import names from a module after these names have moved to other modules.
-
-    Arguments:
-        module: the `__name__` of a module that is listed in `MODULES`.
-        warn: whether each use of such a name issues a warning.
-    """
-
-    def __getattr__(name: str) -> Any:
-        for place in () if name.startswith("_") else _successors(module.removeprefix(f"{_ROOT}.")):
-            successor = importlib.import_module(f"{_ROOT}.{place}")
-            if name in vars(successor) or (hasattr(successor, "__path__") and hasattr(successor, name)):
-                if warn:
-                    warn_old(f"{module}.{name}", f"it is now {_ROOT}.{place}.{name}")
-                return getattr(successor, name)
-        raise AttributeError(f"module {module!r} has no attribute {name!r}")
-
-    vars(sys.modules[module])["__getattr__"] = __getattr__
-
-
-def _successors(module: str) -> list[str]:
-    """Returns the modules to which the names of an old module have moved, following repeated moves."""
-    found = [module]
-    for place in found:  # the list grows while it is traversed
-        found += [new for new in _tables(place).MODULES.get(place, "").split() if new not in found]
-    return found[1:]
-
-
-def _tables(place: str) -> Any:
-    """Returns the module `released_names` of the top-level package to which a dotted name belongs."""
-    return importlib.import_module(f"{_ROOT}.{place.partition('.')[0]}.released_names")
-
-
 def released(place: str) -> Any:
-    """Imports a function or class by its dotted name within the package, such as `games.released.equilibria`."""
+    """Imports a function or class by its dotted name within the package, such as `games._compat.released.equilibria`."""
     module, _, name = place.rpartition(".")
-    return getattr(importlib.import_module(f"{_ROOT}.{module}"), name)
+    return getattr(importlib.import_module(f"{ROOT}.{module}"), name)
 
 
-def _advice(thing: Any) -> str:
+def advice_of(thing: Any) -> str:
     """Returns the first line of a deprecated object's docstring. That line says what to use instead."""
     return str(thing.__doc__ or "see its documentation").partition("\n")[0]
 
@@ -123,41 +33,16 @@ def _advice(thing: Any) -> str:
 def warn_old(what: str, advice: str) -> None:
     """Issues a `DeprecationWarning` that points at the first caller outside the package."""
     level, frame = 1, sys._getframe()
-    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith((f"{_ROOT}.", "dataclasses")):
+    while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith((f"{ROOT}.", "dataclasses")):
         level, frame = level + 1, frame.f_back
     warnings.warn(f"{what} is from an earlier version: {advice}", DeprecationWarning, stacklevel=level)
-
-
-class _OldModules(MetaPathFinder, Loader):
-    """An import finder that creates an old module from `MODULES` if the module no longer has a file.
-
-    Python tries it after all other finders.
-    """
-
-    def find_spec(
-        self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
-    ) -> ModuleSpec | None:
-        """Returns the import specification of an old module, or None for other modules; see `MetaPathFinder`."""
-        place = fullname.removeprefix(f"{_ROOT}.")
-        ours = place != fullname and "." in place and place.partition(".")[0] in _ROOMS
-        return ModuleSpec(fullname, self) if ours and place in _tables(place).MODULES else None
-
-    def exec_module(self, module: ModuleType) -> None:
-        """Initialises an old module, so that its names are looked up in the modules that hold them now."""
-        place = module.__name__.removeprefix(f"{_ROOT}.")
-        successors = ", ".join(f"{_ROOT}.{new}" for new in _tables(place).MODULES[place].split())
-        warn_old(module.__name__, f"it is now {successors}")
-        forward_moved_names(module.__name__, warn=False)
-
-
-sys.meta_path.append(_OldModules())
 
 
 def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T]:
     """Returns a decorator that lets a function or class accept its old arguments, as in `takes_old(old="new")`.
 
     Arguments:
-        through: the dotted name of a function in `released.py`. This function handles calls that use one of `names` or
+        through: the dotted name of a function in `_compat/released.py`. This function handles calls that use one of `names` or
             have too many positional arguments. It receives the decorated function, followed by the arguments of the
             call. For a class, it receives the bound `__init__` as the function.
         names: the arguments that no longer exist.
@@ -186,7 +71,7 @@ def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T
                 return call(*arguments, **options)
             convert = released(through)
             old_ones = ", ".join(name for name in names if name in options) or "so many arguments"
-            warn_old(f"{old_ones} of {title}()", _advice(convert))
+            warn_old(f"{old_ones} of {title}()", advice_of(convert))
             if call.__name__ != "__init__":
                 return convert(call, *arguments, **options)
             return convert(call.__get__(arguments[0]), *arguments[1:], **options)
@@ -268,8 +153,8 @@ class _OldMember:
     def __get__(self, owner: Any, kind: type) -> Any:
         if owner is None:
             return self
-        elsewhere = self._now.partition(".")[0] in _ROOMS
-        if not {sys._getframe(1).f_globals.get("__name__")} & {"dataclasses", f"{_ROOT}.topology.old_fields"}:
+        elsewhere = self._now.partition(".")[0] in ROOMS
+        if not {sys._getframe(1).f_globals.get("__name__")} & {"dataclasses", f"{ROOT}.topology._compat.fields"}:
             warn_old(f"{kind.__name__}.{self._name}", f"it is now {self._now}")  # unless all fields are being copied
         found = partial(released(self._now), owner) if elsewhere else attrgetter(self._now)(owner)
         return found() if self._called else found

@@ -9,25 +9,25 @@ from typing import Any, Literal, final
 import networkx as nx
 import numpy as np
 
-from ..agents import JointTable
-from ..games import Batch, Game, GameError, PlayerSpec, Space, StepSize, Variable
-from ..games.families import Cells
-from ..games.phases import Change, Phases
-from ..games.theory.schedule import Schedule
-from ..topology import attach_alpha
-from .engines.cluster import capacity
-from .engines.cluster.nodes import StartEstimate
-from .engines.observation import Measurements, Observation
-from .engines.registry import engine_of
-from .evaluation.examiner import Examiner, Measurement
-from .evaluation.monitor import Record, examine_present
-from .evaluation.outcome import Outcome
-from .playing import Playthrough, Step
-from .runs import samples
-from .runs.records import WholeRows
-from .runs.run import Run
-from .storage.file_names import readable
-from .storage.paths import RunPath
+from ...agents import JointTable
+from ...games import Batch, Game, GameError, PlayerSpec, Space, StepSize, Variable
+from ...games.families import Cells
+from ...games.phases import Change, Phases
+from ...games.theory.schedule import Schedule
+from ...topology import attach_alpha
+from ..engines.cluster import capacity
+from ..engines.cluster.nodes import StartEstimate
+from ..engines.observation import Measurements, Observation
+from ..engines.registry import engine_of
+from ..evaluation.examiner import Examiner, Measurement
+from ..evaluation.monitor import Record, examine_present
+from ..evaluation.outcome import Outcome
+from ..playing import Playthrough, Step
+from ..runs import samples
+from ..runs.records import WholeRows
+from ..runs.run import Run
+from ..storage.file_names import readable
+from ..storage.paths import RunPath
 
 # --- play ------------------------------------------------------------------------------------------------------------
 
@@ -254,9 +254,9 @@ def specs_here(experiment_yaml: str) -> Mapping[Hashable, PlayerSpec]:
     This function is deprecated. It reads the data in this process, and returns each player's specification with its
     rows.
     """
-    from .experiments.graph import topology_graph
-    from .experiments.loading import parse_experiment
-    from .experiments.remote_rows import spec_here
+    from ..experiments.graph import topology_graph
+    from ..experiments.loading import parse_experiment
+    from ..experiments.remote_rows import spec_here
 
     players = topology_graph(parse_experiment(experiment_yaml))
     return {player: spec_here(experiment_yaml, player) for player in players}

@@ -1,7 +1,7 @@
-"""The names that released versions used in `runners`. `topology.old_names` explains the tables."""
+"""The names that released versions used in `runners`. `topology._compat.hook` explains the tables."""
 
-from ..topology.old_fields import old_dataclass, old_field
-from ..topology.old_names import Adapter, old_members, takes_old
+from ...topology._compat.adapters import Adapter, old_members, takes_old
+from ...topology._compat.fields import old_dataclass, old_field
 
 MOVED: dict[str, dict[str, str]] = {
     "runners": {
@@ -20,7 +20,7 @@ MOVED: dict[str, dict[str, str]] = {
             "Ask=SpecReader answer_here build_lean_game forget_specs lean_game spec_here spec_sources summaries "
             "summary_here"
         ),
-        "runners.released": (
+        "runners._compat.released": (
             "MachineWarning available_cpus available_memory estimate_start file_name random_table_game read_sheets "
             "require_room specs_here whole_cpus"
         ),
@@ -57,6 +57,7 @@ MODULES: dict[str, str] = {
     "runners.engines.cluster.errors": "runners.engines.cluster.deployment",
     "runners.engines.cluster.failures": "runners.engines.cluster.actors",
     "runners.engines.cluster.layout": "runners.engines.cluster.deployment",
+    "runners.engines.cluster.released": "runners._compat.cluster",
     "runners.engines.cluster.supervisor": "runners.engines.cluster.play",
     "runners.engines.fleet_clocks": "runners.engines.fleet",
     "runners.engines.network": "runners.engines.durations runners.engines.world",
@@ -65,21 +66,19 @@ MODULES: dict[str, str] = {
     "runners.evaluation.failures": "runners.evaluation.signatures",
     "runners.evaluation.forecast": "runners.evaluation.prediction",
     "runners.evaluation.outcome": "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.verdict",
-    "runners.evaluation.prediction": "runners.evaluation.graph_summary runners.released",
+    "runners.evaluation.prediction": "runners.evaluation.graph_summary runners._compat.released",
     "runners.evaluation.resemblance": "runners.evaluation.examiner",
     "runners.evaluation.senders": "runners.evaluation.comparison",
     "runners.evaluation.variety": "runners.evaluation.examiner",
     "runners.experiments.built_in": "runners.experiments.files",
     "runners.experiments.data": "runners.experiments.private_rows runners.experiments.data_view",
     "runners.experiments.experiment": "runners.experiments.loading runners.experiments.overrides",
-    "runners.experiments.files": (
-        "runners.experiments.built_in runners.experiments.old_keys runners.experiments.plain_yaml"
-    ),
+    "runners.experiments.files": "runners.experiments.built_in runners._compat.old_keys runners.experiments.plain_yaml",
     "runners.experiments.game": (
         "runners.experiments.adversaries runners.experiments.budgets runners.experiments.building "
         "runners.experiments.canaries runners.experiments.players runners.experiments.remote_rows"
     ),
-    "runners.experiments.old_keys": "runners.experiments.files",
+    "runners.experiments.old_keys": "runners._compat.old_keys runners.experiments.files",
     "runners.experiments.plain_yaml": "runners.experiments.files",
     "runners.experiments.players": "runners.experiments.game",
     "runners.experiments.sections": "runners.experiments.experiment",
@@ -89,15 +88,17 @@ MODULES: dict[str, str] = {
     "runners.figure_sheets": "runners.reports",
     "runners.pictures": "runners",
     "runners.playing": "runners.engines.functions",
+    "runners.released": "runners._compat.released",
     "runners.reports.animation": "runners.reports.figures",
     "runners.reports.layout": "runners.reports.figures",
     "runners.reports.live": "runners.reports.run_page",
     "runners.reports.run_page": "runners.reports.live",
     "runners.runs.checkpointing": (
-        "runners.engines.checkpointing runners.engines.cluster.checkpointing runners.runs.upgrade"
+        "runners.engines.checkpointing runners.engines.cluster.checkpointing runners._compat.upgrade"
     ),
     "runners.runs.meanwhile": "runners.runs.progress",
     "runners.runs.story": "runners.runs.samples",
+    "runners.runs.upgrade": "runners._compat.upgrade",
     "runners.storage.formats": "runners.storage.directory",
     "runners.storage.lock": "runners.storage.directory",
     "runners.storage.mirror": "runners.storage.directory",
@@ -116,55 +117,72 @@ MODULES: dict[str, str] = {
 }
 
 _NOW_IN_DEPLOYMENT = (
-    "runners.engines.cluster.released.deployed",
+    "runners._compat.cluster.deployed",
     *("rate", "workers", "patience", "source", "resume", "kept", "on_start", "on_observation", "on_checkpoint"),
 )
 
-ADAPTERS: dict[str, list[Adapter]] = {
-    "runners.engines.cluster.nodes.StartEstimate": [old_members(called=True, sentence="__str__")],
-    "runners.engines.cluster.play.cluster": [takes_old(*_NOW_IN_DEPLOYMENT, looks="measurements")],
-    "runners.engines.fleet.fleet": [takes_old(looks="measurements")],
-    "runners.engines.loop.Simulation.observe": [takes_old(looks="measurements")],
-    "runners.engines.loop.rounds": [takes_old(looks="measurements")],
-    "runners.engines.loop.virtual": [takes_old(looks="measurements")],
-    "runners.engines.observation.Observation": [old_field("held_out", "figures", "runners.released.observed_figures")],
-    "runners.engines.registry.cluster": [takes_old(*_NOW_IN_DEPLOYMENT)],
-    "runners.evaluation.examiner.Examiner": [old_members(look="examine")],
-    "runners.evaluation.examiner.Measurement": [
-        old_field("surprises", "distance_to_expected", "runners.released.renamed_field"),
-        old_field("held_out", "figures", "runners.released.measured_figures"),
-        old_members(surprises="distance_to_expected"),
-    ],
-    "runners.evaluation.monitor.Monitor": [takes_old(stages="phases"), old_members(looks="compared_measurements")],
-    "runners.evaluation.outcome.Outcome": [takes_old(looks="measurements"), old_members(looks="measurements")],
-    "runners.evaluation.outcome.PlayerOutcome": [old_field("held_out", "figures", "runners.released.player_figures")],
-    "runners.experiments.remote_rows.build_lean_game": [takes_old(ask="read")],
-    "runners.playing.Playthrough": [takes_old(looked="earlier_measurements")],
-    "runners.playing.play": [
-        takes_old("runners.released.play", "on_look", "on_change", "on_samples", looks="measurements")
-    ],
-    "runners.reports.figures.draw_graph": [takes_old(view="run")],
-    "runners.reports.figures.draw_influence": [takes_old(view="run")],
-    "runners.runs.records.RecordWriter": [old_members(write_look="write_measurement")],
-    "runners.runs.run.Run": [
-        old_dataclass(
-            "runners.released.copy_of_run",
-            *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),
-            *("prediction", "players", "summary", "expected", "diagnosis", "events", "notes"),
-        ),
-        old_members(foretell="write_expected_errors", looks="measurements"),
-    ],
-    "runners.runs.trackers.MlflowObserver": [
-        old_members(run_id="_run", on_look="runners.released.on_look", on_record="runners.released.on_record")
-    ],
-    "runners.runs.trackers.Observers": [
-        old_members(on_look="runners.released.on_look", on_record="runners.released.on_record")
-    ],
-    "runners.runs.trackers.TensorBoardObserver": [
-        old_members(on_look="runners.released.on_look", on_record="runners.released.on_record")
-    ],
-    "runners.runs.trackers.WandbObserver": [
-        old_members(on_look="runners.released.on_look", on_record="runners.released.on_record"),
-        old_members(called=True, directory="runners.released.directory_of"),
-    ],
+ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
+    "runners.engines.cluster.nodes": {"StartEstimate": [old_members(called=True, sentence="__str__")]},
+    "runners.engines.cluster.play": {"cluster": [takes_old(*_NOW_IN_DEPLOYMENT, looks="measurements")]},
+    "runners.engines.fleet": {"fleet": [takes_old(looks="measurements")]},
+    "runners.engines.loop": {
+        "Simulation.observe": [takes_old(looks="measurements")],
+        "rounds": [takes_old(looks="measurements")],
+        "virtual": [takes_old(looks="measurements")],
+    },
+    "runners.engines.observation": {
+        "Observation": [old_field("held_out", "figures", "runners._compat.released.observed_figures")]
+    },
+    "runners.engines.registry": {"cluster": [takes_old(*_NOW_IN_DEPLOYMENT)]},
+    "runners.evaluation.examiner": {
+        "Examiner": [old_members(look="examine")],
+        "Measurement": [
+            old_field("surprises", "distance_to_expected", "runners._compat.released.renamed_field"),
+            old_field("held_out", "figures", "runners._compat.released.measured_figures"),
+            old_members(surprises="distance_to_expected"),
+        ],
+    },
+    "runners.evaluation.monitor": {"Monitor": [takes_old(stages="phases"), old_members(looks="compared_measurements")]},
+    "runners.evaluation.outcome": {
+        "Outcome": [takes_old(looks="measurements"), old_members(looks="measurements")],
+        "PlayerOutcome": [old_field("held_out", "figures", "runners._compat.released.player_figures")],
+    },
+    "runners.experiments.remote_rows": {"build_lean_game": [takes_old(ask="read")]},
+    "runners.playing": {
+        "Playthrough": [takes_old(looked="earlier_measurements")],
+        "play": [
+            takes_old("runners._compat.released.play", "on_look", "on_change", "on_samples", looks="measurements")
+        ],
+    },
+    "runners.reports.figures": {"draw_graph": [takes_old(view="run")], "draw_influence": [takes_old(view="run")]},
+    "runners.runs.records": {"RecordWriter": [old_members(write_look="write_measurement")]},
+    "runners.runs.run": {
+        "Run": [
+            old_dataclass(
+                "runners._compat.released.copy_of_run",
+                *("path", "experiment", "about", "graph", "run", "detailed", "player_rows", "names", "measurements"),
+                *("prediction", "players", "summary", "expected", "diagnosis", "events", "notes"),
+            ),
+            old_members(foretell="write_expected_errors", looks="measurements"),
+        ]
+    },
+    "runners.runs.trackers": {
+        "MlflowObserver": [
+            old_members(
+                run_id="_run",
+                on_look="runners._compat.released.on_look",
+                on_record="runners._compat.released.on_record",
+            )
+        ],
+        "Observers": [
+            old_members(on_look="runners._compat.released.on_look", on_record="runners._compat.released.on_record")
+        ],
+        "TensorBoardObserver": [
+            old_members(on_look="runners._compat.released.on_look", on_record="runners._compat.released.on_record")
+        ],
+        "WandbObserver": [
+            old_members(on_look="runners._compat.released.on_look", on_record="runners._compat.released.on_record"),
+            old_members(called=True, directory="runners._compat.released.directory_of"),
+        ],
+    },
 }

@@ -8,7 +8,7 @@ from dataclasses import InitVar, field, fields, make_dataclass
 from functools import wraps
 from typing import Any, TypeVar
 
-from .old_names import released, warn_old
+from .adapters import released, warn_old
 
 T = TypeVar("T", bound=type)
 

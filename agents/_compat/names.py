@@ -1,0 +1,136 @@
+"""The names that released versions used in `agents`. `topology._compat.hook` explains the tables."""
+
+from typing import Any
+
+from ...topology._compat.adapters import Adapter, old_attribute, old_members, takes_old
+
+MOVED: dict[str, dict[str, str]] = {
+    "agents": {
+        "agents": "Seat=Blueprint seats=blueprints",
+        "agents.actors": "Failure HostPlan Report",
+        "agents.guard": "Guard",
+        "agents.weighting": "Weighed=Weights",
+        "agents.mailbox": "Letter=Received Mailbox",
+        "agents.models": (
+            "IdentifierError LanguageIdentifier LanguageShares Ledger=GradientAccountant PrivacyPlan allocate "
+            "least_noise minibatches"
+        ),
+        "agents.player": "Neighbour",
+        "agents.regret": "RegretEstimate",
+        "agents._compat.released": "HasPrivacy KeepsSpending LiftsPrivacy way_of",
+        "agents.scores": "Scores score=score_model",
+        "agents.streams": "PURPOSES stream",
+        "agents.views": "PlayerReport=PlayerView",
+        "games.adversaries": "Occasion Speech Way=Attack",
+    },
+    "agents.actors": {
+        "agents.views": "PlayerReport=PlayerView",
+    },
+    "agents.models": {
+        "agents.models.neural": (
+            "ARCHITECTURES Architecture ArchitectureError CONDITIONAL_ARCHITECTURES ConditionalArchitecture "
+            "Conditionals=DependencyNetwork Fast FastConditionals FlowModel HVAE Judge JudgeError LossError "
+            "MemoryLimitError PaperConditionals PaperDigits PaperFashion Trainer TwoSample frechet_distance "
+            "two_sample_test"
+        ),
+    },
+}
+
+GONE: dict[str, str] = {}
+
+MODULES: dict[str, str] = {
+    "agents.actors.host": "agents.actors.side_thread agents.actors.transport",
+    "agents.actors.transport": "agents.actors.host",
+    "agents.evaluation": "agents.measures",
+    "agents.guard": "agents.weighting agents._compat.released",
+    "agents.measures": "agents.regret agents.scores agents.views",
+    "agents.messages": "agents.mailbox agents.sender",
+    "agents.models.conditional_gaussian": "agents.models.tables",
+    "agents.models.generator_with_classifier": "agents.models.estimators",
+    "agents.models.neural.conditional_networks": "agents.models.neural.dependency_network",
+    "agents.models.neural.features": "agents.models.neural.pretrained",
+    "agents.models.neural.hvae_networks": "agents.models.neural.hvae",
+    "agents.models.neural.stack": "agents.models.neural.tensors",
+    "agents.reading": "agents.measures",
+    "agents.released": "agents._compat.released",
+    "agents.speaker": "agents.messages",
+}
+
+
+def _guard_of(player: Any) -> Any:
+    """Returns the value of the deprecated attribute `Player.defence`.
+
+    If `player.weighting` wraps a weighting rule, such as a `Guard`, the value is that rule. Otherwise the value is
+    `player.weighting` itself.
+    """
+    rule = getattr(player.weighting, "_rule", None)
+    return player.weighting if rule is None else rule.function
+
+
+ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
+    "agents.actors.plan": {
+        "HostPlan": [old_members(wiring="graph_index", wirings="blueprints_by_graph")],
+        "Report": [old_members(wiring="graph_index")],
+    },
+    "agents.guard": {
+        "Guard": [
+            takes_old("agents._compat.released.guard", "neighbours", defence="settings"),
+            old_members(weigh="agents._compat.released.weigh"),
+        ]
+    },
+    "agents.mailbox": {"Mailbox": [takes_old(keep="memory")]},
+    "agents.models.accounting": {
+        "GradientAccountant": [takes_old(privacy="budget"), old_members(spending="state")],
+        "GradientAccountant.keep": [takes_old(spending="state")],
+    },
+    "agents.models.exponential_family": {
+        "ExponentialFamilyModel": [
+            old_members(
+                keep_spending="agents._compat.released.keep_spending",
+                privacy_spent="agents._compat.released.privacy_spent",
+                spending="agents._compat.released.spending",
+            )
+        ]
+    },
+    "agents.models.neural.judge": {"Judge.cached": [takes_old("agents._compat.released.judge", "folder")]},
+    "agents.models.neural.training": {
+        "TorchModel": [
+            old_members(
+                lift_privacy="agents._compat.released.lift_privacy",
+                keep_spending="agents._compat.released.keep_spending",
+                privacy_spent="agents._compat.released.privacy_spent",
+                spending="agents._compat.released.spending",
+            ),
+            old_members(called=True, privacy="agents._compat.released.budget"),
+        ]
+    },
+    "agents.player": {
+        "Player": [
+            takes_old(
+                "agents._compat.released.player",
+                *("data", "holdout", "self_weight", "neighbours", "listeners", "samples"),
+                *("start", "gossip", "max_rows", "clone", "way", "guard"),
+                defence="weighting",
+            ),
+            old_attribute("defence", "weighting", read=_guard_of),
+            old_members(
+                estimate_regret="agents.regret.estimate_regret",
+                held_out="agents.measures.held_out",
+                measure="agents.measures.measure",
+                number_from="agents.actors.checkpointing.number_from",
+                pause="agents.actors.asynchronous.pause",
+                rewire="connect",
+                score="agents.scores.score",
+                take_back="agents.actors.host.take_back",
+            ),
+            old_members(
+                called=True,
+                mean_parameters="agents.views.mean_parameters",
+                privacy_spent="agents.views.privacy_spent",
+                shares="agents.views.shares",
+                spending="agents.views.spending",
+            ),
+        ]
+    },
+    "agents.views": {"PlayerView": [takes_old(letters="received"), old_members(letters="received")]},
+}

@@ -1,0 +1,1 @@
+"""Everything in `runners` that exists only for programs and files of released versions."""

@@ -1,0 +1,1 @@
+"""Everything in `topology` that exists only for programs and files of released versions."""

@@ -4,7 +4,7 @@ from .actors.actor import PlayerActor as PlayerActor
 from .blueprint import Blueprint as Blueprint
 from .blueprint import blueprints as blueprints
 from .messages import Message as Message
-from .metrics import MetricContext as MetricContext
+from .metrics.context import MetricContext as MetricContext
 from .models.conformance import ConformanceError as ConformanceError
 from .models.conformance import check_model as check_model
 from .models.estimators import Commons as Commons
@@ -31,4 +31,4 @@ from .models.tables import NaiveBayesModel as NaiveBayesModel
 from .models.trees.model import TreeModel as TreeModel
 from .player import Player as Player
 from .sender import Move as Move
-from .weighting import WeightContext as WeightContext
+from .weighting.rules import WeightContext as WeightContext

@@ -8,7 +8,7 @@ from typing import TypeAlias
 from ..games import Game, GameError, PlayerSpec, Space
 from ..games.game import heard_by
 from ..games.player_spec import without_rows
-from ..topology.machine_limits import usable_cpus
+from ..topology._support.machine_limits import usable_cpus
 from .models.estimators import Commons
 from .models.exponential_family import ExponentialFamilyModel
 from .models.protocol import GenerativeModel

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, BatchError, Space
-from ..games.encoding import Encoding, pack_rows, packed_bytes, unpack_rows
+from ..games.messages.encoding import Encoding, pack_rows, packed_bytes, unpack_rows
 
 _MADE = object()
 

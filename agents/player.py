@@ -14,21 +14,21 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..games import Batch, BatchError, Defence, GameError, PlayerSpec, Space
-from ..games.encoding import is_lossy
 from ..games.former_edges import weights_with_former
 from ..games.learned_weights import NOT_PRIVATE, LearnedWeights
+from ..games.messages.encoding import is_lossy
+from ..games.messages.stratified import Stratified
 from ..games.player_spec import MAX_ROWS, Stream
-from ..games.stratified import Stratified
 from .deferred_calls import call_model, flush, run_batched
-from .guard import Guard
-from .learned.rule import CrossValidation
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.protocol import GenerativeModel, ModelError, Request, Source, State, accountant_of
 from .plugins import Plugin
 from .sender import Move, Speaker
 from .streams import PURPOSES, keyed_stream, stream
-from .weighting import RuleWeighting, Weighting, Weights
+from .weighting.guard import Guard
+from .weighting.learned.rule import CrossValidation
+from .weighting.rules import RuleWeighting, Weighting, Weights
 
 _MOST_LOGGED = 10_000
 """The maximum number of moves that a player's log holds between two observations."""

@@ -18,7 +18,7 @@ from typing import Any, final
 
 import numpy as np
 
-from ..topology.plugins import plugin_name
+from ..topology._support.plugins import plugin_name
 from .models.protocol import ModelError
 from .plugin_state import decode, encode, repeats_object
 

@@ -10,8 +10,8 @@ import numpy as np
 
 from ..games import Batch, PlayerSpec, Space, SpaceError
 from ..games.adversaries import Occasion, Speech
+from ..games.messages.rounding import round_rows
 from ..games.peer_sampling import ByPosition, PeerContext, PeerSampler, load_sampler
-from ..games.rounding import round_rows
 from .mailbox import Mailbox, Received
 from .messages import Message
 from .models.protocol import ModelError

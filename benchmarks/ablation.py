@@ -43,9 +43,9 @@ from nashgossip.agents.deferred_calls import run_batched
 from nashgossip.agents.models import allocate
 from nashgossip.games import Batch, Game, Space
 from nashgossip.runners import Experiment
-from nashgossip.runners.engines.averaging import average_parameters
+from nashgossip.runners.engines.local.averaging import average_parameters
 from nashgossip.runners.experiments.building import build_game
-from nashgossip.runners.experiments.loading import parse_experiment
+from nashgossip.runners.experiments.files.loading import parse_experiment
 from nashgossip.runners.experiments.prepare import build_measurements
 from nashgossip.runners.studies.study import load_study
 from nashgossip.runners.studies.trials import plan_trials

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from nashgossip.games import Game, PlayerSpec
-from nashgossip.games.data.bundled import load_zipf
+from nashgossip.games.data.sets.bundled import load_zipf
 from nashgossip.games.families.registry import family_for, synthetic_family
 from nashgossip.games.gossip import Gossip
 from nashgossip.games.theory.collapse import predict_collapse

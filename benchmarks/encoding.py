@@ -10,7 +10,7 @@ from typing import get_args
 import numpy as np
 
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
-from nashgossip.games.encoding import Encoding
+from nashgossip.games.messages.encoding import Encoding
 from nashgossip.runners import Duration, Network, Rounds, Virtual, build_game, load_experiment, play, rounds
 from nashgossip.topology import attach_alpha, generate_graph
 

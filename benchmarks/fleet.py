@@ -14,7 +14,7 @@ from nashgossip.games import FleetGame
 from nashgossip.games.families import synthetic_family
 from nashgossip.games.fleet import FleetClosedForm, FleetSchedule, array_graph, predict_fleet, synthetic_fleet
 from nashgossip.games.fleet.blocks import Blocks
-from nashgossip.runners.engines.fleet import Clocks, Rounds, fleet
+from nashgossip.runners.engines.fleet.simulation import Clocks, Rounds, fleet
 
 STATISTICS, DEGREE = 16, 8
 FLOAT = np.dtype("float32")

@@ -10,7 +10,7 @@ import numpy as np
 from nashgossip.games import Game
 from nashgossip.runners import load_experiment
 from nashgossip.runners.cli.message_advice import advise_message_size
-from nashgossip.runners.evaluation.prediction import predict_as_played
+from nashgossip.runners.evaluation.reference.prediction import predict_as_played
 from nashgossip.runners.experiments.prepare import prepare
 
 CASES = {

@@ -19,7 +19,7 @@ from scipy import sparse as sp
 
 from nashgossip.games import Bernoulli, FleetGame
 from nashgossip.games.theory import best_owners
-from nashgossip.runners.engines.fleet import fleet
+from nashgossip.runners.engines.fleet.simulation import fleet
 from nashgossip.runners.evaluation.pictures import COLOURS, MARKS, new_picture, round_ticks
 
 SHARES = (0.001, 0.003, 0.01, 0.03, 0.1)

@@ -15,9 +15,9 @@ import numpy as np
 
 from nashgossip.games import Game
 from nashgossip.runners import play
-from nashgossip.runners.evaluation.prediction import simulate_run
+from nashgossip.runners.evaluation.reference.prediction import simulate_run
 from nashgossip.runners.experiments.building import build_game
-from nashgossip.runners.experiments.loading import experiment_names, load_experiment
+from nashgossip.runners.experiments.files.loading import experiment_names, load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 
 GRAPHS = (

@@ -18,7 +18,7 @@ import numpy as np
 from nashgossip.runners import Run, build_game, load_experiment, write_report
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RecordWriter
 
 SIZES = ((10, 100_000), (1_000, 200), (1_500, 1_000))

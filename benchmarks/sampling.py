@@ -20,7 +20,7 @@ import numpy as np
 
 from nashgossip.games import ExponentialFamily, Game, predict
 from nashgossip.games.families import FAMILIES
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.messages.stratified import Stratified
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import (
     Duration,

@@ -17,7 +17,7 @@ from scipy.special import ndtri
 
 from nashgossip.agents import Player, blueprints
 from nashgossip.games import Game, predict
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.messages.stratified import Stratified
 from nashgossip.games.theory import rows_for_error
 from nashgossip.runners import Experiment, build_game, load_experiment, rounds
 from nashgossip.runners.audits import audit_batches

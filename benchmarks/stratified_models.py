@@ -32,8 +32,8 @@ from tables import OWNED, OWNERS, adult
 from nashgossip.agents import Source
 from nashgossip.games import Batch, Dataset, Space
 from nashgossip.games.data import load_digits, load_random_tables, load_words
-from nashgossip.games.data.table import load_table
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.data.tables.table import load_table
+from nashgossip.games.messages.stratified import Stratified
 from nashgossip.runners import Experiment
 from nashgossip.runners.experiments.models import black_box
 from nashgossip.runners.experiments.prepare import prepare

@@ -81,7 +81,7 @@ def read(file: Path, numeric: Sequence[str], **options: Any) -> pd.DataFrame:
 
 def adult(data: Path) -> Table:
     """Returns 17,000 random rows of Adult, which are all distinct."""
-    from nashgossip.games.data.adult import load_adult
+    from nashgossip.games.data.sets.adult import load_adult
 
     numeric = ["age", "fnlwgt", "education_num", "capital_gain", "capital_loss", "hours_per_week"]
     loaded = load_adult(root=data)
@@ -133,7 +133,7 @@ def trees(table: Table, out: Path, seed: int, epsilon: float | None = None, **op
 
     from nashgossip.agents import Source, TreeModel
     from nashgossip.games import Privacy
-    from nashgossip.games.data.table import load_table
+    from nashgossip.games.data.tables.table import load_table
     from nashgossip.runners.experiments.private_rows import by_variables
 
     declared = {} if epsilon is None else {"schema": schema(table)}

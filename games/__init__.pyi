@@ -20,6 +20,7 @@ from .game import Game as Game
 from .gossip import Gossip as Gossip
 from .gossip import Memory as Memory
 from .learned_weights import LearnedWeights as LearnedWeights
+from .messages.stratified import stratify_by as stratify_by
 from .peer_sampling import PeerContext as PeerContext
 from .player_spec import PlayerSpec as PlayerSpec
 from .player_spec import Stream as Stream
@@ -30,7 +31,6 @@ from .space import Space as Space
 from .space import SpaceError as SpaceError
 from .space import Variable as Variable
 from .step_size import StepSize as StepSize
-from .stratified import stratify_by as stratify_by
 from .theory.collapse import best_real_share as best_real_share
 from .theory.design import optimise_graph as optimise_graph
 from .theory.equilibrium import equilibrium as equilibrium

@@ -4,8 +4,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from ..topology.plugins import check_reference
-from .encoding import Encoding, require_encoding
+from ..topology._support.plugins import check_reference
+from .messages.encoding import Encoding, require_encoding
 from .peer_sampling import SAMPLERS
 from .space import require_count
 

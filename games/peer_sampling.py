@@ -8,7 +8,7 @@ from typing import Any, Literal, Protocol, final
 
 import numpy as np
 
-from ..topology.plugins import load_plugin
+from ..topology._support.plugins import load_plugin
 
 
 @dataclass(eq=False)
@@ -74,7 +74,10 @@ SAMPLERS: dict[str, Callable[..., Any]] = {"random": at_random, "round-robin": r
 
 
 def load_sampler(given: Any) -> PeerSampler:
-    """Returns the peer sampler that a value of `Gossip.order` stands for; see `topology.plugins.load_plugin`."""
+    """Returns the peer sampler that a value of `Gossip.order` stands for.
+
+    See `topology._support.plugins.load_plugin`.
+    """
     sampler = load_plugin("gossip order", given, SAMPLERS)
     if sampler in (at_random, round_robin):
         return sampler

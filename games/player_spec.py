@@ -8,15 +8,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ..topology._compat.adapters import warn_old
-from ..topology.plugins import Reference, load_plugin
+from ..topology._support.plugins import Reference, load_plugin
 from .adversaries import RULES, Attack, Defence, Screen, Trust, Verifier
-from .data.columns import Column
-from .encoding import is_lossy
+from .data.tables.columns import Column
 from .errors import GameError
 from .families.base import Array, ExponentialFamily
 from .families.discrete import MOST_CELLS
 from .gossip import Gossip
 from .learned_weights import NOT_PRIVATE, LearnedWeights
+from .messages.encoding import is_lossy
 from .model_traits import ModelFactory, ModelTraits, Tabulated
 from .privacy import Privacy, released_mean
 from .space import Batch, Space, require_count
@@ -74,7 +74,7 @@ class PlayerSpec:
         conduct: the attack of a Byzantine player; None for an honest player. The attack replaces the rows that the
             player's model generates. All predictions except `predict_poisoned` assume honest players.
         defence: a combination of screening, trust and clipping, in place of a `rule`. It may also be a function
-            `(parts, seed=…, index=…)` that creates an `agents.weighting.Weighting` for the private rows `parts`.
+            `(parts, seed=…, index=…)` that creates an `agents.weighting.rules.Weighting` for the private rows `parts`.
         verifier: filters received rows before training; None to keep all rows.
         privacy: the differential privacy budget for the private rows; None for no privacy. For a family, the theory
             uses the released statistics.

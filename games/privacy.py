@@ -7,8 +7,8 @@ from hashlib import blake2b
 
 import numpy as np
 
-from .data.columns import Column
 from .data.errors import abridged
+from .data.tables.columns import Column
 from .families.base import Array, ExponentialFamily
 from .space import Batch
 

@@ -5,12 +5,12 @@ from collections.abc import Iterable, Iterator
 
 import numpy as np
 
-from .encoding import Encoding
 from .families.base import Array, ExponentialFamily
 from .families.composite import ClassConditional, Product
 from .families.real import Exponential, Gaussian, GaussianDiagonal, GaussianFull
+from .messages.encoding import Encoding
+from .messages.rounding import rounding_variance, spacing
 from .player_spec import PlayerSpec
-from .rounding import rounding_variance, spacing
 from .space import Variable
 
 _NOTICEABLE = 0.01

@@ -82,7 +82,8 @@ class Variable:
         high: largest value allowed, for `real` only.
         publish: whether the player may send generated values of this variable to others.
         units: the resolution and scale of a table's column, for models that reproduce its decimals.
-        gap_of: the name of the variable whose missing values this categorical variable marks; see `games.grid`.
+        gap_of: the name of the variable whose missing values this categorical variable marks; see
+            `games.data.tables.grid`.
 
     Raises:
         SpaceError: the kind, shape or bounds are invalid, or `categories` is missing or given for another kind.

@@ -9,18 +9,18 @@ from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
 from ..games.game import sampling_warning
 from ..games.phases import Change
 from ..games.rounding_warning import warn_of_rounding
-from ..topology.ignored import warn_ignored
+from ..topology._support.ignored import warn_ignored
 from .engines.base import BaseEngine
 from .engines.clocks import Clock
 from .engines.observation import Measurements, Observation
 from .engines.registry import engine_of
 from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
-from .evaluation.copying import checks_copies
-from .evaluation.examiner import Examiner, Measurement
 from .evaluation.monitor import Record
 from .evaluation.outcome import Outcome
-from .evaluation.prediction import monitor_of
+from .evaluation.quality.copying import checks_copies
+from .evaluation.quality.examiner import Examiner, Measurement
+from .evaluation.reference.prediction import monitor_of
 
 
 def play(

@@ -1,5 +1,13 @@
 """The public names of `nashgossip.topology`."""
 
+from ._support.ignored import IgnoredSettingWarning as IgnoredSettingWarning
+from ._support.names import UnknownNameError as UnknownNameError
+from ._support.names import UntrustedModuleError as UntrustedModuleError
+from ._support.names import named as named
+from ._support.names import require_name as require_name
+from ._support.names import trust as trust
+from ._support.names import trusted as trusted
+from ._support.names import trusting as trusting
 from .averaging import effective_neighbours as effective_neighbours
 from .averaging import spectral_gap as spectral_gap
 from .changing import GraphSequence as GraphSequence
@@ -32,7 +40,6 @@ from .graph import attach_alpha as attach_alpha
 from .graph import edge_arrays as edge_arrays
 from .graph import normalize as normalize
 from .graph import validate as validate
-from .ignored import IgnoredSettingWarning as IgnoredSettingWarning
 from .matrices import blend as blend
 from .matrices import effective_sources as effective_sources
 from .matrices import homogenisation as homogenisation
@@ -42,13 +49,6 @@ from .matrices import mixing_matrix as mixing_matrix
 from .matrices import self_weights as self_weights
 from .matrices import solve_listening as solve_listening
 from .matrices import spectral_radius as spectral_radius
-from .names import UnknownNameError as UnknownNameError
-from .names import UntrustedModuleError as UntrustedModuleError
-from .names import named as named
-from .names import require_name as require_name
-from .names import trust as trust
-from .names import trusted as trusted
-from .names import trusting as trusting
 from .orphans import Fates as Fates
 from .orphans import fates as fates
 from .recurring import one_peer_exponential as one_peer_exponential

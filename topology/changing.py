@@ -12,6 +12,7 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
+from ._support.names import UnknownNameError, require_name
 from .graph import (
     RULES,
     AnyGraph,
@@ -29,7 +30,6 @@ from .graph import (
     require_simple,
     validate,
 )
-from .names import UnknownNameError, require_name
 
 if TYPE_CHECKING:
     from .recurring import Recurrence

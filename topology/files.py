@@ -15,14 +15,14 @@ from xml.parsers import expat
 
 import networkx as nx
 
-from .bounded_files import read_bounded
-from .characters import NOT_IN_XML, escaped
-from .encodings import encoding_of
+from ._support.bounded_files import read_bounded
+from ._support.characters import NOT_IN_XML, escaped
+from ._support.encodings import encoding_of
+from ._support.roles import Columns, RoleError, Roles
 from .formats.assembly import FileGraph, assembled, shown_names, with_named_weights
 from .formats.edge_lists import read_adjacency_list, read_edge_table
 from .formats.programs import read_gexf, read_gml, read_graphml, read_json, read_pajek
 from .graph import AnyGraph, GraphFileError, name_some
-from .roles import Columns, RoleError, Roles
 
 _MOST_BYTES, _MOST_LINES = 1 << 30, 20_000_000
 

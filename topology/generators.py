@@ -9,9 +9,9 @@ from typing import Any
 
 import networkx as nx
 
+from ._support.names import named
 from .data_graphs import d_cliques, nearest_neighbours
 from .graph import AnyGraph, GeneratorError
-from .names import named
 from .overlays import overlay_optimised, overlay_ring, overlay_star, overlay_tree
 
 

@@ -16,8 +16,8 @@ import networkx as nx
 import numpy as np
 from numpy.typing import NDArray
 
-from .ignored import warn_unknown
-from .names import named
+from ._support.ignored import warn_unknown
+from ._support.names import named
 
 Array: TypeAlias = NDArray[np.float64]
 DiGraph: TypeAlias = "nx.DiGraph[Any]"

@@ -13,8 +13,8 @@ from typing import Literal
 
 import networkx as nx
 
+from ._support.names import require_name
 from .graph import DiGraph, edge_arrays, reached_by_data
-from .names import require_name
 
 
 @dataclass(frozen=True)

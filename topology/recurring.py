@@ -11,10 +11,10 @@ from typing import Any, TypeAlias, final
 import networkx as nx
 import numpy as np
 
+from ._support.names import require_name
 from .changing import GraphSequence, SequenceError, sequence
 from .graph import AnyGraph, DiGraph, Scheme, attach_alpha, is_nonnegative, keep_company, name_some
 from .matrices import self_weights
-from .names import require_name
 
 _MOST_GRAPHS, _MOST_EDGES = 1_000_000, 4_000_000
 """The largest number of graphs in a repeating sequence, and the largest total of edges in a random sequence."""

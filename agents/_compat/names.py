@@ -8,23 +8,23 @@ MOVED: dict[str, dict[str, str]] = {
     "agents": {
         "agents": "Seat=Blueprint seats=blueprints",
         "agents.actors": "Failure HostPlan Report",
-        "agents.guard": "Guard",
-        "agents.weighting": "Weighed=Weights",
+        "agents.weighting.guard": "Guard",
+        "agents.weighting.rules": "Weighed=Weights",
         "agents.mailbox": "Letter=Received Mailbox",
         "agents.models": (
             "IdentifierError LanguageIdentifier LanguageShares Ledger=GradientAccountant PrivacyPlan allocate "
             "least_noise minibatches"
         ),
         "agents.player": "Neighbour",
-        "agents.regret": "RegretEstimate",
+        "agents.metrics.regret": "RegretEstimate",
         "agents._compat.released": "HasPrivacy KeepsSpending LiftsPrivacy way_of",
-        "agents.scores": "Scores score=score_model",
+        "agents.metrics.scores": "Scores score=score_model",
         "agents.streams": "PURPOSES stream",
-        "agents.views": "PlayerReport=PlayerView",
+        "agents.metrics.views": "PlayerReport=PlayerView",
         "games.adversaries": "Occasion Speech Way=Attack",
     },
     "agents.actors": {
-        "agents.views": "PlayerReport=PlayerView",
+        "agents.metrics.views": "PlayerReport=PlayerView",
     },
     "agents.models": {
         "agents.models.neural": (
@@ -41,19 +41,34 @@ GONE: dict[str, str] = {}
 MODULES: dict[str, str] = {
     "agents.actors.host": "agents.actors.side_thread agents.actors.transport",
     "agents.actors.transport": "agents.actors.host",
-    "agents.evaluation": "agents.measures",
-    "agents.guard": "agents.weighting agents._compat.released",
-    "agents.measures": "agents.regret agents.scores agents.views",
+    "agents.baseline": "agents.metrics.baseline",
+    "agents.evaluation": "agents.metrics.measures",
+    "agents.gains": "agents.metrics.gains",
+    "agents.guard": "agents.weighting.guard agents.weighting.rules agents._compat.released",
+    "agents.learned": "agents.weighting.learned",
+    "agents.learned.choice": "agents.weighting.learned.choice",
+    "agents.learned.features": "agents.weighting.learned.features",
+    "agents.learned.history": "agents.weighting.learned.history",
+    "agents.learned.moments": "agents.weighting.learned.moments",
+    "agents.learned.objective": "agents.weighting.learned.objective",
+    "agents.learned.rule": "agents.weighting.learned.rule",
+    "agents.learned.statistics": "agents.weighting.learned.statistics",
+    "agents.measures": "agents.metrics.measures agents.metrics.regret agents.metrics.scores agents.metrics.views",
     "agents.messages": "agents.mailbox agents.sender",
+    "agents.metrics": "agents.metrics.context",
     "agents.models.conditional_gaussian": "agents.models.tables",
     "agents.models.generator_with_classifier": "agents.models.estimators",
     "agents.models.neural.conditional_networks": "agents.models.neural.dependency_network",
     "agents.models.neural.features": "agents.models.neural.pretrained",
     "agents.models.neural.hvae_networks": "agents.models.neural.hvae",
     "agents.models.neural.stack": "agents.models.neural.tensors",
-    "agents.reading": "agents.measures",
+    "agents.reading": "agents.metrics.measures",
+    "agents.regret": "agents.metrics.regret",
     "agents.released": "agents._compat.released",
+    "agents.scores": "agents.metrics.scores",
     "agents.speaker": "agents.messages",
+    "agents.views": "agents.metrics.views",
+    "agents.weighting": "agents.weighting.rules",
 }
 
 
@@ -72,7 +87,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
         "HostPlan": [old_members(wiring="graph_index", wirings="blueprints_by_graph")],
         "Report": [old_members(wiring="graph_index")],
     },
-    "agents.guard": {
+    "agents.weighting.guard": {
         "Guard": [
             takes_old("agents._compat.released.guard", "neighbours", defence="settings"),
             old_members(weigh="agents._compat.released.weigh"),
@@ -114,23 +129,23 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
             ),
             old_attribute("defence", "weighting", read=_guard_of),
             old_members(
-                estimate_regret="agents.regret.estimate_regret",
-                held_out="agents.measures.held_out",
-                measure="agents.measures.measure",
+                estimate_regret="agents.metrics.regret.estimate_regret",
+                held_out="agents.metrics.measures.held_out",
+                measure="agents.metrics.measures.measure",
                 number_from="agents.actors.checkpointing.number_from",
                 pause="agents.actors.asynchronous.pause",
                 rewire="connect",
-                score="agents.scores.score",
+                score="agents.metrics.scores.score",
                 take_back="agents.actors.host.take_back",
             ),
             old_members(
                 called=True,
-                mean_parameters="agents.views.mean_parameters",
-                privacy_spent="agents.views.privacy_spent",
-                shares="agents.views.shares",
-                spending="agents.views.spending",
+                mean_parameters="agents.metrics.views.mean_parameters",
+                privacy_spent="agents.metrics.views.privacy_spent",
+                shares="agents.metrics.views.shares",
+                spending="agents.metrics.views.spending",
             ),
         ]
     },
-    "agents.views": {"PlayerView": [takes_old(letters="received"), old_members(letters="received")]},
+    "agents.metrics.views": {"PlayerView": [takes_old(letters="received"), old_members(letters="received")]},
 }

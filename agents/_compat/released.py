@@ -12,11 +12,11 @@ from ...games import Batch, Gossip, PlayerSpec, Privacy, Space
 from ...games.adversaries import Attack
 from ...games.player_spec import MAX_ROWS
 from ...games.privacy import PrivacySpent
-from ..guard import Guard
 from ..models.protocol import GenerativeModel, State, accountant_of
 from ..player import Neighbour, Player
 from ..plugins import Plugin
-from ..weighting import RuleWeighting, Weighting, Weights
+from ..weighting.guard import Guard
+from ..weighting.rules import RuleWeighting, Weighting, Weights
 
 # --- privacy ---------------------------------------------------------------------------------------------------------
 
@@ -210,7 +210,7 @@ def weigh(guard: Guard, weights: Weights, *, commit: bool) -> Weights:
 
 
 Defence = Weighting
-"""The former name, in `agents.guard`, of the `Weighting` protocol."""
+"""The former name, in `agents.weighting.guard`, of the `Weighting` protocol."""
 
 
 def judge(call: Callable[..., Any], *arguments: Any, folder: object = None, **options: Any) -> Any:

@@ -13,9 +13,9 @@ from ray.exceptions import RayError, RayTaskError
 
 from ...topology import trust
 from ..garbage import space_out_collections
+from ..metrics.views import mean_parameters, spending, view_player
 from ..models.protocol import ModelError, State
 from ..player import Player
-from ..views import mean_parameters, spending, view_player
 from .asynchronous import AsynchronousPlay
 from .checkpointing import Checkpointer, ModelFailures
 from .host import Host

@@ -8,9 +8,9 @@ from collections.abc import Callable, Hashable, Iterable
 from contextlib import suppress
 from typing import final
 
+from ..metrics.views import spending
 from ..models.protocol import kind_of
 from ..player import Player
-from ..views import spending
 from .checkpointing import Checkpointer, ModelFailures
 from .host import Host
 from .plan import HostPlan

@@ -7,11 +7,11 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, cast, final
 
+from ..metrics.views import privacy_spent
 from ..models.protocol import ModelError
 from ..player import Player
 from ..plugins import PluginError
 from ..saved_rows import sharing_rows
-from ..views import privacy_spent
 from .host import Host
 from .plan import Failure, HostPlan
 from .synchronous import SynchronousPlay

@@ -7,11 +7,11 @@ from typing import Any, NoReturn, final
 
 from ..blueprint import Blueprint
 from ..messages import Message
+from ..metrics.views import spending
 from ..models.protocol import ModelError, State, accountant_of
 from ..placement import Placements
 from ..player import Player, move_together
 from ..sender import Move
-from ..views import spending
 from .plan import Archive
 from .transport import Envelope, Packet
 

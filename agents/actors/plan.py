@@ -8,9 +8,9 @@ from typing import Any, Literal, Protocol
 
 from ..blueprint import Blueprint
 from ..messages import Message
+from ..metrics.views import PlayerView
 from ..models.protocol import ModelError
 from ..plugins import PluginError
-from ..views import PlayerView
 
 
 class Store(Protocol):

@@ -12,8 +12,8 @@ import numpy as np
 
 from ...games import Batch, ExponentialFamily, Privacy, Space, StepSize
 from ...games.families.composite import ClassConditional
+from ...games.messages.stratified import Stratified
 from ...games.privacy import PrivacyError
-from ...games.stratified import Stratified
 from ...topology._compat.adapters import OldKeys
 from ..streams import Streams
 from .accounting import ReleaseAccountant

@@ -6,7 +6,7 @@ from contextlib import suppress
 import numpy as np
 
 from ...games import Batch
-from ...games.stratified import Stratified
+from ...games.messages.stratified import Stratified
 from .protocol import Array, GenerativeModel
 
 _MESSAGES = 10

@@ -14,9 +14,9 @@ from ..errors import GameError
 from ..families.base import Array, ExponentialFamily
 from ..game import Game
 from ..gossip import Gossip
+from ..messages.stratified import Stratified
 from ..space import Batch
 from ..step_size import StepSize
-from ..stratified import Stratified
 from ..theory import schedule as today
 from ..theory.equilibrium import ClosedForm, NoClosedFormError
 from ..theory.joint_tables import Linearised, TableGame

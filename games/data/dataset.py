@@ -16,7 +16,8 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import Batch, Space, Variable, describe_variables
-from .columns import (
+from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
+from .tables.columns import (
     Column,
     Conventions,
     NumberReader,
@@ -31,12 +32,11 @@ from .columns import (
     word_of,
     words_of,
 )
-from .dates import coarsest_form, compact_dates, date_text
-from .errors import DatasetCorrupt, DatasetOptionError, abridged, require_option
-from .gap_variables import gap_variable, lacking_cells, with_units
-from .identifiers import MOST_CATEGORIES, is_saved_index, names_codes, why_numbers_identify, why_texts_identify
-from .schema import DeclaredColumn, Schema
-from .stored_types import typed_column, with_types
+from .tables.dates import coarsest_form, compact_dates, date_text
+from .tables.gap_variables import gap_variable, lacking_cells, with_units
+from .tables.identifiers import MOST_CATEGORIES, is_saved_index, names_codes, why_numbers_identify, why_texts_identify
+from .tables.schema import DeclaredColumn, Schema
+from .tables.stored_types import typed_column, with_types
 
 _MEANINGS = {"binary": "0 or 1", "count": "counts", "real": "real values"}
 

@@ -10,10 +10,10 @@ from numpy.typing import NDArray
 
 from ...topology import require_name
 from ..space import BatchError, Variable
-from .columns import Column, alike
 from .dataset import Dataset, Values, batch_with_gaps, numbered
 from .errors import DatasetCorrupt, DatasetOptionError, is_whole, unreadable
 from .images import check_binarize
+from .tables.columns import Column, alike
 
 _IMAGE = 3
 """The minimum number of dimensions for which an array of bytes is read as images, `[n, rows, columns]`."""

@@ -6,15 +6,15 @@ from functools import partial
 from typing import Any
 
 from ...topology import named, require_name
-from .adult import load_adult
-from .bundled import load_breast_cancer, load_digits, load_random_tables, load_zipf
-from .census import load_census
 from .dataset import Dataset
 from .errors import DatasetOptionError
-from .heart_disease import load_heart_disease
-from .mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
+from .sets.adult import load_adult
+from .sets.bundled import load_breast_cancer, load_digits, load_random_tables, load_zipf
+from .sets.census import load_census
+from .sets.heart_disease import load_heart_disease
+from .sets.mnist import load_built_polymnist, load_medmnist, load_mnist_format, load_published_polymnist
+from .sets.words import load_words
 from .texts import load_python_texts
-from .words import load_words
 
 
 def load_dataset(name: str, **options: Any) -> Dataset:

@@ -14,8 +14,8 @@ from numpy.typing import ArrayLike, NDArray
 from ...topology import named, require_name
 from ...topology.graph import name_some
 from ..space import Batch
-from .columns import Column, key_of
 from .dataset import Dataset
+from .tables.columns import Column, key_of
 
 Rows = NDArray[np.int64]  # indices of rows, sorted
 _ATTEMPTS = 1000

@@ -17,14 +17,14 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from ...topology import require_name
-from ...topology.encodings import encoding_of
+from ...topology._support.encodings import encoding_of
 from ..space import TEXT_BYTES, Space, Variable
 from ..space import is_text as is_text  # a released version had it here
-from .columns import Table, words_of
 from .dataset import Dataset, label_column
 from .errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError, is_whole, require_option, unreadable
 from .images import check_media, media_type, name_files
-from .table import TABLE_SUFFIXES, read_cells
+from .tables.columns import Table, words_of
+from .tables.table import TABLE_SUFFIXES, read_cells
 
 _MOST_BYTES = 1_000_000_000
 """The maximum total size of all text rows, in bytes. In memory, the rows take four times this size."""

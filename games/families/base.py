@@ -7,8 +7,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology._compat.adapters import released
+from ..messages.stratified import Stratified
 from ..space import Batch, Kind, Space, SpaceError, Variable
-from ..stratified import Stratified
 
 Array: TypeAlias = NDArray[np.float64]
 
@@ -55,7 +55,7 @@ class ExponentialFamily(ABC):
     If so, many players can sample in one call, each from its own random stream; see `agents.streams.Streams`.
     """
     stratifies: bool = False
-    """Whether `draw` accepts a `games.stratified.Stratified` generator.
+    """Whether `draw` accepts a `games.messages.stratified.Stratified` generator.
 
     This requires that in each array of random numbers, the axis after the leading axes of `mu` indexes the rows.
     """

@@ -6,8 +6,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ..messages.stratified import stratify_by
 from ..space import Batch, Space, Variable
-from ..stratified import stratify_by
 from .base import Array, ExponentialFamily, Rows, relative_entropy, row_counts
 from .discrete import Categorical, draw_categories
 from .strata import category_counts

@@ -5,8 +5,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
+from ..messages.stratified import Stratified
 from ..space import Batch, SpaceError, Variable
-from ..stratified import Stratified
 from .base import Array, IndependentValues, Rows, SingleVariable, box_bound, mean_of_groups, row_counts
 from .strata import exponential_share, normal_shares
 

@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 import numpy as np
 from numpy.typing import NDArray
 
-from ..stratified import poisson_table
+from ..messages.stratified import poisson_table
 
 Array: TypeAlias = NDArray[np.float64]
 

@@ -7,7 +7,7 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import DTypeLike, NDArray
 
-from ...topology.machine_limits import usable_cpus
+from ...topology._support.machine_limits import usable_cpus
 
 BLOCK = 16_384
 """The number of rows in a block. Each block has its own random stream, so changing this number changes the results."""

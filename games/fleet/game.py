@@ -9,13 +9,13 @@ from numpy.typing import NDArray
 from scipy import sparse as sp
 
 from ...topology import UnanchoredError, listening_matrix, self_weights
+from ...topology._support.ignored import warn_ignored
 from ...topology.graph import name_some
-from ...topology.ignored import warn_ignored
-from ..encoding import Encoding, is_lossy, message_bytes, require_encoding
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
 from ..game import Game
+from ..messages.encoding import Encoding, is_lossy, message_bytes, require_encoding
 from ..peer_sampling import is_built_in
 from ..player_spec import PlayerSpec
 from ..theory.equilibrium import anchors_and_start

@@ -13,13 +13,13 @@ from scipy.sparse.csgraph import connected_components, shortest_path
 from ...topology import attach_alpha, listening_matrix, require_name, self_weights
 from ...topology.graph import SCHEMES
 from ...topology.matrices import left_eigenvector
-from ..encoding import is_lossy
 from ..errors import GameError
 from ..families.base import Array, ExponentialFamily
 from ..families.discrete import Bernoulli, Categorical, Poisson
 from ..families.real import Gaussian, GaussianDiagonal, GaussianFull
 from ..game import Game, drawing_noise, learned_weights
 from ..gossip import Gossip
+from ..messages.encoding import is_lossy
 from ..player_spec import PlayerSpec
 from .equilibrium import NoClosedFormError, anchors_and_start
 from .lattice import LatticeNoise, survival

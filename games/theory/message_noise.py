@@ -13,8 +13,8 @@ from numpy.typing import NDArray
 
 from ..families.base import Array, ExponentialFamily, IndependentValues, stratified_means
 from ..game import Game
+from ..messages.rounding import rounding_variance
 from ..player_spec import PlayerSpec
-from ..rounding import rounding_variance
 from .equilibrium import ClosedForm
 
 SIMULATED, _MOST_SIMULATED = 400, 101

@@ -47,9 +47,12 @@ MODULES: dict[str, str] = {
     "runners.audits.attacks": "runners.audits.audit",
     "runners.audits.shadows": "runners.audits.audit",
     "runners.audits.tables": "runners.audits.table_attacks",
+    "runners.cli.main": "runners.cli.options",
     "runners.cli.tables": "runners.cli.printing",
     "runners.command": "runners.cli.main",
     "runners.diagnosis": "runners.evaluation",
+    "runners.engines.assignment": "runners.network.assignment",
+    "runners.engines.averaging": "runners.engines.local.averaging",
     "runners.engines.cluster.deployment": (
         "runners.engines.cluster.capacity runners.engines.cluster.errors runners.engines.cluster.layout "
         "runners.engines.cluster.nodes"
@@ -59,28 +62,79 @@ MODULES: dict[str, str] = {
     "runners.engines.cluster.layout": "runners.engines.cluster.deployment",
     "runners.engines.cluster.released": "runners._compat.cluster",
     "runners.engines.cluster.supervisor": "runners.engines.cluster.play",
-    "runners.engines.fleet_clocks": "runners.engines.fleet",
-    "runners.engines.network": "runners.engines.durations runners.engines.world",
-    "runners.engines.world": "runners.engines.network",
-    "runners.evaluation.diagnosis": "runners.evaluation.signatures",
-    "runners.evaluation.failures": "runners.evaluation.signatures",
-    "runners.evaluation.forecast": "runners.evaluation.prediction",
-    "runners.evaluation.outcome": "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.verdict",
-    "runners.evaluation.prediction": "runners.evaluation.graph_summary runners._compat.released",
-    "runners.evaluation.resemblance": "runners.evaluation.examiner",
-    "runners.evaluation.senders": "runners.evaluation.comparison",
-    "runners.evaluation.variety": "runners.evaluation.examiner",
-    "runners.experiments.built_in": "runners.experiments.files",
+    "runners.engines.contact_times": "runners.network.contact_times",
+    "runners.engines.durations": "runners.network.durations",
+    "runners.engines.event_queue": "runners.engines.local.event_queue",
+    "runners.engines.fleet": "runners.engines.fleet.simulation",
+    "runners.engines.fleet_clocks": "runners.engines.fleet.simulation",
+    "runners.engines.fleet_engine": "runners.engines.fleet.engine",
+    "runners.engines.latency_lists": "runners.network.latency_lists",
+    "runners.engines.latency_tables": "runners.network.latency_tables",
+    "runners.engines.local": "runners.engines.local.engine",
+    "runners.engines.loop": "runners.engines.local.loop",
+    "runners.engines.maps": "runners.network.maps",
+    "runners.engines.network": "runners.network.settings runners.network.durations runners.engines.local.world",
+    "runners.engines.pilot": "runners.engines.local.pilot",
+    "runners.engines.public_networks": "runners.network.public_networks",
+    "runners.engines.routes": "runners.network.routes",
+    "runners.engines.shared_links": "runners.engines.local.shared_links",
+    "runners.engines.sites": "runners.network.sites",
+    "runners.engines.time_column": "runners.network.time_column",
+    "runners.engines.timetables": "runners.network.timetables",
+    "runners.engines.transfers": "runners.engines.local.transfers",
+    "runners.engines.transport": "runners.engines.local.transport",
+    "runners.engines.units": "topology._support.units",
+    "runners.engines.waiting": "runners.engines.local.waiting",
+    "runners.engines.world": "runners.engines.local.world runners.network.settings",
+    "runners.evaluation.class_presence": "runners.evaluation.quality.class_presence",
+    "runners.evaluation.comparison": "runners.evaluation.diagnosis.comparison",
+    "runners.evaluation.confirmation": "runners.evaluation.diagnosis.confirmation",
+    "runners.evaluation.copying": "runners.evaluation.quality.copying",
+    "runners.evaluation.costs": "runners.evaluation.reference.costs",
+    "runners.evaluation.diagnosis": "runners.evaluation.diagnosis.outcomes runners.evaluation.diagnosis.signatures",
+    "runners.evaluation.evidence": "runners.evaluation.diagnosis.evidence",
+    "runners.evaluation.examiner": "runners.evaluation.quality.examiner",
+    "runners.evaluation.failures": "runners.evaluation.diagnosis.signatures",
+    "runners.evaluation.final_weights": "runners.evaluation.reference.final_weights",
+    "runners.evaluation.forecast": "runners.evaluation.reference.prediction",
+    "runners.evaluation.gain_summary": "runners.evaluation.quality.gain_summary",
+    "runners.evaluation.long_run": "runners.evaluation.reference.long_run",
+    "runners.evaluation.outcome": (
+        "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.diagnosis.verdict"
+    ),
+    "runners.evaluation.pooled_gains": "runners.evaluation.quality.pooled_gains",
+    "runners.evaluation.prediction": (
+        "runners.evaluation.reference.prediction runners.evaluation.graph_summary runners._compat.released"
+    ),
+    "runners.evaluation.resemblance": "runners.evaluation.quality.examiner",
+    "runners.evaluation.senders": "runners.evaluation.diagnosis.comparison",
+    "runners.evaluation.signatures": "runners.evaluation.diagnosis.signatures",
+    "runners.evaluation.stratified_collapse": "runners.evaluation.diagnosis.stratified_collapse",
+    "runners.evaluation.stubs": "runners.evaluation.reference.stubs",
+    "runners.evaluation.table_metrics": "runners.evaluation.quality.table_metrics",
+    "runners.evaluation.table_quality": "runners.evaluation.quality.table_quality",
+    "runners.evaluation.table_rows": "runners.evaluation.quality.table_rows",
+    "runners.evaluation.unused_edges": "runners.evaluation.diagnosis.unused_edges",
+    "runners.evaluation.variety": "runners.evaluation.quality.examiner",
+    "runners.evaluation.verdict": "runners.evaluation.diagnosis.verdict",
+    "runners.experiments.built_in": "runners.experiments.files.built_in runners.experiments.files",
     "runners.experiments.data": "runners.experiments.private_rows runners.experiments.data_view",
-    "runners.experiments.experiment": "runners.experiments.loading runners.experiments.overrides",
-    "runners.experiments.files": "runners.experiments.built_in runners._compat.old_keys runners.experiments.plain_yaml",
+    "runners.experiments.experiment": "runners.experiments.files.loading runners.experiments.files.overrides",
+    "runners.experiments.files": (
+        "runners.experiments.files.built_in runners._compat.old_keys runners.experiments.files.plain_yaml"
+    ),
     "runners.experiments.game": (
         "runners.experiments.adversaries runners.experiments.budgets runners.experiments.building "
         "runners.experiments.canaries runners.experiments.players runners.experiments.remote_rows"
     ),
+    "runners.experiments.input_record": "runners.experiments.files.input_record",
+    "runners.experiments.inputs": "runners.experiments.files.inputs",
+    "runners.experiments.loading": "runners.experiments.files.loading",
     "runners.experiments.old_keys": "runners._compat.old_keys runners.experiments.files",
-    "runners.experiments.plain_yaml": "runners.experiments.files",
+    "runners.experiments.overrides": "runners.experiments.files.overrides",
+    "runners.experiments.plain_yaml": "runners.experiments.files.plain_yaml runners.experiments.files",
     "runners.experiments.players": "runners.experiments.game",
+    "runners.experiments.quantities": "runners.experiments.files.quantities",
     "runners.experiments.sections": "runners.experiments.experiment",
     "runners.experiments.understood": "runners.experiments.data_view",
     "runners.figure_graph": "runners",
@@ -103,17 +157,29 @@ MODULES: dict[str, str] = {
     "runners.storage.lock": "runners.storage.directory",
     "runners.storage.mirror": "runners.storage.directory",
     "runners.storage.paths": (
-        "runners.engines.timetables runners.plain_values runners.storage.atomic runners.storage.credentials "
+        "runners.network.timetables runners.plain_values runners.storage.atomic runners.storage.credentials "
         "runners.storage.file_names"
     ),
     "runners.storage.tables": "runners.storage.growing_table",
     "runners.studies.claims": "runners.studies.study",
+    "runners.studies.clock_columns": "runners.studies.columns.clock_columns",
+    "runners.studies.column_checks": "runners.studies.columns.column_checks",
     "runners.studies.compare": "runners.studies.run",
+    "runners.studies.generated_rows": "runners.studies.columns.generated_rows",
+    "runners.studies.intervals": "runners.studies.plots.intervals",
+    "runners.studies.key_labels": "runners.studies.columns.key_labels",
+    "runners.studies.mean_curves": "runners.studies.plots.mean_curves",
     "runners.studies.measures": (
-        "runners.studies.curves runners.studies.titles runners.studies.run_columns runners.studies.column_checks"
+        "runners.studies.columns.measures runners.studies.curves runners.studies.columns.titles "
+        "runners.studies.columns.run_columns runners.studies.columns.column_checks"
     ),
+    "runners.studies.metric_references": "runners.studies.columns.metric_references",
+    "runners.studies.metrics": "runners.studies.columns.metrics",
     "runners.studies.papers": "runners.studies.page",
     "runners.studies.run": "runners.studies.compare runners.studies.trials",
+    "runners.studies.run_columns": "runners.studies.columns.run_columns",
+    "runners.studies.titles": "runners.studies.columns.titles",
+    "runners.studies.unit_axis": "runners.studies.plots.unit_axis",
 }
 
 _NOW_IN_DEPLOYMENT = (
@@ -124,8 +190,8 @@ _NOW_IN_DEPLOYMENT = (
 ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
     "runners.engines.cluster.nodes": {"StartEstimate": [old_members(called=True, sentence="__str__")]},
     "runners.engines.cluster.play": {"cluster": [takes_old(*_NOW_IN_DEPLOYMENT, looks="measurements")]},
-    "runners.engines.fleet": {"fleet": [takes_old(looks="measurements")]},
-    "runners.engines.loop": {
+    "runners.engines.fleet.simulation": {"fleet": [takes_old(looks="measurements")]},
+    "runners.engines.local.loop": {
         "Simulation.observe": [takes_old(looks="measurements")],
         "rounds": [takes_old(looks="measurements")],
         "virtual": [takes_old(looks="measurements")],
@@ -134,7 +200,7 @@ ADAPTERS: dict[str, dict[str, list[Adapter]]] = {
         "Observation": [old_field("held_out", "figures", "runners._compat.released.observed_figures")]
     },
     "runners.engines.registry": {"cluster": [takes_old(*_NOW_IN_DEPLOYMENT)]},
-    "runners.evaluation.examiner": {
+    "runners.evaluation.quality.examiner": {
         "Examiner": [old_members(look="examine")],
         "Measurement": [
             old_field("surprises", "distance_to_expected", "runners._compat.released.renamed_field"),

@@ -6,7 +6,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 
 _NEW_KEYS = {
     "changes.file": "changes.files",

@@ -19,9 +19,9 @@ from ..engines.cluster import capacity
 from ..engines.cluster.nodes import StartEstimate
 from ..engines.observation import Measurements, Observation
 from ..engines.registry import engine_of
-from ..evaluation.examiner import Examiner, Measurement
 from ..evaluation.monitor import Record, examine_present
 from ..evaluation.outcome import Outcome
+from ..evaluation.quality.examiner import Examiner, Measurement
 from ..playing import Playthrough, Step
 from ..runs import samples
 from ..runs.records import WholeRows
@@ -254,8 +254,8 @@ def specs_here(experiment_yaml: str) -> Mapping[Hashable, PlayerSpec]:
     This function is deprecated. It reads the data in this process, and returns each player's specification with its
     rows.
     """
+    from ..experiments.files.loading import parse_experiment
     from ..experiments.graph import topology_graph
-    from ..experiments.loading import parse_experiment
     from ..experiments.remote_rows import spec_here
 
     players = topology_graph(parse_experiment(experiment_yaml))

@@ -10,7 +10,7 @@ import numpy as np
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
-from ..experiments.loading import dump_experiment, load_experiment
+from ..experiments.files.loading import dump_experiment, load_experiment
 from ..runs.records import unrecorded_moves
 from ..storage.atomic import whole_file, write_whole
 from ..storage.checkpoints import CheckpointError, CheckpointStore, stores_in

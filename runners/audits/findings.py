@@ -12,7 +12,7 @@ from scipy.stats import beta, binom, combine_pvalues, mannwhitneyu, norm, rankda
 from ...games import Game, PlayerSpec
 from ...games.privacy import noise_multiplier
 from ..experiments.experiment import Experiment
-from ..experiments.loading import written_content
+from ..experiments.files.loading import written_content
 from .table_attacks import TABLE_ATTACKS, Matrix, TableRisk
 
 ATTACKS = ("nearest", "mahalanobis", "density-ratio", "least-squares", "likelihood-ratio")

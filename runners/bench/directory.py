@@ -4,7 +4,7 @@ import json
 from importlib.metadata import version
 from pathlib import Path
 
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 from ..storage.atomic import write_whole
 from ..storage.directory import is_vacant
 from .method_file import Entry

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import trust
-from ..experiments.loading import experiment_of, plain_content
-from ..experiments.overrides import put_key
+from ..experiments.files.loading import experiment_of, plain_content
+from ..experiments.files.overrides import put_key
 from .suite import BenchmarkError, LoadedTask, Settings
 
 _ALLOWED = (

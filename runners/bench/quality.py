@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from ...agents.guard import features
-from ...agents.measures import held_out_density
-from ...agents.metrics import MetricContext
+from ...agents.metrics.context import MetricContext
+from ...agents.metrics.measures import held_out_density
 from ...agents.models.protocol import HasClasses
+from ...agents.weighting.guard import features
 from ...games import Batch, Space
 from ..evaluation.outcome import Outcome
 

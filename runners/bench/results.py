@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 from pydantic import Field, FiniteFloat, ValidationError
 
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 from ..experiments.experiment import Experiment, Section
 from ..studies.results import FAILED, Study, rows_by
 from .quality import QUALITY

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import require_name
-from ...topology.ignored import IgnoredSettingWarning
-from ...topology.machine_limits import usable_cpus
+from ...topology._support.ignored import IgnoredSettingWarning
+from ...topology._support.machine_limits import usable_cpus
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.session import ray_session
 from ..runs.run import about

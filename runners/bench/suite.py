@@ -12,12 +12,12 @@ from pydantic import Field
 
 from ...games import Dataset
 from ...games.data import DatasetCorrupt, DatasetNotFound
-from ...topology.plugins import reference_to
-from ..experiments.built_in import built_in_text
+from ...topology._support.plugins import reference_to
 from ..experiments.data import load_data
 from ..experiments.experiment import Experiment, Section
-from ..experiments.loading import experiment_of
-from ..experiments.plain_yaml import read_yaml
+from ..experiments.files.built_in import built_in_text
+from ..experiments.files.loading import experiment_of
+from ..experiments.files.plain_yaml import read_yaml
 from .quality import METRICS, QUALITY, SCORE, honest_qualities
 
 ALONE = "alone"

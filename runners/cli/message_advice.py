@@ -7,12 +7,12 @@ from typing import Any, Literal
 from rich.table import Table
 
 from ...games import FleetGame, Game, Prediction, predict
-from ...games.encoding import message_bytes
+from ...games.messages.encoding import message_bytes
 from ...games.theory.message_size import rows_for_error
 from ...games.theory.schedule import Schedule
 from ..engines.base import BaseEngine
-from ..evaluation.costs import has_hostile
-from ..evaluation.prediction import predict_as_played
+from ..evaluation.reference.costs import has_hostile
+from ..evaluation.reference.prediction import predict_as_played
 from ..experiments.experiment import ExperimentError
 from ..experiments.prepare import Prepared
 

@@ -10,8 +10,8 @@ from rich.filesize import decimal
 from rich.table import Table
 from rich.text import Text
 
-from ...agents.gains import Gain
-from ...agents.measures import MEASURES, own_metrics
+from ...agents.metrics.gains import Gain
+from ...agents.metrics.measures import MEASURES, own_metrics
 from ...games.phases import Change
 from ...games.theory import NoClosedFormError, expected_regrets
 from ...topology import UnanchoredError, effective_sources, influence, self_weights
@@ -19,14 +19,15 @@ from ...topology.graph import first_names, names_of
 from ..engines.clocks import mixed_clocks_note
 from ..engines.observation import LazySequence
 from ..evaluation.columns import player_columns
-from ..evaluation.costs import privacy_sentence, unpaid_sentence
-from ..evaluation.gain_summary import GAIN_HEADS, gain_cells
-from ..evaluation.long_run import reference_name
 from ..evaluation.outcome import Outcome, PlayerOutcome
+from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
+from ..evaluation.reference.costs import privacy_sentence, unpaid_sentence
+from ..evaluation.reference.long_run import reference_name
 from ..experiments.data_view import DataView, rows_line, shorten
 from ..runs.progress import harmless
 from ..runs.records import MOST_PLAYERS
-from ..studies.clock_columns import clocks_of, incomparable_columns
+from ..studies.columns.clock_columns import clocks_of, incomparable_columns
+from ..studies.columns.titles import column_title, reference_of
 from ..studies.results import (
     MAIN_COLUMNS,
     Study,
@@ -37,7 +38,6 @@ from ..studies.results import (
     successful_trials,
 )
 from ..studies.study import finding_cells
-from ..studies.titles import column_title, reference_of
 
 _SHOWN = 40
 """The maximum number of players that a table lists."""

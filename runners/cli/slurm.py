@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from ...topology import require_name
-from ...topology.names import trusted
+from ...topology._support.names import trusted
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, ExperimentError
-from ..experiments.inputs import SEARCH
-from ..experiments.loading import load_experiment
+from ..experiments.files.inputs import SEARCH
+from ..experiments.files.loading import load_experiment
 from ..experiments.needs import require_game, require_play
 from ..runs.run import Run
 from ..slurm.job import Work

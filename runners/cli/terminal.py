@@ -14,7 +14,10 @@ from typing import Any, NoReturn, final
 
 import typer
 
-from ...topology.ignored import IgnoredSettingWarning
+from ...topology._support.ignored import IgnoredSettingWarning
+
+INTERRUPTED = 130
+"""The exit status of a command that was interrupted by a signal."""
 
 
 @contextlib.contextmanager

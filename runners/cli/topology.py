@@ -17,11 +17,11 @@ from ...games.theory.message_size import require_target_error
 from ...topology import is_graph_file, self_weights, trusted, validate, write_graph
 from ...topology.formats.assembly import keeps_order
 from ..evaluation.graph_summary import array_figures, graph_figures
-from ..evaluation.long_run import LONG_RUN_NOTES
-from ..evaluation.prediction import predict_as_played
+from ..evaluation.reference.long_run import LONG_RUN_NOTES
+from ..evaluation.reference.prediction import predict_as_played
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
+from ..experiments.files.loading import load_experiment
 from ..experiments.graph import graph_notes, graph_with_alpha, topology_graph
-from ..experiments.loading import load_experiment
 from ..experiments.needs import require_game
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.recurring import shown_graph

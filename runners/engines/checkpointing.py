@@ -11,7 +11,7 @@ from ...agents.saved_rows import sharing_rows
 from ..storage.checkpoints import CheckpointError, CheckpointStore
 from ..storage.paths import RunPath
 from .base import BaseEngine, BuiltInEngine
-from .loop import Simulation
+from .local.loop import Simulation
 
 _REST = 10.0
 """The minimum pause after an upload or a slow checkpoint, as a multiple of that step's duration.

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from ...games import Game
-from .fleet import fleet
-from .loop import rounds, virtual
+from .fleet.simulation import fleet
+from .local.loop import rounds, virtual
 from .observation import Engine, Observation
 
 

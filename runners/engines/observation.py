@@ -8,11 +8,12 @@ from typing import Any, TypeAlias, TypeVar, final, overload
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents import Player, State, measures
-from ...agents.baseline import Baseline, BaselineResult, compare_with_baseline
-from ...agents.regret import RegretEstimate, estimate_regret
-from ...agents.scores import Scores, score
-from ...agents.views import PlayerView as PlayerView
+from ...agents import Player, State
+from ...agents.metrics import measures
+from ...agents.metrics.baseline import Baseline, BaselineResult, compare_with_baseline
+from ...agents.metrics.regret import RegretEstimate, estimate_regret
+from ...agents.metrics.scores import Scores, score
+from ...agents.metrics.views import PlayerView as PlayerView
 from ...games import Batch
 from ...games.space import is_text
 
@@ -34,7 +35,7 @@ class Observation:
         close: whether this observation includes a measurement; see `Measurements`. If not, `samples`, `figures`,
             `regret_estimates` and `scores` are empty.
         samples: the rows that each player generated for the measurement.
-        figures: each player's metrics by name; see `agents.measures`.
+        figures: each player's metrics by name; see `agents.metrics.measures`.
         regret_estimates: the estimated regret of each black-box model.
         scores: each player's scores on the test rows.
         states: the `Player.state()` of each player. Only the last observation has them, and only with `keep_states`.
@@ -286,7 +287,7 @@ class Measurements:
         return bool(self.regret_steps) and not first
 
     def asks_figures(self, *, first: bool, last: bool) -> bool:
-        """Returns whether a measurement computes each player's metrics (`agents.measures.figures`).
+        """Returns whether a measurement computes each player's metrics (`agents.metrics.measures.figures`).
 
         The last measurement of a run always does. If the run has more than two measurements, all but the first do.
         """

@@ -8,9 +8,9 @@ from typing import Any
 from ...topology import named
 from .base import BaseEngine, BuiltInEngine
 from .cluster.engine import Cluster
-from .fleet_engine import Fleet
+from .fleet.engine import Fleet
 from .functions import ENGINES
-from .local import Rounds, Virtual
+from .local.engine import Rounds, Virtual
 from .user_engine import UserEngine
 
 _CLASSES: dict[str, type[BuiltInEngine]] = {"fleet": Fleet, "ray": Cluster, "rounds": Rounds, "virtual": Virtual}

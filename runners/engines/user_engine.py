@@ -7,10 +7,10 @@ from typing import Any, Self, final
 from ...games import FleetGame, Game
 from ...games.fleet.prediction import FleetSchedule
 from ...games.theory.schedule import Schedule
+from ..network.settings import Network
 from .base import BaseEngine, Traits
 from .checkpointing import Checkpointing, LocalCheckpointing, RunStorage
-from .fleet import fleet
-from .network import Network
+from .fleet.simulation import fleet
 from .observation import Engine, Measurements, Observation
 from .published import PublishedBatches
 

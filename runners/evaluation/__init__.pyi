@@ -1,4 +1,4 @@
-from .diagnosis import diagnose as diagnose
-from .examiner import Measurement as Measurement
+from .diagnosis.outcomes import diagnose as diagnose
+from .diagnosis.signatures import Signature as Signature
 from .monitor import Record as Record
-from .signatures import Signature as Signature
+from .quality.examiner import Measurement as Measurement

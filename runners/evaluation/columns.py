@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypeVar, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.gains import Metric, Rows
-from ...agents.measures import MEASURES, own_metrics
-from ...agents.scores import Scores
+from ...agents.metrics.gains import Metric, Rows
+from ...agents.metrics.measures import MEASURES, own_metrics
+from ...agents.metrics.scores import Scores
 from ...games import FleetGame, Game
 from ..engines.observation import LazySequence, total_moves
-from .examiner import Variety
-from .gain_summary import ROWS, gains_as_json
+from .quality.examiner import Variety
+from .quality.gain_summary import ROWS, gains_as_json
 
 if TYPE_CHECKING:
     from .outcome import Outcome, PlayerOutcome

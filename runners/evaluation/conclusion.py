@@ -5,19 +5,19 @@ from dataclasses import replace
 
 import numpy as np
 
-from ...agents.gains import Gains
+from ...agents.metrics.gains import Gains
 from ...games import FleetGame, Game
 from ...games.game import privacy_caveats
 from ...games.phases import Change, Phases
 from ..engines.observation import LazySequence, Observation
-from .comparison import Array, is_certain
-from .copying import copying_of
-from .costs import attack_name, honest_error, hostile_weight, privacy_figures
-from .examiner import Examiner
-from .final_weights import final_graph, with_final_weights
+from .diagnosis.comparison import Array, is_certain
+from .diagnosis.verdict import diagnose_run
 from .monitor import WINDOW, Monitor, Record, examine_present
 from .outcome import Outcome, PlayerOutcome, class_names_of
-from .verdict import diagnose_run
+from .quality.copying import copying_of
+from .quality.examiner import Examiner
+from .reference.costs import attack_name, honest_error, hostile_weight, privacy_figures
+from .reference.final_weights import final_graph, with_final_weights
 
 _SET_ASIDE = Gains(note="it failed and was set aside")
 

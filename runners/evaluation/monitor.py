@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from safetensors.numpy import load, save
 
-from ...agents.views import PlayerView
+from ...agents.metrics.views import PlayerView
 from ...games import FleetGame, Game, Prediction, predict
 from ...games.fleet.closed_form import FleetClosedForm
 from ...games.fleet.prediction import FleetSchedule, predict_fleet
@@ -30,10 +30,10 @@ from ...games.theory.prediction import MOST_SOLVED, Mode, game_radius
 from ...games.theory.replay import MoveLog, Replay, ReplayError, replay
 from ...games.theory.schedule import Schedule, settling_time
 from ...topology import GraphSequence
-from ...topology.machine_limits import usable_cpus
+from ...topology._support.machine_limits import usable_cpus
 from ..engines.observation import LazySequence, Observation, PlayerArrays, total_moves
-from .comparison import RunningMean, SenderScores, is_certain, measured_slope, score_senders
-from .examiner import Examiner, Measurement
+from .diagnosis.comparison import RunningMean, SenderScores, is_certain, measured_slope, score_senders
+from .quality.examiner import Examiner, Measurement
 from .shares import SharesTrace
 
 

@@ -11,9 +11,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...agents import State
-from ...agents.gains import Gain, Gains, Metric
-from ...agents.regret import RegretEstimate
-from ...agents.scores import Scores
+from ...agents.metrics.gains import Gain, Gains, Metric
+from ...agents.metrics.regret import RegretEstimate
+from ...agents.metrics.scores import Scores
 from ...games import Batch, Prediction
 from ...games.phases import Change
 from ...games.privacy import PrivacySpent
@@ -22,14 +22,14 @@ from ...topology import require_name
 from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
 from ..plain_values import finite
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
-from .copying import Copying
-from .costs import honesty_sentence
-from .diagnosis import NOT_TESTED, Diagnosis
-from .examiner import Examiner, Measurement, Quality, References, Variety
-from .gain_summary import gain_headline, summarise_gains
+from .diagnosis.outcomes import NOT_TESTED, Diagnosis
 from .monitor import Record, aggregates_of
+from .quality.copying import Copying
+from .quality.examiner import Examiner, Measurement, Quality, References, Variety
+from .quality.gain_summary import gain_headline, summarise_gains
+from .quality.table_quality import TableQuality, table_quality
+from .reference.costs import honesty_sentence
 from .shares import Share, weights_frame
-from .table_quality import TableQuality, table_quality
 
 if TYPE_CHECKING:
     import networkx as nx
@@ -52,7 +52,7 @@ class PlayerOutcome:
         error: the root mean square difference between its mean parameters and their equilibrium values, over the last
             quarter of the run.
         floor: the predicted noise floor of `error` for the moves that were made; see `Monitor.replayed`.
-        figures: its player metrics by name; see `agents.measures`.
+        figures: its player metrics by name; see `agents.metrics.measures`.
         mixture: the class shares of its generated rows, `[k]`.
         predicted_mixture: the class shares that the influence matrix predicts, `[k]`.
         own_classes: the classes in its private data.

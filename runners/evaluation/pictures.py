@@ -20,10 +20,10 @@ from numpy.typing import NDArray
 
 from ...games import Prediction
 from ...games.phases import Change
-from ...topology.characters import NOT_PRINTED, escaped
+from ...topology._support.characters import NOT_PRINTED, escaped
 from ..engines.clocks import Timeline
-from .long_run import reference_name
 from .monitor import Record, aggregates_of
+from .reference.long_run import reference_name
 
 COLOURS = ("#0072B2", "#D55E00", "#009E73", "#CC79A7", "#E69F00", "#56B4E9", "#8C6D31", "#7F7F7F", "#332288", "#882255")
 """The colours of successive series in a plot.

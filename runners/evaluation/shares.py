@@ -7,7 +7,7 @@ from typing import Any, TypeAlias, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.views import PlayerView
+from ...agents.metrics.views import PlayerView
 
 Share: TypeAlias = tuple[float, Hashable, Hashable, float]
 """One recorded aggregation weight, as a tuple (time, player, neighbour, weight).

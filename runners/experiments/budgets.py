@@ -9,7 +9,7 @@ import numpy as np
 from ...agents.models.accounting import PrivacyPlan
 from ...games import PlayerSpec, Privacy
 from ...games.data.registry import DATA_SETS
-from ...games.data.schema import Schema
+from ...games.data.tables.schema import Schema
 from ...topology import self_weights
 from .data import Purpose
 from .experiment import Experiment, ExperimentError

@@ -17,10 +17,10 @@ from ...games import Dataset, Space, load_dataset, split_dataset
 from ...games.data.dataset import with_same_words
 from ...games.data.images import load_images
 from ...games.data.npz import load_npz
+from ...games.data.sets.words import Lexicon
 from ...games.data.splits import Shard, holdout, limit_training_rows, split_by_owner, unowned_notes
-from ...games.data.table import TABLE_SUFFIXES, load_table, load_tables
+from ...games.data.tables.table import TABLE_SUFFIXES, load_table, load_tables
 from ...games.data.texts import load_texts
-from ...games.data.words import Lexicon
 from ...games.space import is_text
 from ...topology import require_name
 from .experiment import Experiment, ExperimentError, SizeRange, given, inputs_of

@@ -12,15 +12,15 @@ import numpy as np
 from ...games import Batch, Dataset, FleetGame, Game
 from ...games.data.images import media_type
 from ...games.data.splits import owner_notes
-from ...games.data.table import TABLE_SUFFIXES
+from ...games.data.tables.grid import UNKNOWN, Grid
+from ...games.data.tables.rules import find_rules
+from ...games.data.tables.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
-from ...games.grid import UNKNOWN, Grid
-from ...games.rules import find_rules
 from .data import LOADERS, Part, groups_of, load_data, parts_of
 from .experiment import Experiment, ExperimentError, inputs_of
+from .files.loading import experiment_of
 from .graph import topology_graph
-from .loading import experiment_of
 from .needs import require_game
 from .private_rows import synthetic_shards
 
@@ -56,7 +56,10 @@ class DataView:
 
     @cached_property
     def rules(self) -> tuple[str, ...]:
-        """Sentences that state the significant rules between the columns of each table; see `games.rules`."""
+        """Sentences that state the significant rules between the columns of each table.
+
+        See `games.data.tables.rules`.
+        """
         return tuple(dict.fromkeys(rule for dataset in self.datasets if dataset.columns for rule in _rules(dataset)))
 
     def as_json(self) -> dict[str, Any]:

@@ -3,7 +3,7 @@
 from typing import Literal
 
 from .experiment import USED_BY, Experiment
-from .loading import experiment_of, reloadable_content
+from .files.loading import experiment_of, reloadable_content
 
 BUILT_IN = ("fleet", "ray", "rounds", "virtual")
 """The names of the built-in engines."""

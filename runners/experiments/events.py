@@ -5,7 +5,7 @@ from operator import itemgetter
 from typing import Any
 
 from ...topology.changing import Event
-from ..engines.timetables import EventTable
+from ..network.timetables import EventTable
 from .coverage import too_late
 from .experiment import Experiment, ExperimentError
 from .graph import players_named

@@ -20,20 +20,20 @@ from pydantic import (
 
 from ...games import Gossip
 from ...games.adversaries import RULES as WEIGHTING_RULES
-from ...games.data.schema import Schema
+from ...games.data.tables.schema import Schema
 from ...games.player_spec import MAX_ROWS, Stream
 from ...games.step_size import StepSize
 from ...topology import RULES
-from ...topology.plugins import check_reference
-from ..engines.averaging import Exchange
+from ...topology._support.plugins import check_reference
 from ..engines.cluster.deployment import Resources
-from ..engines.durations import Duration
-from ..engines.network import Churn
-from ..engines.public_networks import GENERATED, PUBLIC_NETWORKS, is_on_disk
-from ..engines.waiting import Mode
-from .inputs import Inputs
-from .plain_yaml import read_yaml
-from .quantities import without_units
+from ..engines.local.averaging import Exchange
+from ..engines.local.waiting import Mode
+from ..network.durations import Duration
+from ..network.public_networks import GENERATED, PUBLIC_NETWORKS, is_on_disk
+from ..network.settings import Churn
+from .files.inputs import Inputs
+from .files.plain_yaml import read_yaml
+from .files.quantities import without_units
 
 
 class ExperimentError(ValueError):

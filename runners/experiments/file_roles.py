@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from ...topology.roles import Columns, Roles
+from ...topology._support.roles import Columns, Roles
 from .experiment import Experiment
 
 

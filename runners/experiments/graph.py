@@ -8,11 +8,11 @@ from typing import Any, TypeVar
 import networkx as nx
 
 from ...topology import attach_alpha, generate_graph, read_graph
+from ...topology._support.roles import Roles
 from ...topology.data_graphs import MOST_PLAYERS
 from ...topology.formats.assembly import plain_name
 from ...topology.generators import generator_parameters
 from ...topology.graph import isolated_players, name_some, names_of
-from ...topology.roles import Roles
 from .experiment import AlphaSection, Experiment, ExperimentError, TopologySection
 from .file_roles import topology_roles
 from .graph_inputs import GRAPH_INPUTS, Specs

@@ -12,9 +12,9 @@ from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import sampling_warning
 from ...games.peer_sampling import ByPosition, load_sampler
 from ...topology.generators import is_deterministic
-from ..engines.durations import Duration
-from ..engines.fleet import MOST_MEASURED
-from ..engines.public_networks import GENERATED, PUBLIC_NETWORKS
+from ..engines.fleet.simulation import MOST_MEASURED
+from ..network.durations import Duration
+from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
 from .coverage import review_times
 from .experiment import (
     RECURRING_KINDS,

@@ -11,7 +11,7 @@ from typing import Any
 from ...games.data.registry import DATA_SETS
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import require_name
-from ...topology.ignored import warn_ignored
+from ...topology._support.ignored import warn_ignored
 from ..engines.published import PUBLISHING_ENGINES
 from .experiment import RECURRING_KINDS, USED_BY, Experiment, ExperimentError, Section, given
 from .ignored import EXECUTION_KEYS, review_settings, warnings_of

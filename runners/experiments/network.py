@@ -6,12 +6,12 @@ from typing import Any
 
 import numpy as np
 
-from ...topology.roles import Roles
+from ...topology._support.roles import Roles
+from ...topology._support.units import bandwidth_text, time_text
 from ..engines.base import BaseEngine
-from ..engines.local import Virtual
-from ..engines.network import Link, Network, Partition
-from ..engines.routes import Routes
-from ..engines.units import bandwidth_text, time_text
+from ..engines.local.engine import Virtual
+from ..network.routes import Routes
+from ..network.settings import Link, Network, Partition
 from .events import network_events
 from .experiment import Experiment, ExperimentError, SitesSection, given
 from .file_roles import file_roles

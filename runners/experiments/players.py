@@ -18,7 +18,7 @@ from ...games.peer_sampling import SAMPLERS
 from ...games.player_spec import class_histogram
 from ...games.privacy import PrivacyError
 from ...topology import require_name
-from ...topology.plugins import load_plugin
+from ...topology._support.plugins import load_plugin
 from .adversaries import attacks_of, defences_of, verifiers_of
 from .budgets import budgets_of, private_learning
 from .canaries import plant_canaries

@@ -15,20 +15,20 @@ from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
 from ...games.fleet.prediction import FleetSchedule
 from ...games.space import is_text
 from ...topology import named, require_name
-from ...topology.ignored import warn_ignored
+from ...topology._support.ignored import warn_ignored
 from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.engine import Cluster
 from ..engines.cluster.session import call_where_players_live, ray_session
-from ..engines.fleet import require_listeners
-from ..engines.fleet_engine import Fleet
+from ..engines.fleet.engine import Fleet
+from ..engines.fleet.simulation import require_listeners
 from ..engines.functions import ENGINES
-from ..engines.local import Rounds, Virtual
-from ..engines.network import edges_of
+from ..engines.local.engine import Rounds, Virtual
 from ..engines.observation import Measurements, require_whole
 from ..engines.registry import engine_of
 from ..evaluation.columns import metric_names
-from ..evaluation.examiner import Examiner, References
+from ..evaluation.quality.examiner import Examiner, References
+from ..network.settings import edges_of
 from ..playing import Playthrough
 from .building import game_and_parts
 from .changes import build_changes as build_changes

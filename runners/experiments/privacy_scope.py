@@ -1,9 +1,9 @@
 """Lists the limits of the differential privacy guarantee that follow from an experiment's settings and data."""
 
 from ...games import PlayerSpec
-from ...games.data.columns import key_of
 from ...games.data.errors import abridged
-from ...games.data.schema import Schema
+from ...games.data.tables.columns import key_of
+from ...games.data.tables.schema import Schema
 from ...games.privacy import inferred_columns
 from .data import BLIND_SPLITS, LOADERS, is_table
 from .experiment import Experiment

@@ -8,8 +8,8 @@ import networkx as nx
 from ...games import FleetGame, Game
 from ...games.game import game_on
 from ...topology import GraphSequence, one_peer_exponential, random_graphs, repeating, self_weights
+from ...topology._support.roles import Roles
 from ...topology.generators import generator_parameters
-from ...topology.roles import Roles
 from .experiment import Experiment, ExperimentError, TopologySection
 from .graph import bare_graph, graph_with_alpha, players_named
 

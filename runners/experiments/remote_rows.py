@@ -14,10 +14,10 @@ from ...topology.graph import first_names
 from .building import game_of
 from .data import groups_of
 from .experiment import Experiment, ExperimentError
+from .files.loading import parse_experiment, reloadable_content
+from .files.plain_yaml import dump_yaml
 from .graph import players_named, topology_graph
-from .loading import parse_experiment, reloadable_content
 from .needs import require_game
-from .plain_yaml import dump_yaml
 from .players import player_specs
 
 SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]

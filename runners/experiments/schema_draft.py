@@ -8,10 +8,10 @@ import numpy as np
 import yaml
 
 from ...games import Dataset
-from ...games.data.columns import EPOCH, Column
+from ...games.data.tables.columns import EPOCH, Column
 from .data_view import DataView
 from .experiment import ExperimentError
-from .plain_yaml import dump_yaml
+from .files.plain_yaml import dump_yaml
 
 _RARE = 5
 """The number of rows below which the draft marks a category as rare."""

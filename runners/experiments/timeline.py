@@ -7,9 +7,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...topology.formats.assembly import FileGraph
-from ..engines.contact_times import read_contacts
-from ..engines.time_column import TimeColumn, date_text, parse_times
-from ..engines.timetables import EventTable, read_events, read_trace
+from ..network.contact_times import read_contacts
+from ..network.time_column import TimeColumn, date_text, parse_times
+from ..network.timetables import EventTable, read_events, read_trace
 from .experiment import Experiment, ExperimentError
 from .file_roles import file_roles, topology_roles
 

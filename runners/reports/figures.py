@@ -15,15 +15,13 @@ from PIL import Image, ImageDraw, ImageFont
 from scipy.linalg import eigh
 from scipy.sparse import csgraph, csr_array, load_npz
 
-from ...agents.measures import MEASURES, own_metrics
-from ...agents.regret import RegretEstimate
+from ...agents.metrics.measures import MEASURES, own_metrics
+from ...agents.metrics.regret import RegretEstimate
 from ...games import Game
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import title_of, titles_of
 from ...topology import UnanchoredError, influence, require_name, solve_listening
 from ..engines.clocks import Axis
-from ..evaluation.examiner import Measurement
-from ..evaluation.long_run import reference_name
 from ..evaluation.outcome import Outcome
 from ..evaluation.pictures import (
     COLOURS,
@@ -36,6 +34,8 @@ from ..evaluation.pictures import (
     series_style,
     show_image,
 )
+from ..evaluation.quality.examiner import Measurement
+from ..evaluation.reference.long_run import reference_name
 from ..runs.axes import timeline_of
 from ..runs.records import evenly_spaced
 from ..runs.run import Run

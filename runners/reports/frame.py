@@ -15,7 +15,7 @@ import yaml
 from markupsafe import Markup, escape
 from matplotlib import rc_context
 
-from ...topology.characters import NOT_PRINTED, escaped
+from ...topology._support.characters import NOT_PRINTED, escaped
 from ..evaluation.pictures import Picture
 from ..runs.run import RunDirectoryError
 from ..storage.atomic import write_whole

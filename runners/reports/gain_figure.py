@@ -5,9 +5,9 @@ from typing import Any
 
 from matplotlib.axes import Axes
 
-from ...agents.gains import CLEAR
-from ..evaluation.gain_summary import METRICS, ROWS
+from ...agents.metrics.gains import CLEAR
 from ..evaluation.pictures import COLOURS, Picture, plain_texts
+from ..evaluation.quality.gain_summary import METRICS, ROWS
 from ..runs.run import Run
 
 _MOST_NAMED = 40

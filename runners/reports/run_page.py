@@ -15,14 +15,14 @@ from rich.filesize import decimal
 
 from ...games import Gossip
 from ...games.game import titles_of
-from ...topology.characters import escaped
+from ...topology._support.characters import escaped
+from ...topology._support.plugins import split_reference
 from ...topology.graph import names_of
-from ...topology.plugins import split_reference
 from ..engines.clocks import Axis
 from ..evaluation.columns import PLAYER_COLUMNS
-from ..evaluation.costs import honesty_sentence, privacy_sentence, unpaid_sentence
-from ..evaluation.gain_summary import GAIN_HEADS, gain_cells
-from ..evaluation.long_run import LONG_RUN_NOTES, reference_name
+from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
+from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
+from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
 from ..experiments.experiment import RECURRING_KINDS
 from ..experiments.needs import OWN_FILES
 from ..experiments.recurring import shown_graph

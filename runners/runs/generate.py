@@ -11,21 +11,21 @@ import numpy as np
 from ...agents import Commons, ExponentialFamilyModel, GenerativeModel
 from ...agents.blueprint import model_of
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space, Variable, family_for
-from ...games.data.columns import Column
-from ...games.data.gap_variables import without_gaps
+from ...games.data.tables.columns import Column
+from ...games.data.tables.gap_variables import without_gaps
 from ...topology import require_name
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 from .._compat.upgrade import upgraded_checkpoint
 from ..engines.observation import Observation
-from ..evaluation.examiner import table_columns
 from ..evaluation.outcome import Outcome
+from ..evaluation.quality.examiner import table_columns
 from ..experiments.building import build_game
 from ..experiments.data import lexicon_of
 from ..experiments.devices import on_present_devices
 from ..experiments.experiment import Experiment
+from ..experiments.files.inputs import GAME_INPUTS
+from ..experiments.files.loading import load_stored
 from ..experiments.graph import by_player
-from ..experiments.inputs import GAME_INPUTS
-from ..experiments.loading import load_stored
 from ..experiments.players import model_factories
 from ..storage.atomic import write_whole
 from ..storage.checkpoints import CheckpointStore, stores_in

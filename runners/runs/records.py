@@ -10,17 +10,17 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from ...agents.gains import Gain, Gains
-from ...agents.measures import MEASURES
-from ...agents.regret import RegretEstimate
-from ...agents.scores import Scores
-from ...agents.views import PlayerView
+from ...agents.metrics.gains import Gain, Gains
+from ...agents.metrics.measures import MEASURES
+from ...agents.metrics.regret import RegretEstimate
+from ...agents.metrics.scores import Scores
+from ...agents.metrics.views import PlayerView
 from ...games.theory.replay import Replay
 from ...topology._compat.adapters import warn_old
 from ..engines.observation import PlayerArrays
-from ..evaluation.examiner import Measurement, Variety
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
+from ..evaluation.quality.examiner import Measurement, Variety
 from ..storage.directory import format_of, require_readable
 from ..storage.growing_table import GrowingTable, RecordsError, read_table, table_parts
 from ..storage.paths import RunPath, listing, run_path
@@ -37,7 +37,7 @@ VARIETY = tuple(field.name for field in fields(Variety))
 """The columns for the diversity metrics in the table `measurements`. They are the fields of `Variety`."""
 
 FIGURES = tuple(measure.name for measure in MEASURES)
-"""The columns of the table `measurements` that hold the built-in player metrics; see `agents.measures`."""
+"""The columns of the table `measurements` that hold the built-in player metrics; see `agents.metrics.measures`."""
 
 RUN_SCHEMA = pa.schema(
     [
@@ -100,8 +100,8 @@ MOVE_SCHEMA = pa.schema([("time", pa.float64()), ("heard", pa.list_(pa.int32()))
 
 The table has one row per record. Each row covers the moves since the previous record. The column `heard` concatenates
 the logs of all players into one list. Each player's log begins with its number of moves and the length of one log
-entry. One entry per move follows, in the format of `agents.views.take_moves`. The column is null if the engine does not
-report these logs.
+entry. One entry per move follows, in the format of `agents.metrics.views.take_moves`. The column is null if the engine
+does not report these logs.
 """
 
 MEAN_SCHEMA = pa.schema([("time", pa.float64()), ("mean", pa.list_(pa.float64()))])

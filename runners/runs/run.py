@@ -24,15 +24,15 @@ from numpy.typing import NDArray
 from ...games import Batch, FleetGame, Game, Prediction
 from ...games.theory.replay import Replay
 from ...topology import read_graph, write_graph
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 from ..engines.clocks import Clock
 from ..evaluation.columns import OPTIONAL_COLUMNS, PLAYER_COLUMNS, RUN_COLUMNS, outcome_rows
-from ..evaluation.examiner import Examiner, Measurement, Resemblance, resemblance_of
 from ..evaluation.outcome import Outcome, short_html
+from ..evaluation.quality.examiner import Examiner, Measurement, Resemblance, resemblance_of
+from ..evaluation.quality.table_quality import TableQuality
 from ..evaluation.shares import weights_frame
-from ..evaluation.table_quality import TableQuality
 from ..experiments.experiment import Experiment
-from ..experiments.loading import as_written, load_experiment
+from ..experiments.files.loading import as_written, load_experiment
 from ..plain_values import finite, flat
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials, without_folders

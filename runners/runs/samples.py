@@ -20,10 +20,10 @@ from numpy.typing import NDArray
 from ...games import Batch, FleetGame, Game, Variable
 from ...games.data.texts import decode_texts
 from ...games.space import is_text
-from ...topology.json_text import parse_json
+from ...topology._support.json_text import parse_json
 from ..engines.observation import Observation
-from ..evaluation.examiner import Examiner
 from ..evaluation.outcome import CAN_GENERATE, Outcome
+from ..evaluation.quality.examiner import Examiner
 from ..storage.atomic import write_whole
 from ..storage.paths import RunPath, listing, run_path
 from .records import evenly_spaced

@@ -15,16 +15,22 @@ from ..engines.clocks import Clock
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
-from ..evaluation.costs import has_hostile, has_private
 from ..evaluation.monitor import Record, judged_without_equilibrium
 from ..evaluation.outcome import Outcome
-from ..evaluation.prediction import simulate_run
+from ..evaluation.reference.costs import has_hostile, has_private
+from ..evaluation.reference.prediction import simulate_run
 from ..experiments.data_view import data_lines
 from ..experiments.devices import device_notes, require_devices
 from ..experiments.experiment import Experiment, inputs_of
+from ..experiments.files.input_record import record_inputs
+from ..experiments.files.loading import (
+    dump_experiment,
+    experiment_of,
+    load_experiment,
+    plain_content,
+    reloadable_content,
+)
 from ..experiments.graph import graph_notes
-from ..experiments.input_record import record_inputs
-from ..experiments.loading import dump_experiment, experiment_of, load_experiment, plain_content, reloadable_content
 from ..experiments.overlays import designed_graph
 from ..experiments.prepare import Prepared, prepare, reading
 from ..playing import Playthrough

@@ -10,10 +10,10 @@ from typing import Any, final
 import numpy as np
 
 from ...games import Batch, Space, Variable
-from ...games.data.columns import Column, table_of
-from ...games.data.stored_types import typed_frame
+from ...games.data.sets.words import Alphabet
+from ...games.data.tables.columns import Column, table_of
+from ...games.data.tables.stored_types import typed_frame
 from ...games.data.texts import decode_texts
-from ...games.data.words import Alphabet
 from ...games.space import is_text
 from ..storage.atomic import whole_folder
 from ..storage.export import TABLE_SUFFIXES, TableLimitError, require_fit, write_table

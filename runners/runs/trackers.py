@@ -16,14 +16,14 @@ from typing import Any, Protocol, Self, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ...agents.measures import MEASURES, Measure, own_metrics
+from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...games.theory.equilibrium import ClosedForm
 from ...topology._compat.adapters import released, warn_old
 from ..engines.observation import total_moves, total_rejected
 from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..experiments.experiment import Experiment, ExperimentError, ObserveSection
-from ..experiments.loading import as_written
+from ..experiments.files.loading import as_written
 from ..plain_values import flat
 from ..playing import Step
 from ..storage.credentials import without_credentials

@@ -16,7 +16,7 @@ from typing import Any, final
 from filelock import FileLock, Timeout
 from upath import UPath
 
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 from .atomic import DRAFT, write_whole
 from .paths import RunPath, StorageError, listing, reaching
 

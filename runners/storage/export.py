@@ -10,7 +10,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import IO, Any, final
 
-from ...topology.characters import NOT_IN_XML, NOT_PRINTED, escaped
+from ...topology._support.characters import NOT_IN_XML, NOT_PRINTED, escaped
 from .atomic import whole_file, write_whole
 from .latex import typeset
 from .paths import RunPath

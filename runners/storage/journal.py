@@ -10,7 +10,7 @@ from typing import Any, final
 
 import numpy as np
 
-from ...topology.json_text import parse_json
+from ...topology._support.json_text import parse_json
 from ..plain_values import finite
 from .atomic import write_whole
 from .credentials import without_credentials

@@ -1,5 +1,5 @@
+from .columns.metrics import StudyMetric as StudyMetric
 from .figures import draw_figure as draw_figure
-from .metrics import StudyMetric as StudyMetric
 from .page import render_study as render_study
 from .page import write_study_report as write_study_report
 from .plots.curves import draw_curves as draw_curves

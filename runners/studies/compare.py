@@ -8,15 +8,16 @@ from typing import Any
 import numpy as np
 import yaml
 
-from ...agents.measures import MEASURES
+from ...agents.metrics.measures import MEASURES
 from ..engines.clocks import Axis, AxisError, shared_axis
-from ..experiments.loading import dump_experiment
+from ..experiments.files.loading import dump_experiment
 from ..plain_values import finite
 from ..runs.axes import records_with_axes, timeline_of
 from ..runs.run import Run
 from ..storage.credentials import without_credentials
 from ..storage.file_names import readable
 from ..storage.paths import RunPath
+from .columns.run_columns import summary_columns
 from .curves import CURVE_COLUMNS, PREDICTED_CURVES, curve_of
 from .results import (
     Result,
@@ -25,7 +26,6 @@ from .results import (
     write_tables,
     write_trial,
 )
-from .run_columns import summary_columns
 from .study import FigureSection, StudyError, StudyFile
 from .trials import Trial
 

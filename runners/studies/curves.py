@@ -5,8 +5,8 @@ from typing import Any
 
 import numpy as np
 
-from ...agents.measures import MEASURES, own_metrics
-from ..evaluation.examiner import Measurement
+from ...agents.metrics.measures import MEASURES, own_metrics
+from ..evaluation.quality.examiner import Measurement
 from ..runs.records import evenly_spaced
 
 CURVE_POINTS = 100

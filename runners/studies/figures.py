@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from ..evaluation.pictures import Picture
 from ..reports.figures import save_figure
 from ..storage.paths import RunPath
-from .clock_columns import clocks_of, comparable_column
+from .columns.clock_columns import clocks_of, comparable_column
 from .plots.curves import draw_curves
 from .plots.dots import draw_dots, draw_scatter
 from .plots.labels import Labels

@@ -4,9 +4,9 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ..experiments.built_in import built_in_list
-from ..experiments.input_record import search_beside, verified_search
-from ..experiments.inputs import SEARCH, Search, locate, places_text
+from ..experiments.files.built_in import built_in_list
+from ..experiments.files.input_record import search_beside, verified_search
+from ..experiments.files.inputs import SEARCH, Search, locate, places_text
 from ..storage.paths import RunPath, run_path
 
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from ..experiments.overrides import override, put_key
+from ..experiments.files.overrides import override, put_key
 from .study import StudyError, StudyFile
 
 _NOT_OF_TRIALS = ("name", "description", "audit.batches", "audit.stride", "play.checkpoint_seconds", "chosen")

@@ -9,7 +9,7 @@ from typing import Any
 import pyarrow as pa
 from markupsafe import Markup, escape
 
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 from ..engines.clocks import Axis, mixed_clocks_note
 from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.pictures import Picture
@@ -29,7 +29,8 @@ from ..runs.run import Run, read_run
 from ..storage.export import write_latex, write_table
 from ..storage.latex import fitting_columns
 from ..storage.paths import RunPath, run_path
-from .clock_columns import RATES, clocks_of
+from .columns.clock_columns import RATES, clocks_of
+from .columns.titles import axis_title, column_title, reference_of
 from .figures import caption_of, draw_figure
 from .plots.printing import PAGE, fit_for_print
 from .results import (
@@ -44,7 +45,6 @@ from .results import (
     trial_count,
 )
 from .study import StudyError, finding_cells
-from .titles import axis_title, column_title, reference_of
 
 
 def write_study_report(

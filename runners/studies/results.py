@@ -16,7 +16,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ...topology.json_text import load_json
+from ...topology._support.json_text import load_json
 from .._compat.old_keys import renewed_column
 from ..reports.numbers import MISSING, with_error
 from ..runs.run import about, parquet_bytes
@@ -24,8 +24,8 @@ from ..storage.atomic import write_whole
 from ..storage.directory import FORMAT, format_of, is_vacant, only_writer, write_format
 from ..storage.file_names import readable
 from ..storage.paths import RunPath, listing, new_folder, run_path
-from .column_checks import measure_columns
-from .measures import built_in_measures
+from .columns.column_checks import measure_columns
+from .columns.measures import built_in_measures
 from .objective import Objective, headline, setting_text
 from .overwrites import applying_order
 from .study import ClaimFinding, FigureSection, StudyError, StudyFile, check_claim, dump_study, load_study, parse_study

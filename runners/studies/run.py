@@ -15,28 +15,28 @@ from numpy.typing import NDArray
 from threadpoolctl import threadpool_limits
 
 from ...games import Game
-from ...topology.ignored import IgnoredSettingWarning, warn_ignored
-from ...topology.plugins import Reference
+from ...topology._support.ignored import IgnoredSettingWarning, warn_ignored
+from ...topology._support.plugins import Reference
 from ..engines.published import PublishedBatches
 from ..evaluation.monitor import aggregates_of
 from ..evaluation.outcome import Outcome
 from ..experiments.devices import devices_of
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, inputs_of
+from ..experiments.files.input_record import record_inputs
+from ..experiments.files.inputs import SEARCH, Input
+from ..experiments.files.loading import experiment_of
 from ..experiments.ignored import Review, review_for_game, review_settings, warnings_of
-from ..experiments.input_record import record_inputs
-from ..experiments.inputs import SEARCH, Input
-from ..experiments.loading import experiment_of
 from ..experiments.prepare import prepare
 from ..plain_values import finite
 from ..storage.credentials import without_credentials
 from ..storage.paths import RunPath, run_path
-from .column_checks import measure_columns, require_figures, require_objective
+from .columns.column_checks import measure_columns, require_figures, require_objective
+from .columns.measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
+from .columns.metric_references import metric_entries, stored_entries
+from .columns.metrics import StudyMetric, StudyMetricError, load_metric, metric_code, metric_columns
 from .curves import PREDICTED_CURVES, RECORDED_CURVES, curve_of
 from .inputs import study_search
-from .measures import KEPT_MESSAGES, Played, built_in_measures, measured, user_metrics
-from .metric_references import metric_entries, stored_entries
-from .metrics import StudyMetric, StudyMetricError, load_metric, metric_code, metric_columns
 from .overwrites import applying_order, overwrite_warnings
 from .results import (
     FAILED,

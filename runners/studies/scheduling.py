@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
 from ...topology import trusting
-from ...topology.ignored import warn_ignored
-from ...topology.machine_limits import usable_cpus
+from ...topology._support.ignored import warn_ignored
+from ...topology._support.machine_limits import usable_cpus
 from ..engines.cluster.cluster_state import survey
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.errors import ShortageError

@@ -13,9 +13,9 @@ from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, fi
 from ...topology import UnknownNameError
 from .._compat.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
 from ..engines.clocks import Axis
-from ..experiments.built_in import built_in_names, built_in_text
 from ..experiments.experiment import Experiment, Section
-from ..experiments.loading import (
+from ..experiments.files.built_in import built_in_names, built_in_text
+from ..experiments.files.loading import (
     dump_experiment,
     experiment_names,
     experiment_of,
@@ -25,14 +25,14 @@ from ..experiments.loading import (
     with_stored_roles,
     with_stored_split,
 )
-from ..experiments.plain_yaml import YamlError, dump_yaml, read_yaml
+from ..experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ..reports.numbers import number_text
 from ..storage.credentials import without_credentials
 from ..storage.directory import format_of, require_readable
 from ..storage.file_names import require_file_name
 from ..storage.paths import RunPath, run_path
+from .columns.metric_references import metric_entries, stored_entries
 from .inputs import experiment_beside
-from .metric_references import metric_entries, stored_entries
 from .objective import Objective
 
 _MOST_SEEDS = 10_000

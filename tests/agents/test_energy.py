@@ -5,7 +5,7 @@ import pytest
 from numpy.typing import NDArray
 from scipy.stats import norm
 
-from nashgossip.agents.guard import energy_test
+from nashgossip.agents.weighting.guard import energy_test
 
 
 def folded(shift: float, sd: float) -> float:

@@ -6,7 +6,7 @@ from scipy import stats
 from sklearn.metrics import roc_auc_score
 
 from nashgossip.agents import ExponentialFamilyModel, HasClasses, JointTable, NaiveBayesModel, TreeModel
-from nashgossip.agents.gains import Gain, class_variable, compare
+from nashgossip.agents.metrics.gains import Gain, class_variable, compare
 from nashgossip.games import Bernoulli, ClassConditional, Gaussian, PlayerSpec, Space, Variable, family_for
 
 FAMILY = ClassConditional(2, Gaussian((1,)))

@@ -7,15 +7,15 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import ExponentialFamilyModel, Message, Player
-from nashgossip.agents.guard import Guard, energy_test
 from nashgossip.agents.mailbox import Received
+from nashgossip.agents.metrics.regret import estimate_regret
+from nashgossip.agents.metrics.views import mean_parameters, shares
 from nashgossip.agents.player import Neighbour
-from nashgossip.agents.regret import estimate_regret
-from nashgossip.agents.views import mean_parameters, shares
-from nashgossip.agents.weighting import Weights
+from nashgossip.agents.weighting.guard import Guard, energy_test
+from nashgossip.agents.weighting.rules import Weights
 from nashgossip.games import Batch, Categorical, Defence, Game, Gaussian, PlayerSpec, Space, Variable
 from nashgossip.games.adversaries import Screen, Trust
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.messages.stratified import Stratified
 from nashgossip.runners import play
 from nashgossip.topology import attach_alpha, generate_graph
 

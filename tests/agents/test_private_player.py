@@ -9,9 +9,9 @@ import pytest
 
 from nashgossip.agents import Blueprint, ExponentialFamilyModel, Player, Source, blueprints, check_model
 from nashgossip.agents.actors.host import Host
+from nashgossip.agents.metrics.views import mean_parameters, privacy_spent, spending
 from nashgossip.agents.models.neural import FlowModel
 from nashgossip.agents.models.protocol import ModelError
-from nashgossip.agents.views import mean_parameters, privacy_spent, spending
 from nashgossip.games import Batch, Bernoulli, Game, Gaussian, Gossip, PlayerSpec, Privacy, StepSize
 from nashgossip.games.player_spec import without_rows
 from nashgossip.games.privacy import PrivacyError, PrivacySpent

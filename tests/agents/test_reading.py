@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import NgramModel, Source
-from nashgossip.agents.scores import bits_per_byte, bits_together, score_model
+from nashgossip.agents.metrics.scores import bits_per_byte, bits_together, score_model
 from nashgossip.games import Space
 from nashgossip.games.data.texts import decode_texts, encode_texts, text_variable
 

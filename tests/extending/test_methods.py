@@ -35,8 +35,9 @@ from nashgossip.runners.engines import Simulation
 from nashgossip.runners.runs.checkpointing import Interrupted
 from nashgossip.runners.runs.session import Session
 from nashgossip.runners.storage import CheckpointStore
-from nashgossip.runners.studies.metric_references import stored_entries
-from nashgossip.topology import attach_alpha, membership, names
+from nashgossip.runners.studies.columns.metric_references import stored_entries
+from nashgossip.topology import attach_alpha, membership
+from nashgossip.topology._support import names
 
 from . import methods
 from .methods import MODULE, ring

@@ -16,7 +16,7 @@ from typer.testing import CliRunner
 
 from nashgossip.games import load_dataset
 from nashgossip.games.data import DatasetError, load_npz
-from nashgossip.games.data.mnist import read_idx
+from nashgossip.games.data.sets.mnist import read_idx
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.reports import live as watch
 from nashgossip.runners.runs.run import Run

@@ -14,7 +14,7 @@ from pydantic import BaseModel
 from nashgossip.games.families import FAMILIES
 from nashgossip.runners import build_game
 from nashgossip.runners.experiments.experiment import Experiment
-from nashgossip.runners.experiments.loading import dump_experiment, parse_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment
 from nashgossip.runners.experiments.models import BLACK_BOXES
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.studies.study import dump_study, parse_study

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 
 from nashgossip.games import Batch, BatchError, Gossip, Space, Variable
-from nashgossip.games.encoding import Encoding, message_bytes, pack_rows, packed_bytes, unpack_rows
-from nashgossip.games.rounding import round_rows
+from nashgossip.games.messages.encoding import Encoding, message_bytes, pack_rows, packed_bytes, unpack_rows
+from nashgossip.games.messages.rounding import round_rows
 
 COMPACT = get_args(Encoding)[1:]
 SPACE = Space(

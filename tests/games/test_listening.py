@@ -22,9 +22,9 @@ from nashgossip.games import (
 from nashgossip.games.adversaries import Near, Verifier
 from nashgossip.games.theory import NoClosedFormError, predict_collapse
 from nashgossip.runners import play
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.network import Network
 from nashgossip.runners.evaluation.graph_summary import graph_figures
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Network
 from nashgossip.topology import attach_alpha, spectral_radius
 
 FAMILY = Bernoulli((200,))

@@ -18,11 +18,11 @@ from nashgossip.games.phases import Phases, present_game
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Measurements, Monitor, Observation, play
 from nashgossip.runners.engines import PlayerView
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.loop import Simulation, virtual
-from nashgossip.runners.engines.network import Churn, Link, Network
+from nashgossip.runners.engines.local.loop import Simulation, virtual
+from nashgossip.runners.evaluation.diagnosis.verdict import final_phase
 from nashgossip.runners.evaluation.monitor import Record
-from nashgossip.runners.evaluation.verdict import final_phase
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Churn, Link, Network
 from nashgossip.runners.playing import Playthrough
 from nashgossip.runners.runs import RecordWriter
 from nashgossip.runners.runs.records import read_trace

@@ -8,10 +8,10 @@ import pytest
 
 from nashgossip.agents import TreeModel
 from nashgossip.games import BatchError, Bernoulli, ExponentialFamily, Gaussian, Gossip, PlayerSpec, Space, Variable
-from nashgossip.games.encoding import Encoding
 from nashgossip.games.families.composite import ClassConditional, Product
 from nashgossip.games.families.real import Exponential, GaussianDiagonal, GaussianFull
-from nashgossip.games.rounding import _simulated, round_rows, rounding_variance
+from nashgossip.games.messages.encoding import Encoding
+from nashgossip.games.messages.rounding import _simulated, round_rows, rounding_variance
 from nashgossip.games.rounding_warning import RoundingWarning, warn_of_rounding
 from nashgossip.games.space import Units
 

@@ -24,7 +24,7 @@ from nashgossip.games.families.discrete import Poisson
 from nashgossip.games.families.real import Exponential, GaussianDiagonal, GaussianFull
 from nashgossip.games.families.strata import category_covariance, category_variance, threshold_variance
 from nashgossip.games.fleet.message_noise import law_of
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.messages.stratified import Stratified
 
 MIXED = Product([Poisson(variable="n"), Categorical(3, variable="c"), GaussianDiagonal()])
 FAMILIES = [

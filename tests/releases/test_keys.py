@@ -11,7 +11,7 @@ from nashgossip.games import Memory
 from nashgossip.runners import build_game
 from nashgossip.runners._compat import old_keys
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.loading import dump_experiment, experiment_of, load_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, load_experiment
 from nashgossip.runners.experiments.prepare import build_changes, prepare
 from nashgossip.runners.studies.study import load_study, parse_study
 from nashgossip.runners.studies.trials import plan_trials

@@ -17,7 +17,7 @@ from typer.testing import CliRunner
 from nashgossip.runners import Run, read_run, read_study, run_experiment
 from nashgossip.runners._compat.upgrade import upgrade_run
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.loading import load_experiment
+from nashgossip.runners.experiments.files.loading import load_experiment
 from nashgossip.runners.runs.axes import records_with_axes
 from nashgossip.runners.runs.records import RecordWriter, read_records
 from nashgossip.runners.storage import CheckpointStore, NewerVersionError

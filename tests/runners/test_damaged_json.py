@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from nashgossip.runners.bench.results import read_results
-from nashgossip.topology import json_text
+from nashgossip.topology._support import json_text
 
 from .cli.pictures import no_pictures as no_pictures
 from .runs.test_resume import call, complaint

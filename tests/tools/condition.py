@@ -20,7 +20,7 @@ import numpy as np
 from scipy.sparse import block_diag, csr_array
 
 from nashgossip.games import Bernoulli, FleetGame
-from nashgossip.runners.engines.fleet import fleet
+from nashgossip.runners.engines.fleet.simulation import fleet
 from nashgossip.topology import fates
 
 OWN = 0.3

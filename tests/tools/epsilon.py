@@ -19,7 +19,7 @@ import pandas as pd
 from scipy.stats import beta
 
 from nashgossip.runners import generate
-from nashgossip.runners.experiments.loading import experiment_of
+from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
 
 ROWS, DELTA, CONFIDENCE = 200, 1e-5, 0.95

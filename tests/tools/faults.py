@@ -66,21 +66,21 @@ FAULTS = {
     ("agents/sender.py", "agents/test_player.py agents/test_memory.py"): [
         ("for listener in listeners:", "for listener in listeners[:-1] or listeners:"),
     ],
-    ("runners/engines/world.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
+    ("runners/engines/local/world.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
         ("takes / self._network.speed", "takes * self._network.speed"),
     ],
-    ("runners/engines/transport.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
+    ("runners/engines/local/transport.py", "runners/engines/test_virtual.py runners/engines/test_asynchrony.py"): [
         ("rng.random() < link.loss", "rng.random() > link.loss"),
         ("+ fixed + remaining) / unit", "+ fixed + remaining)"),
     ],
-    ("runners/engines/waiting.py", "runners/engines/test_waiting.py"): [
+    ("runners/engines/local/waiting.py", "runners/engines/test_waiting.py"): [
         ("all(round_ > last for", "all(round_ >= last for"),
         ("self._pending += round_ == self.round", "self._pending += 0"),
     ],
-    ("runners/engines/shared_links.py", "runners/engines/test_shared_links.py"): [
+    ("runners/engines/local/shared_links.py", "runners/engines/test_shared_links.py"): [
         ("0.0) * len(active) / self.rate", "0.0) / self.rate"),
     ],
-    ("runners/engines/loop.py", "runners/engines/test_rounds.py"): [
+    ("runners/engines/local/loop.py", "runners/engines/test_rounds.py"): [
         ("last = self.time >= moves", "last = self.time >= moves - 1"),
     ],
 }

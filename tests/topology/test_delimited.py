@@ -2,7 +2,13 @@
 
 import pytest
 
-from nashgossip.topology.delimited import column_kinds, count_titles, declared_separator, find_separator, has_header
+from nashgossip.topology._support.delimited import (
+    column_kinds,
+    count_titles,
+    declared_separator,
+    find_separator,
+    has_header,
+)
 
 
 def kind(cell):

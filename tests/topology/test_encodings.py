@@ -2,7 +2,7 @@
 
 import pytest
 
-from nashgossip.topology.encodings import encoding_of
+from nashgossip.topology._support.encodings import encoding_of
 
 GERMAN = "clinic,diagnosis\nZürich,Erkältung\nKöln,Grippe – 5 °C\n"
 WESTERN = ("œdème", "CŒUR", "Œil", "fœtus", "sœur Šárka", "«état»", "„grün“", "5 ‰", "d´or")

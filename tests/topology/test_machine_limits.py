@@ -5,7 +5,7 @@ import os
 import joblib
 import pytest
 
-from nashgossip.topology.machine_limits import memory_limit, usable_cpus
+from nashgossip.topology._support.machine_limits import memory_limit, usable_cpus
 
 GIB = 2**30
 

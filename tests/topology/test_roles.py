@@ -7,7 +7,7 @@ import networkx as nx
 import pytest
 
 from nashgossip.topology import GraphFileError, read_graph
-from nashgossip.topology.bounded_files import read_bounded
+from nashgossip.topology._support.bounded_files import read_bounded
 
 PAIRS = [random.Random(k).sample(range(12), 2) for k in range(120)]
 

@@ -20,7 +20,8 @@ Adapter: TypeAlias = Callable[[Any], Any]
 
 
 def released(place: str) -> Any:
-    """Imports a function or class by its dotted name within the package, such as `games._compat.released.equilibria`."""
+    """Imports a function or class by its dotted name within the package, such as
+    `games._compat.released.equilibria`."""
     module, _, name = place.rpartition(".")
     return getattr(importlib.import_module(f"{ROOT}.{module}"), name)
 
@@ -42,9 +43,9 @@ def takes_old(through: str = "", *names: str, **renamed: str) -> Callable[[T], T
     """Returns a decorator that lets a function or class accept its old arguments, as in `takes_old(old="new")`.
 
     Arguments:
-        through: the dotted name of a function in `_compat/released.py`. This function handles calls that use one of `names` or
-            have too many positional arguments. It receives the decorated function, followed by the arguments of the
-            call. For a class, it receives the bound `__init__` as the function.
+        through: the dotted name of a function in `_compat/released.py`. This function handles calls that use one of
+            `names` or have too many positional arguments. It receives the decorated function, followed by the arguments
+            of the call. For a class, it receives the bound `__init__` as the function.
         names: the arguments that no longer exist.
         renamed: maps each old name to its new name.
     """
@@ -115,8 +116,8 @@ def old_members(*, called: bool = False, **members: str) -> Callable[[T], T]:
     Arguments:
         called: whether the new members are methods that must be called, because the old members were plain attributes.
         members: maps each old name to its replacement. The replacement is a member, a nested member such as
-            `keeps.window`, or a function such as `agents.measures.measure`. A function takes the object as its first
-            argument.
+            `keeps.window`, or a function such as `agents.metrics.measures.measure`. A function takes the object as its
+            first argument.
     """
 
     def decorate(cls: T) -> T:

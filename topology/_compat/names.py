@@ -11,11 +11,22 @@ MOVED: dict[str, dict[str, str]] = {
 GONE: dict[str, str] = {}
 
 MODULES: dict[str, str] = {
+    "topology.bounded_files": "topology._support.bounded_files",
+    "topology.characters": "topology._support.characters",
+    "topology.delimited": "topology._support.delimited",
+    "topology.encodings": "topology._support.encodings",
     "topology.errors": "topology.graph",
     "topology.formats.tables": "topology.formats.edge_lists",
+    "topology.ignored": "topology._support.ignored",
+    "topology.json_text": "topology._support.json_text",
+    "topology.machine_limits": "topology._support.machine_limits",
+    "topology.names": "topology._support.names",
     "topology.old_fields": "topology._compat.fields",
     "topology.old_names": "topology._compat.adapters",
+    "topology.plugins": "topology._support.plugins",
     "topology.released": "topology._compat.released",
+    "topology.roles": "topology._support.roles",
+    "topology.time_cells": "topology._support.time_cells",
     "topology.weights": "topology.graph",
 }
 

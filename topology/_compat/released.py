@@ -9,10 +9,10 @@ import networkx as nx
 import numpy as np
 
 from .. import changing as today
+from .._support.json_text import load_json
+from .._support.names import require_name
 from ..files import read_graph
 from ..graph import AnyGraph, GraphFileError, attach_alpha
-from ..json_text import load_json
-from ..names import require_name
 
 Weight = float | Mapping[Any, float]
 

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple, TypeAlias
 
 import networkx as nx
 
+from .._support.roles import RoleError, Roles
 from ..graph import AnyGraph, GraphFileError, name_some
-from ..roles import RoleError, Roles
 
 Edge: TypeAlias = tuple[Any, Any, dict[str, Any], bool]
 """A parsed edge: the sender, the receiver, the attributes, and whether it is two-way."""

@@ -5,9 +5,9 @@ from collections.abc import Callable, Collection, Sequence
 from itertools import groupby, pairwise
 from typing import NamedTuple
 
-from ..delimited import usual_width
-from ..roles import Roles, column_text, joined
-from ..time_cells import END_WORDS, START_WORDS, TIME_WORDS, is_date, is_time, is_time_of_day, unix_unit
+from .._support.delimited import usual_width
+from .._support.roles import Roles, column_text, joined
+from .._support.time_cells import END_WORDS, START_WORDS, TIME_WORDS, is_date, is_time, is_time_of_day, unix_unit
 from .assembly import as_number, is_number
 from .player_columns import determines, overlap, rarely_equal
 

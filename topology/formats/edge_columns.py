@@ -3,7 +3,7 @@
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from ..roles import EVENT_WORDS, Places, RoleError, Roles, column_text, joined, name_words
+from .._support.roles import EVENT_WORDS, Places, RoleError, Roles, column_text, joined, name_words
 from .assembly import WEIGHTS, is_number
 from .contact_columns import TimeColumns, finest_clock, named_time_columns, small_time_column, unnamed_time_columns
 from .counts import Row

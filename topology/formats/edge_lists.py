@@ -8,10 +8,10 @@ from typing import Any, TypeAlias
 
 import networkx as nx
 
-from ..delimited import SEPARATORS, CellKind, count_titles, declared_separator, find_separator, has_header
+from .._support.delimited import SEPARATORS, CellKind, count_titles, declared_separator, find_separator, has_header
+from .._support.roles import EDGE_ROLES, Places, Roles, joined, name_words
+from .._support.time_cells import TIME_WORDS, is_date
 from ..graph import GraphFileError, name_some
-from ..roles import EDGE_ROLES, Places, Roles, joined, name_words
-from ..time_cells import TIME_WORDS, is_date
 from .assembly import (
     Edge,
     EdgeTimes,

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import TypeAlias
 
-from ..roles import PLAYER_WORDS, Roles, column_text, joined, name_words
+from .._support.roles import PLAYER_WORDS, Roles, column_text, joined, name_words
 
 _Pair: TypeAlias = tuple[int, int]
 

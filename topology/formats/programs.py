@@ -12,10 +12,10 @@ from xml.etree import ElementTree
 
 import networkx as nx
 
-from ..encodings import encoding_of
+from .._support.encodings import encoding_of
+from .._support.json_text import parse_json
+from .._support.roles import Roles
 from ..graph import GraphFileError
-from ..json_text import parse_json
-from ..roles import Roles
 from .assembly import WEIGHTS, Edge, EdgeTimes, FileGraph, as_number, from_networkx
 
 

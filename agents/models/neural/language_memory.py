@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary
 import torch
 from torch import Tensor, nn
 
-from ....topology.machine_limits import memory_limit
+from ....topology._support.machine_limits import memory_limit
 from .steps import MemoryLimitError
 
 PROCESS_BYTES = 450_000_000

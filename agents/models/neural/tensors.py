@@ -14,7 +14,7 @@ from torch import Tensor, nn
 from torch.func import functional_call, stack_module_state, vmap
 
 from ....games import Batch, Space, Variable
-from ....games.stratified import Stratified
+from ....games.messages.stratified import Stratified
 from .modes import global_seed
 
 # --- rows -------------------------------------------------------------------------------------------------------------

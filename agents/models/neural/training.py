@@ -16,7 +16,7 @@ from torch import Tensor, nn
 
 from ....games import Batch, Privacy, Space, SpaceError
 from ....games.privacy import PrivacyError
-from ....topology.machine_limits import usable_cpus
+from ....topology._support.machine_limits import usable_cpus
 from ..accounting import GradientAccountant, PrivacyPlan
 from ..protocol import ModelError, Source, State, require_at_least, require_whole
 from ..sampling import PrivateMinibatches, minibatches

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
-from ....games.rules import find_rules
-from ....games.stratified import stratify_by
+from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.data.tables.rules import find_rules
+from ....games.messages.stratified import stratify_by
 from ..protocol import Array
 from .coding import Codes, Coding, fit_codings
 from .curves import Curve

@@ -11,8 +11,8 @@ from typing import Any, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
-from ....games.rules import WINDOW, Rule, comparable
+from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.data.tables.rules import WINDOW, Rule, comparable
 from ..protocol import Array
 from .curves import Curve, derives_from, fit_curves
 from .marginal import Marginal, holds_codes, inner_range, isolate

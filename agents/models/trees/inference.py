@@ -3,7 +3,7 @@
 import numpy as np
 from scipy.special import logsumexp
 
-from ....games.grid import PRESENT, UNKNOWN, Cells
+from ....games.data.tables.grid import PRESENT, UNKNOWN, Cells
 from ..protocol import Array
 from .chain import Chain, Drawn
 

@@ -7,7 +7,7 @@ from typing import final
 import numpy as np
 
 from ....games import Batch, Privacy, Space, SpaceError
-from ....games.grid import PRESENT, UNKNOWN, Cells, Grid
+from ....games.data.tables.grid import PRESENT, UNKNOWN, Cells, Grid
 from ..accounting import PrivacyPlan, ReleaseAccountant
 from ..protocol import Array, Source, State, not_learned, require_at_least
 from . import inference

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ....games import Privacy
-from ....games.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
+from ....games.data.tables.grid import EMPTY, PRESENT, UNKNOWN, Cells, Field
 from ....games.privacy import PrivacyError, noise_generator, noise_multiplier
 from ..protocol import Array
 

@@ -17,7 +17,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from ....topology.machine_limits import usable_cpus
+from ....topology._support.machine_limits import usable_cpus
 from .errors import StartError
 from .session import limited_memory, loopback, nodes, own_handlers, start_head, start_reaper, warnings_of_ray, why_not
 

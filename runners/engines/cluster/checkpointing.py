@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, final
 
-from ....topology.json_text import load_json
+from ....topology._support.json_text import load_json
 from ...storage.checkpoints import CheckpointError, CheckpointStore, stores_in
 from ...storage.paths import remove_folder
 from ..base import BaseEngine

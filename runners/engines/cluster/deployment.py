@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from ....games import Game, PlayerSpec
-from ....topology.json_text import load_json
+from ....topology._support.json_text import load_json
 from ...storage.atomic import write_whole
 from ...storage.paths import RunPath
 from ..published import PublishedBatches

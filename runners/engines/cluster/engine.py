@@ -7,11 +7,11 @@ from typing import Literal, Self, final
 from ....games import Game
 from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence, require_name
+from ...network.durations import Duration
+from ...network.settings import Network, schedule_of
 from ..base import BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, RunStorage
-from ..durations import Duration
-from ..local import Rounds, Virtual
-from ..network import Network, schedule_of
+from ..local.engine import Rounds, Virtual
 from ..published import PublishedBatches
 from .checkpointing import ClusterCheckpointing
 from .deployment import Deployment

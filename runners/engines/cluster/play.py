@@ -21,11 +21,11 @@ from numpy.typing import NDArray
 
 from ....agents import Player
 from ....agents.actors.plan import Report, tell
-from ....agents.views import PlayerView
+from ....agents.metrics.views import PlayerView
 from ....games import Batch, Game
 from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
-from ....topology.ignored import warn_unknown
+from ....topology._support.ignored import warn_unknown
 from ...storage.journal import Journal
 from ..observation import Measurements, Observation, measured, require_whole
 from .actors import ActorPool, FailurePolicy, Lost, Rollback, Silent, ready_of

@@ -21,8 +21,8 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from importlib import import_module
 from typing import Any, TypeVar
 
-from ....topology.machine_limits import memory_limit, usable_cpus
-from ....topology.names import trusted, trusting
+from ....topology._support.machine_limits import memory_limit, usable_cpus
+from ....topology._support.names import trusted, trusting
 from . import reaper
 from .capacity import wait_limit
 from .cluster_state import survey

@@ -8,15 +8,15 @@ from matplotlib.lines import Line2D
 
 from ...engines.clocks import Axis, mixed_clocks_note
 from ...evaluation.pictures import LINE_STYLES, Picture, curve_style, plain_texts
-from ..clock_columns import clocks_of, require_axis
-from ..column_checks import require_columns
+from ..columns.clock_columns import clocks_of, require_axis
+from ..columns.column_checks import require_columns
 from ..curves import PREDICTED_CURVES
-from ..intervals import Sample, intervals_of
-from ..mean_curves import common_grid, mean_band, on_grid, trial_curves
 from ..results import Rows, Study
 from ..study import FigureSection, StudyError
+from .intervals import Sample, intervals_of
 from .labels import Labels
 from .layout import LONGEST, add_legend, describe, new_panel
+from .mean_curves import common_grid, mean_band, on_grid, trial_curves
 from .trials import (
     MOST_SERIES,
     describe_means,

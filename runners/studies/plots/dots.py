@@ -8,14 +8,14 @@ from matplotlib.lines import Line2D
 from numpy.typing import NDArray
 
 from ...evaluation.pictures import Picture, plain_texts, series_style
-from ..clock_columns import RATES
+from ..columns.clock_columns import RATES
+from ..columns.titles import is_prediction
 from ..results import Rows, Study, rows_by
 from ..study import FigureSection
-from ..titles import is_prediction
-from ..unit_axis import with_numbers
 from .labels import Labels, split_unit
 from .layout import add_legend, describe, label_categories, new_panel, offset_of
 from .trials import categories_of, omitted_series, require_numbers, series_of, shown_trials
+from .unit_axis import with_numbers
 
 _CLOSE = 0.05
 """The relative half-width of the shaded band around the diagonal of a scatter plot."""

@@ -6,14 +6,14 @@ from dataclasses import dataclass, field, replace
 from itertools import takewhile
 from typing import Any
 
+from ....topology._support.units import is_quantity
 from ...engines.clocks import Clock
-from ...engines.units import is_quantity
-from ...experiments.overrides import put_key
+from ...experiments.files.overrides import put_key
 from ...plain_values import flat
-from ..clock_columns import clocks_of
+from ..columns.clock_columns import clocks_of
+from ..columns.titles import axis_title, reference_of
 from ..results import Rows, Study
 from ..study import FigureSection
-from ..titles import axis_title, reference_of
 
 _PREPOSITIONS = ("to", "of", "on", "with", "since")
 

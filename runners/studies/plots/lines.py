@@ -8,15 +8,15 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
 from ...evaluation.pictures import LINE_STYLES, Picture, plain_texts, series_style
-from ..intervals import Sample, intervals_of
+from ..columns.titles import is_prediction
 from ..objective import Objective
 from ..results import Rows, Study, objective_of, rows_by
 from ..study import FigureSection
-from ..titles import is_prediction
-from ..unit_axis import with_numbers
+from .intervals import Sample, intervals_of
 from .labels import Labels, value_text
 from .layout import add_legend, describe, label_categories, new_panel, offset_of
 from .trials import categories_of, describe_means, mean_and_interval, omitted_series, series_of, shown_trials
+from .unit_axis import with_numbers
 
 
 @plain_texts

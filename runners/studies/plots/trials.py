@@ -6,14 +6,14 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from ..column_checks import require_columns, selecting_columns
+from ..columns.column_checks import require_columns, selecting_columns
 from ..curves import mean_or_none
-from ..intervals import Sample
-from ..mean_curves import LARGEST
 from ..ranges import range_of
 from ..results import Rows, Study, rows_by, successful_trials
 from ..study import FigureSection, StudyError
+from .intervals import Sample
 from .labels import value_text
+from .mean_curves import LARGEST
 
 MOST_SERIES = 24
 """The largest number of values of `by` that a figure shows."""

@@ -10,8 +10,8 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import PlayerActor, Source, blueprints
-from nashgossip.agents.measures import held_out, measure
-from nashgossip.agents.views import mean_parameters
+from nashgossip.agents.metrics.measures import held_out, measure
+from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Game, Gossip
 from nashgossip.runners.storage.checkpoints import CheckpointStore
 

@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 from nashgossip.agents import Source, State, blueprints
+from nashgossip.agents.metrics.views import privacy_spent
 from nashgossip.agents.models import GradientAccountant
 from nashgossip.agents.models.neural import FlowModel
-from nashgossip.agents.views import privacy_spent
 from nashgossip.games import Game, PlayerSpec, Privacy, Space, Variable
 from nashgossip.games.privacy import PrivacySpent
 from nashgossip.runners.storage.checkpoints import CheckpointStore

@@ -12,7 +12,7 @@ from nashgossip.agents import ExponentialFamilyModel, blueprints
 from nashgossip.agents.actors.checkpointing import number_from
 from nashgossip.agents.actors.host import Host
 from nashgossip.agents.actors.transport import LARGE, Envelope, pack
-from nashgossip.agents.views import mean_parameters
+from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.topology import attach_alpha, membership
 

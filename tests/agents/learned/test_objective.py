@@ -7,10 +7,10 @@ import pytest
 from scipy.optimize import minimize
 
 from nashgossip.agents import ExponentialFamilyModel, Source
-from nashgossip.agents.learned.choice import peers_to_ask, sparse_weights
-from nashgossip.agents.learned.moments import Moments
-from nashgossip.agents.learned.objective import Objective
-from nashgossip.agents.learned.statistics import SufficientStatistics
+from nashgossip.agents.weighting.learned.choice import peers_to_ask, sparse_weights
+from nashgossip.agents.weighting.learned.moments import Moments
+from nashgossip.agents.weighting.learned.objective import Objective
+from nashgossip.agents.weighting.learned.statistics import SufficientStatistics
 from nashgossip.games import Space, Variable
 from nashgossip.games.data.texts import encode_texts, text_variable
 from nashgossip.games.families.registry import FAMILIES, family_for, synthetic_anchor, synthetic_family

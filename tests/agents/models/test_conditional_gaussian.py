@@ -18,7 +18,7 @@ from nashgossip.agents import (
     Source,
     check_model,
 )
-from nashgossip.agents.views import mean_parameters
+from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, BoundaryError, PlayerSpec, Space, SpaceError, StepSize, Variable
 
 Covariance = Literal["shared", "per-class"]

@@ -17,7 +17,7 @@ from nashgossip.agents import (
     check_model,
 )
 from nashgossip.games import Gaussian, Space, Variable, stratify_by
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.messages.stratified import Stratified
 
 CLASS = Variable("c", "categorical", categories=2)
 REALS, BITS = Space((CLASS, Variable("x", "real", (2,)))), Space((CLASS, Variable("x", "binary", (2,))))

@@ -7,9 +7,9 @@ import pytest
 from nashgossip.agents import Source, TreeModel, check_model
 from nashgossip.agents.models.trees import release
 from nashgossip.games import Dataset, Privacy, Space
-from nashgossip.games.grid import Grid
+from nashgossip.games.data.tables.grid import Grid
+from nashgossip.games.data.tables.rules import find_rules
 from nashgossip.games.privacy import noise_multiplier
-from nashgossip.games.rules import find_rules
 from nashgossip.runners.experiments.private_rows import by_variables
 from nashgossip.runners.storage import CheckpointStore
 

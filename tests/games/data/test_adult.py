@@ -6,7 +6,8 @@ import numpy as np
 import pytest
 
 from nashgossip.games import load_dataset
-from nashgossip.games.data import DatasetCorrupt, adult
+from nashgossip.games.data import DatasetCorrupt
+from nashgossip.games.data.sets import adult
 
 ROW = "{}, {}, 1000, 11th, 7, Divorced, Sales, Unmarried, White, Male, 0, 0, 40, Peru, {}\n"
 TRAIN = ROW.format(39, "Private", "<=50K") + ROW.format(25, "?", ">50K")

@@ -5,7 +5,7 @@ from itertools import product
 import pandas as pd
 import pytest
 
-from nashgossip.games.data.table import load_table
+from nashgossip.games.data.tables.table import load_table
 
 NAMES = [f"{first}a {last}son" for first, last in product("ABCDE", "FGHIJKLM")]
 

@@ -5,10 +5,10 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
-from nashgossip.games.data.columns import Column
 from nashgossip.games.data.errors import DatasetOptionError
-from nashgossip.games.data.stored_types import typed_frame
-from nashgossip.games.data.table import load_table
+from nashgossip.games.data.tables.columns import Column
+from nashgossip.games.data.tables.stored_types import typed_frame
+from nashgossip.games.data.tables.table import load_table
 
 DAYS = pd.date_range("2022-01-05", periods=24, freq="17D")
 

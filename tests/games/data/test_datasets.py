@@ -20,7 +20,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-import nashgossip.games.data.mnist as mnist_format
+import nashgossip.games.data.sets.mnist as mnist_format
 from nashgossip.games import Dataset, Space, Variable, load_dataset, split_dataset
 from nashgossip.games.data import (
     DatasetCorrupt,
@@ -30,7 +30,7 @@ from nashgossip.games.data import (
     load_mnist_format,
     load_npz,
 )
-from nashgossip.games.data.mnist import read_idx
+from nashgossip.games.data.sets.mnist import read_idx
 from nashgossip.topology import UnknownNameError, trust
 
 TRAIN_IMAGES, TRAIN_LABELS = "train-images-idx3-ubyte", "train-labels-idx1-ubyte"

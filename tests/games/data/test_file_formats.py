@@ -10,8 +10,8 @@ import pyarrow.parquet as pq
 import pytest
 
 from nashgossip.games.data.errors import DatasetNotFound
-from nashgossip.games.data.stored_types import typed_frame
-from nashgossip.games.data.table import load_table, load_tables
+from nashgossip.games.data.tables.stored_types import typed_frame
+from nashgossip.games.data.tables.table import load_table, load_tables
 from nashgossip.runners.storage.export import write_table
 
 N = 24

@@ -12,7 +12,7 @@ from nashgossip.games import Dataset
 from nashgossip.games.data.dataset import dataset_of
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetOptionError
 from nashgossip.games.data.splits import SplitError, owner_notes, split_by_owner, split_dataset
-from nashgossip.games.data.table import load_table, load_tables
+from nashgossip.games.data.tables.table import load_table, load_tables
 
 RIVERS = (
     "station,state,depth,fish\n"

@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
-from nashgossip.games.data.table import load_table, read_cells
+from nashgossip.games.data.tables.table import load_table, read_cells
 
 SYLLABLES = ["Bra", "Tol", "Mek", "Zan", "Orv", "Quil"]
 NAMES = [f"{a}na {b}wick" for a, b in itertools.product(SYLLABLES, repeat=2)]

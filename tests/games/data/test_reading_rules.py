@@ -6,7 +6,7 @@ import pytest
 
 from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetCorrupt
-from nashgossip.games.data.table import load_table
+from nashgossip.games.data.tables.table import load_table
 from nashgossip.games.data.texts import decode_texts, load_texts
 
 AMOUNTS = list(range(1, 41))

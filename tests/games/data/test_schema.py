@@ -5,10 +5,10 @@ import pandas as pd
 import pytest
 
 from nashgossip.games import Dataset
-from nashgossip.games.data.columns import Column
 from nashgossip.games.data.errors import DatasetOptionError
-from nashgossip.games.data.schema import Schema
-from nashgossip.games.data.table import load_table, load_tables
+from nashgossip.games.data.tables.columns import Column
+from nashgossip.games.data.tables.schema import Schema
+from nashgossip.games.data.tables.table import load_table, load_tables
 from nashgossip.topology import UnknownNameError
 
 COLUMNS = {

@@ -11,7 +11,7 @@ from nashgossip.games import Dataset
 from nashgossip.games.data.errors import DatasetCorrupt, DatasetNotFound, DatasetOptionError
 from nashgossip.games.data.images import load_images
 from nashgossip.games.data.splits import SplitError, split_by_owner
-from nashgossip.games.data.table import load_table
+from nashgossip.games.data.tables.table import load_table
 from nashgossip.topology import UnknownNameError
 
 ROWS = pd.DataFrame(

@@ -11,7 +11,7 @@ from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.gossip import Gossip
 from nashgossip.games.theory import ClosedForm, NoClosedFormError
 from nashgossip.games.theory.collapse import Collapse, collapse_factor, consensus_weights, period, predict_collapse
-from nashgossip.runners.engines.loop import rounds
+from nashgossip.runners.engines.local.loop import rounds
 from nashgossip.topology import UnanchoredError, attach_alpha, generate_graph, listening_matrix
 
 STANDARD_ERRORS = 4

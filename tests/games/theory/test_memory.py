@@ -9,7 +9,7 @@ import pytest
 from nashgossip.games import Game, Gossip, Memory
 from nashgossip.games.theory.collapse import predict_collapse
 from nashgossip.runners import play
-from nashgossip.runners.engines.loop import rounds
+from nashgossip.runners.engines.local.loop import rounds
 
 from .test_collapse import game_of
 

@@ -20,7 +20,7 @@ from nashgossip.games.families import Poisson
 from nashgossip.games.theory import ClosedForm
 from nashgossip.games.theory.replay import MoveLog, ReplayError, replay
 from nashgossip.runners import Duration, Network, rounds, virtual
-from nashgossip.runners.engines.network import Churn, Link
+from nashgossip.runners.network.settings import Churn, Link
 from nashgossip.topology import attach_alpha, generate_graph
 
 PLAYERS, SAMPLES = 7, 20

@@ -16,7 +16,7 @@ from nashgossip.games.gossip import Gossip, Memory
 from nashgossip.games.theory import NoClosedFormError, predict_collapse
 from nashgossip.games.theory.collapse import collapse_factor
 from nashgossip.games.theory.volume import log_volume, predict_log_volume
-from nashgossip.runners.engines.loop import rounds
+from nashgossip.runners.engines.local.loop import rounds
 from nashgossip.topology import attach_alpha, generate_graph, listening_matrix
 
 STANDARD_ERRORS = 4

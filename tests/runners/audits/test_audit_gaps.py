@@ -11,8 +11,8 @@ from scipy.stats import binom
 
 from nashgossip.agents import Source
 from nashgossip.agents.blueprint import blueprints
-from nashgossip.agents.measures import held_out
-from nashgossip.agents.regret import gain_of_clone
+from nashgossip.agents.metrics.measures import held_out
+from nashgossip.agents.metrics.regret import gain_of_clone
 from nashgossip.games import Batch, Game, PlayerSpec, Space, Variable
 from nashgossip.runners import audit_run, build_game, load_experiment, rounds, run_experiment
 from nashgossip.runners.audits import audit_batches, audit_lines

@@ -7,7 +7,7 @@ import pytest
 
 from nashgossip.games import Batch, Bernoulli, Game, Gossip, PlayerSpec
 from nashgossip.games.families.composite import ClassConditional
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.messages.stratified import Stratified
 from nashgossip.runners import build_game, load_experiment, rounds
 from nashgossip.runners.audits import audit_batches
 from nashgossip.runners.audits.audit import RowEncoder, shadow_games

@@ -27,9 +27,9 @@ from typer.testing import CliRunner
 from nashgossip.agents import EmpiricalModel, EstimatorModel, ExponentialFamilyModel, Move, Player, blueprints
 from nashgossip.agents.actors.host import envelopes_of
 from nashgossip.agents.actors.transport import pack
-from nashgossip.agents.measures import held_out, measure
-from nashgossip.agents.regret import estimate_regret
-from nashgossip.agents.views import mean_parameters
+from nashgossip.agents.metrics.measures import held_out, measure
+from nashgossip.agents.metrics.regret import estimate_regret
+from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.cli.main import app

@@ -13,7 +13,7 @@ import pytest
 from typer.testing import CliRunner
 
 from nashgossip.agents import NaiveBayesModel, Source
-from nashgossip.agents.metrics import MetricContext
+from nashgossip.agents.metrics.context import MetricContext
 from nashgossip.games import load_dataset
 from nashgossip.runners import read_study, study
 from nashgossip.runners.bench.method_file import entered
@@ -71,7 +71,7 @@ def rows_in(folder):
 def small_suite():
     with pytest.MonkeyPatch.context() as patched:
         patched.setitem(SUITE.tasks, "small", SMALL)
-        patched.setattr("nashgossip.topology.names._TRUSTED", [])
+        patched.setattr("nashgossip.topology._support.names._TRUSTED", [])
         yield
 
 
@@ -86,7 +86,7 @@ def played(small_suite, tmp_path_factory):
 @pytest.fixture
 def method(tmp_path, monkeypatch):
     """Writes a method file, and forgets its module afterwards."""
-    monkeypatch.setattr("nashgossip.topology.names._TRUSTED", [])
+    monkeypatch.setattr("nashgossip.topology._support.names._TRUSTED", [])
     names = []
 
     def write(text, name="entry"):

@@ -20,7 +20,7 @@ from typer.testing import CliRunner, Result
 
 from nashgossip.agents import ExponentialFamilyModel, Source, State
 from nashgossip.games import Batch, Game, Gaussian, PlayerSpec, Space
-from nashgossip.games.data import mnist as mnist_format
+from nashgossip.games.data.sets import mnist as mnist_format
 from nashgossip.runners import experiment_names, read_records, study_names
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments import prepare as preparing

@@ -7,7 +7,7 @@ import pytest
 
 from nashgossip.games import Bernoulli, Game, Gossip, PlayerSpec, StepSize
 from nashgossip.runners import Duration, Link, Network, play
-from nashgossip.runners.engines.network import Churn
+from nashgossip.runners.network.settings import Churn
 from nashgossip.topology import GraphSequence, attach_alpha, generate_graph, membership
 
 POISSON = Duration("exponential")

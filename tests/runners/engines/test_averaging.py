@@ -7,7 +7,7 @@ import pytest
 from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.runners import rounds
-from nashgossip.runners.engines.averaging import ExchangeError
+from nashgossip.runners.engines.local.averaging import ExchangeError
 from nashgossip.topology import attach_alpha, generate_graph, mixing_matrix
 
 FAMILY = Gaussian((2,))

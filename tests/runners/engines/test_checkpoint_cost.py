@@ -15,7 +15,7 @@ from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.runners import Link, Network, Rounds, Virtual
 from nashgossip.runners.engines import checkpointing
 from nashgossip.runners.engines.checkpointing import RunStorage
-from nashgossip.runners.engines.loop import Simulation
+from nashgossip.runners.engines.local.loop import Simulation
 from nashgossip.runners.storage import CheckpointStore
 from nashgossip.topology import attach_alpha
 

@@ -17,8 +17,9 @@ from nashgossip.games.theory import Schedule
 from nashgossip.runners import ENGINES, Cluster, Deployment, Fleet, Link, Network, Playthrough, Rounds, Virtual, virtual
 from nashgossip.runners.engines.published import PublishedBatches
 from nashgossip.runners.engines.registry import engine_of
-from nashgossip.runners.evaluation.prediction import simulate_run
-from nashgossip.topology import UnknownNameError, membership, names
+from nashgossip.runners.evaluation.reference.prediction import simulate_run
+from nashgossip.topology import UnknownNameError, membership
+from nashgossip.topology._support import names
 
 RING = attach_alpha(nx.cycle_graph(4), 0.4)
 GAME = Game(RING, {i: PlayerSpec(Gaussian((2,)), data=np.random.default_rng(i).normal(i, 1, (50, 2))) for i in RING})
@@ -140,7 +141,7 @@ def test_helpers_still_take_a_name_and_options():
     )
     assert by_name.noise_floor_rms == by_object.noise_floor_rms > 0
     with pytest.warns(DeprecationWarning, match="played_schedule is from an earlier version"):
-        from nashgossip.runners.evaluation.prediction import played_schedule
+        from nashgossip.runners.evaluation.reference.prediction import played_schedule
     assert played_schedule("virtual", GAME, {"network": LOSSY}) == Schedule("rounds", delay=0.5, delivery=0.8)
 
 

@@ -21,10 +21,10 @@ from nashgossip.games.fleet.blocks import BLOCK, Blocks
 from nashgossip.games.fleet.message_noise import law_of
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import play
-from nashgossip.runners.engines.fleet import fleet, prediction_schedule
+from nashgossip.runners.engines.fleet.simulation import fleet, prediction_schedule
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.loading import load_experiment
+from nashgossip.runners.experiments.files.loading import load_experiment
 from nashgossip.runners.experiments.prepare import fleet_options
 from nashgossip.topology import GeneratorError, UnanchoredError, attach_alpha, generate_graph
 

@@ -9,9 +9,9 @@ from nashgossip.agents.placement import Placement
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.adversaries import Defence
 from nashgossip.runners import play
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.loop import Simulation, virtual
-from nashgossip.runners.engines.network import Link, Network
+from nashgossip.runners.engines.local.loop import Simulation, virtual
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Link, Network
 from nashgossip.topology import attach_alpha, mixing_matrix, sequence
 
 N, MOVES, ROWS = 8, 12, 2000

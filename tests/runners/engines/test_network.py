@@ -8,8 +8,8 @@ import pytest
 
 from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.theory import Schedule
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.network import Churn, Link, Network, Partition, schedule_of
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Churn, Link, Network, Partition, schedule_of
 from nashgossip.topology import attach_alpha, generate_graph
 
 STANDARD_ERRORS = 4

@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 
 from nashgossip.games import Game, Gaussian, PlayerSpec
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.loop import Simulation, virtual
-from nashgossip.runners.engines.network import Churn, Link, Network
+from nashgossip.runners.engines.local.loop import Simulation, virtual
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Churn, Link, Network
 from nashgossip.topology import GraphSequence, attach_alpha
 
 from ...trees import through_a_file

@@ -11,7 +11,7 @@ from nashgossip.games.former_edges import MOST_FORMER, former_peers
 from nashgossip.runners import Duration, ExperimentError, Network, Virtual, load_experiment, play
 from nashgossip.runners.engines.observation import Measurements
 from nashgossip.runners.evaluation.conclusion import conclude
-from nashgossip.runners.evaluation.prediction import monitor_of
+from nashgossip.runners.evaluation.reference.prediction import monitor_of
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import SequenceError, one_peer_exponential, random_graphs, repeating
 

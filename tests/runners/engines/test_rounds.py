@@ -10,7 +10,7 @@ import pytest
 from numpy.typing import NDArray
 
 from nashgossip.agents import Message, Player, Source, State, blueprints
-from nashgossip.agents.views import mean_parameters
+from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, StepSize, Variable, equilibrium
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.runners import Measurements, Observation, play, rounds

@@ -5,9 +5,9 @@ import numpy as np
 import pytest
 
 from nashgossip.runners import ExperimentError, Network, Routes, load_experiment
-from nashgossip.runners.engines.public_networks import PUBLIC_NETWORKS, is_on_disk
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.network.public_networks import PUBLIC_NETWORKS, is_on_disk
 from nashgossip.topology import IgnoredSettingWarning
 
 MATRIX = [[0, 1.5, 2], [3, 0, 4], [5, 6, 0]]

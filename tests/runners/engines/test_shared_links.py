@@ -6,8 +6,8 @@ import pytest
 
 from nashgossip.games import Gossip
 from nashgossip.runners import Duration, Link, Network
-from nashgossip.runners.engines.loop import Simulation
-from nashgossip.runners.engines.routes import Routes
+from nashgossip.runners.engines.local.loop import Simulation
+from nashgossip.runners.network.routes import Routes
 from nashgossip.topology import attach_alpha
 
 from .test_virtual import noisy

@@ -10,13 +10,13 @@ import pytest
 from numpy.typing import NDArray
 
 from nashgossip.agents import ExponentialFamilyModel, Source, State
-from nashgossip.agents.views import mean_parameters
+from nashgossip.agents.metrics.views import mean_parameters
 from nashgossip.games import Batch, Game, Gaussian, Gossip, PlayerSpec, Space, StepSize, Variable, predict
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Measurements, Observation, play, rounds
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.loop import Simulation, virtual
-from nashgossip.runners.engines.network import Churn, Link, Network, Partition, schedule_of
+from nashgossip.runners.engines.local.loop import Simulation, virtual
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Churn, Link, Network, Partition, schedule_of
 from nashgossip.topology import GraphSequence, attach_alpha, failing_edges, generate_graph
 
 from ...trees import frozen, through_a_file

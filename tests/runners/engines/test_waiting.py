@@ -8,8 +8,8 @@ import pytest
 
 from nashgossip.games.theory.schedule import Schedule
 from nashgossip.runners import Churn, Duration, Link, Measurements, Network, Rounds, Virtual, load_experiment, play
-from nashgossip.runners.engines.loop import rounds, virtual
-from nashgossip.runners.engines.world import World
+from nashgossip.runners.engines.local.loop import rounds, virtual
+from nashgossip.runners.engines.local.world import World
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import attach_alpha, failing_edges, membership, random_graphs

@@ -11,12 +11,12 @@ from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.fleet import array_graph, synthetic_fleet
 from nashgossip.runners import Outcome, play, rounds
 from nashgossip.runners.cli.printing import run_summary
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.network import Churn, Link, Network
-from nashgossip.runners.evaluation.comparison import measured_slope
 from nashgossip.runners.evaluation.conclusion import conclude
-from nashgossip.runners.evaluation.diagnosis import diagnose
+from nashgossip.runners.evaluation.diagnosis.comparison import measured_slope
+from nashgossip.runners.evaluation.diagnosis.outcomes import diagnose
 from nashgossip.runners.evaluation.monitor import Monitor
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Churn, Link, Network
 from nashgossip.topology import attach_alpha, generate_graph
 
 POISSON = Network(compute=Duration("exponential"))

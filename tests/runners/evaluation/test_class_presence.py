@@ -8,8 +8,8 @@ from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.games.data import load_digits
 from nashgossip.runners import play
-from nashgossip.runners.evaluation.class_presence import ClassPresence
-from nashgossip.runners.evaluation.examiner import Examiner, References
+from nashgossip.runners.evaluation.quality.class_presence import ClassPresence
+from nashgossip.runners.evaluation.quality.examiner import Examiner, References
 from nashgossip.topology import attach_alpha, generate_graph
 
 SPACE = Space((Variable("x", "real", (8, 8)),))

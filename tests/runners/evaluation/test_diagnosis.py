@@ -15,14 +15,14 @@ from nashgossip.games import ExponentialFamily, Game, PlayerSpec, StepSize
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.gossip import Gossip
 from nashgossip.games.space import Batch, Space, Variable
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.loop import rounds, virtual
-from nashgossip.runners.engines.network import Link, Network, Partition
+from nashgossip.runners.engines.local.loop import rounds, virtual
 from nashgossip.runners.evaluation.conclusion import conclude
-from nashgossip.runners.evaluation.diagnosis import OUTCOMES, Diagnosis, diagnose
+from nashgossip.runners.evaluation.diagnosis.outcomes import OUTCOMES, Diagnosis, diagnose
+from nashgossip.runners.evaluation.diagnosis.signatures import SIGNATURES
 from nashgossip.runners.evaluation.monitor import Monitor, Record
 from nashgossip.runners.evaluation.outcome import Outcome
-from nashgossip.runners.evaluation.signatures import SIGNATURES
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Link, Network, Partition
 from nashgossip.runners.playing import play
 from nashgossip.topology import attach_alpha, generate_graph, sequence
 

@@ -7,7 +7,7 @@ import pytest
 
 from nashgossip.games import FleetGame
 from nashgossip.runners import load_experiment
-from nashgossip.runners.evaluation.diagnosis import diagnose
+from nashgossip.runners.evaluation.diagnosis.outcomes import diagnose
 from nashgossip.runners.experiments.prepare import prepare
 
 STAR = [

@@ -14,8 +14,8 @@ from nashgossip.games.player_spec import Stream
 from nashgossip.games.space import Variable
 from nashgossip.runners import Measurements, play
 from nashgossip.runners._compat.released import random_table_game
-from nashgossip.runners.engines.durations import Duration
-from nashgossip.runners.engines.network import Link, Network, Partition
+from nashgossip.runners.network.durations import Duration
+from nashgossip.runners.network.settings import Link, Network, Partition
 from nashgossip.topology import attach_alpha, membership, sequence
 
 N, MOVES = 8, 100

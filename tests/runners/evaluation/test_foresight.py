@@ -13,7 +13,7 @@ from nashgossip.games.theory import Schedule
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.evaluation.graph_summary import array_figures, describe
 from nashgossip.runners.experiments.building import build_game
-from nashgossip.runners.experiments.loading import experiment_names, load_experiment
+from nashgossip.runners.experiments.files.loading import experiment_names, load_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.playing import play
 

@@ -17,12 +17,12 @@ from nashgossip.runners import Measurements, load_experiment, play, read_run, ru
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.cli.printing import run_summary
 from nashgossip.runners.engines.observation import Observation
-from nashgossip.runners.evaluation.gain_summary import gain_cells
+from nashgossip.runners.evaluation.quality.gain_summary import gain_cells
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.runners.reports.gain_figure import draw_gains
 from nashgossip.runners.reports.run_page import render_report
 from nashgossip.topology import attach_alpha
-from nashgossip.topology.ignored import IgnoredSettingWarning
+from nashgossip.topology._support.ignored import IgnoredSettingWarning
 
 FAMILY = Gaussian((8,))
 SMALL = ["play.runner=rounds", "topology.arguments.n=4", "play.moves=4", "play.samples=30", "play.measure=0"]

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from nashgossip.games.data.columns import Column
-from nashgossip.runners.evaluation.examiner import Resemblance, resemblance
+from nashgossip.games.data.tables.columns import Column
+from nashgossip.runners.evaluation.quality.examiner import Resemblance, resemblance
 
 COLUMNS = [
     Column(name, name, kind)

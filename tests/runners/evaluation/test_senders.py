@@ -8,8 +8,8 @@ import pytest
 from nashgossip.games import Bernoulli, Game, PlayerSpec
 from nashgossip.games.adversaries import Occasion, Speech
 from nashgossip.runners import Duration, Network, play
-from nashgossip.runners.evaluation.comparison import RunningMean
-from nashgossip.runners.evaluation.signatures import MISLEADING
+from nashgossip.runners.evaluation.diagnosis.comparison import RunningMean
+from nashgossip.runners.evaluation.diagnosis.signatures import MISLEADING
 from nashgossip.topology import attach_alpha, generate_graph
 
 BITS, PLAYERS = 200, 8

@@ -8,8 +8,8 @@ import pyarrow.parquet as pq
 from nashgossip.agents import EmpiricalModel
 from nashgossip.games import Game, PlayerSpec, Space, Variable
 from nashgossip.runners import Duration, Link, Measurements, Network, play
-from nashgossip.runners.evaluation.examiner import Examiner
-from nashgossip.runners.experiments.loading import dump_experiment, load_experiment
+from nashgossip.runners.evaluation.quality.examiner import Examiner
+from nashgossip.runners.experiments.files.loading import dump_experiment, load_experiment
 from nashgossip.runners.runs.run import Run
 from nashgossip.topology import attach_alpha, generate_graph
 

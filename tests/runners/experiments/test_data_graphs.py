@@ -10,10 +10,11 @@ from nashgossip.games import Gaussian, PlayerSpec, Privacy, Space, Variable
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.graph_inputs import class_shares, feature_means
-from nashgossip.runners.experiments.loading import dump_experiment
 from nashgossip.runners.experiments.remote_rows import lean_game, summaries
-from nashgossip.topology import names, trust
+from nashgossip.topology import trust
+from nashgossip.topology._support import names
 
 CLIQUES = "topology={generator: d_cliques, arguments: {n: 20, size: 10}}"
 NEAREST = "topology={generator: nearest_neighbours, arguments: {n: 20, k: 1}}"

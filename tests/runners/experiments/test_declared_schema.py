@@ -14,7 +14,7 @@ from nashgossip.games.game import privacy_caveats
 from nashgossip.runners import build_game, generate, load_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.loading import experiment_of
+from nashgossip.runners.experiments.files.loading import experiment_of
 
 from ...tools import epsilon as empirical
 from ..cli.pictures import no_layout as no_layout

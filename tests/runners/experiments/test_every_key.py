@@ -25,9 +25,10 @@ from nashgossip import runners
 from nashgossip.runners import Duration, Experiment, Network, Playthrough, build_game
 from nashgossip.runners.experiments import answer_here
 from nashgossip.runners.experiments.experiment import OneDefenceSection, OnePrivacySection, OneVerifierSection
-from nashgossip.runners.experiments.loading import experiment_of
+from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.topology import IgnoredSettingWarning, attach_alpha, names, write_graph
+from nashgossip.topology import IgnoredSettingWarning, attach_alpha, write_graph
+from nashgossip.topology._support import names
 
 ARRAYS = "topology={generator: array_k_out, arguments: {n: 4, k: 2}}"
 ENGINES = {

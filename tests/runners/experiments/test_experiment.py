@@ -8,8 +8,8 @@ import yaml
 
 from nashgossip.runners import Experiment, ExperimentError, build_game, experiment_names, load_experiment, play
 from nashgossip.runners.experiments.data_view import view_data
-from nashgossip.runners.experiments.loading import dump_experiment
-from nashgossip.runners.experiments.overrides import override
+from nashgossip.runners.experiments.files.loading import dump_experiment
+from nashgossip.runners.experiments.files.overrides import override
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError, trust
 

@@ -11,7 +11,7 @@ from typer.testing import CliRunner, Result
 from nashgossip.runners import Run, build_game, load_experiment
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 
 from ..cli.pictures import no_pictures as no_pictures
 

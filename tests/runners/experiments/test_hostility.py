@@ -23,9 +23,9 @@ from nashgossip.runners import (
     rounds,
     virtual,
 )
-from nashgossip.runners.engines.loop import Simulation
-from nashgossip.runners.engines.network import Network
-from nashgossip.runners.evaluation.costs import has_hostile, honesty_sentence
+from nashgossip.runners.engines.local.loop import Simulation
+from nashgossip.runners.evaluation.reference.costs import has_hostile, honesty_sentence
+from nashgossip.runners.network.settings import Network
 from nashgossip.runners.reports import render_report
 from nashgossip.runners.reports.run_page import happened, players_table
 from nashgossip.runners.runs.records import RUN_SCHEMA, RecordWriter

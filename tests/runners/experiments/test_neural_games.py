@@ -18,7 +18,7 @@ from nashgossip.games.data import load_digits
 from nashgossip.runners import ExperimentError, build_game, load_experiment, play
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.data import load_data
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.models import black_box
 from nashgossip.runners.experiments.prepare import build_examiner, build_measurements
 from nashgossip.topology import UnknownNameError, UntrustedModuleError, influence, trust

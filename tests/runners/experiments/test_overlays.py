@@ -4,10 +4,10 @@ import networkx as nx
 import pytest
 
 from nashgossip.runners import ExperimentError, load_study
-from nashgossip.runners.engines.public_networks import is_on_disk
-from nashgossip.runners.experiments.loading import experiment_of
+from nashgossip.runners.experiments.files.loading import experiment_of
 from nashgossip.runners.experiments.overlays import _Inputs
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.network.public_networks import is_on_disk
 from nashgossip.topology import GeneratorError, generate_graph
 
 

@@ -9,7 +9,7 @@ import pytest
 from nashgossip.runners import Duration
 from nashgossip.runners.experiments import graph_files
 from nashgossip.runners.experiments.experiment import ExperimentError
-from nashgossip.runners.experiments.loading import dump_experiment, experiment_of, parse_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import IgnoredSettingWarning
 

@@ -3,9 +3,9 @@
 import pytest
 
 from nashgossip.runners import Churn, Duration, ExperimentError, Link, Network, Partition, load_experiment
-from nashgossip.runners.engines.units import quantity
-from nashgossip.runners.experiments.loading import dump_experiment, parse_experiment, plain_content
+from nashgossip.runners.experiments.files.loading import dump_experiment, parse_experiment, plain_content
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.topology._support.units import quantity
 
 
 def virtual(*settings):

@@ -16,7 +16,7 @@ from ray import cloudpickle
 from typer.testing import CliRunner
 
 from nashgossip.agents import Blueprint, blueprints
-from nashgossip.agents.measures import held_out
+from nashgossip.agents.metrics.measures import held_out
 from nashgossip.games import Game, PlayerSpec, predict
 from nashgossip.games.fleet import ARRAY_GRAPHS
 from nashgossip.games.theory import NoClosedFormError, closed_form_of
@@ -32,7 +32,7 @@ from nashgossip.runners.experiments import (
     summaries,
     summary_here,
 )
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import prepare
 from nashgossip.topology import UnknownNameError
 

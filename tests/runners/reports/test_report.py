@@ -33,7 +33,7 @@ from nashgossip.runners import (
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.reports import draw_sheets, render_report
 from nashgossip.runners.reports.figures import drawing_of
 from nashgossip.runners.reports.run_page import chosen_records, players_table

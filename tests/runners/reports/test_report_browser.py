@@ -11,7 +11,7 @@ from nashgossip.runners import Run, build_game, load_experiment, study, write_re
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RecordWriter
 from nashgossip.runners.studies import write_study_report
 

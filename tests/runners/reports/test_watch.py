@@ -20,7 +20,7 @@ from nashgossip.runners import Run, build_game, load_experiment, play, watch_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.reports import WatchError
 from nashgossip.runners.runs import RecordWriter, RunDirectoryError
 from nashgossip.runners.storage import Journal

@@ -17,7 +17,7 @@ import pytest
 from nashgossip.runners import Run, build_game, load_experiment, play
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.evaluation import Record
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RecordWriter
 
 from ...browsers import open_page

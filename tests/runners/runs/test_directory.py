@@ -13,7 +13,7 @@ from nashgossip.games import Game, Space
 from nashgossip.games.data.texts import encode_texts, text_variable
 from nashgossip.runners import Outcome, Run, build_game, load_experiment, play
 from nashgossip.runners.evaluation.columns import PLAYER_COLUMNS
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.runs import RunDirectoryError
 from nashgossip.topology import read_graph
 

@@ -15,7 +15,7 @@ from nashgossip.runners import load_experiment, read_run, run_experiment
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.experiments.building import build_game
 from nashgossip.runners.experiments.experiment import ExperimentError, inputs_of
-from nashgossip.runners.experiments.loading import dump_experiment, load_stored
+from nashgossip.runners.experiments.files.loading import dump_experiment, load_stored
 from nashgossip.runners.experiments.remote_rows import spec_sources
 from nashgossip.runners.runs.trackers import setting_figures
 from nashgossip.runners.studies.run import study

@@ -14,7 +14,7 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from nashgossip.agents.measures import MEASURES
+from nashgossip.agents.metrics.measures import MEASURES
 from nashgossip.runners import ExperimentError, Measurements, Outcome, build_game, load_experiment, read_records
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster import TooLargeError

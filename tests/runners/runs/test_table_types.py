@@ -10,7 +10,7 @@ import yaml
 
 from nashgossip.runners import generate, run_experiment
 from nashgossip.runners.experiments.data import load_data
-from nashgossip.runners.experiments.loading import load_experiment
+from nashgossip.runners.experiments.files.loading import load_experiment
 from nashgossip.runners.runs.synthetic import DeferredBatches
 
 

@@ -14,7 +14,7 @@ from nashgossip.runners.cli.main import app
 from nashgossip.runners.engines.cluster.allocation import _short_parent
 from nashgossip.runners.slurm import job
 from nashgossip.runners.slurm.job import Work
-from nashgossip.topology import names
+from nashgossip.topology._support import names
 
 SMALL = ["ring", "--runner", "rounds", "--moves", "3", "--set", "play.samples=20"]
 

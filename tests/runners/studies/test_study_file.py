@@ -10,13 +10,13 @@ import pytest
 from nashgossip.games import Game, equilibrium
 from nashgossip.games.theory import predict_collapse
 from nashgossip.runners import ExperimentError, build_game, load_study, study_names
-from nashgossip.runners.cli.main import varying
-from nashgossip.runners.experiments.loading import experiment_of, load_experiment
+from nashgossip.runners.cli.options import varying
+from nashgossip.runners.experiments.files.loading import experiment_of, load_experiment
 from nashgossip.runners.studies import StudyError
-from nashgossip.runners.studies.column_checks import require_figures, require_objective, table_columns
+from nashgossip.runners.studies.columns.column_checks import require_figures, require_objective, table_columns
+from nashgossip.runners.studies.columns.generated_rows import compare_rows
+from nashgossip.runners.studies.columns.measures import TRIAL_MEASURES, require_measures
 from nashgossip.runners.studies.curves import CURVE_COLUMNS
-from nashgossip.runners.studies.generated_rows import compare_rows
-from nashgossip.runners.studies.measures import TRIAL_MEASURES, require_measures
 from nashgossip.runners.studies.run import play_trial
 from nashgossip.runners.studies.study import dump_study, parse_study
 from nashgossip.runners.studies.trials import Trial, plan_trials

@@ -10,10 +10,10 @@ from torch import nn
 
 from nashgossip.agents import Player, Source, check_model
 from nashgossip.agents.actors.checkpointing import number_from
+from nashgossip.agents.metrics.regret import gain_of_clone
 from nashgossip.agents.models import PrivacyPlan
 from nashgossip.agents.models.neural import HVAE, Fast
 from nashgossip.agents.models.sampling import PrivateMinibatches
-from nashgossip.agents.regret import gain_of_clone
 from nashgossip.games import Batch, PlayerSpec, Privacy, Space, SpaceError, Variable
 from nashgossip.games.privacy import PrivacyError
 

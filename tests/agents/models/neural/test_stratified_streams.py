@@ -7,7 +7,7 @@ from nashgossip.agents.models.neural import HVAE, DependencyNetwork, training
 from nashgossip.agents.models.neural.hvae import Fast
 from nashgossip.agents.models.neural.tensors import draw_classes, stratify_by, torch_stream, uniform
 from nashgossip.games import Space, Variable
-from nashgossip.games.stratified import Stratified
+from nashgossip.games.messages.stratified import Stratified
 
 IMAGE, LABEL = Variable("x", "binary", (6, 6)), Variable("c", "categorical", categories=4)
 CPU = torch.device("cpu")

@@ -24,7 +24,7 @@ from nashgossip.runners.engines.cluster import PlayerLostError, StartError, Stor
 from nashgossip.runners.engines.cluster.actors import ActorPool, FailurePolicy, Lost, Silent, ready_of
 from nashgossip.runners.engines.cluster.deployment import PACKING, Persistence
 from nashgossip.runners.engines.cluster.layout import Layout
-from nashgossip.runners.experiments.loading import dump_experiment
+from nashgossip.runners.experiments.files.loading import dump_experiment
 from nashgossip.runners.experiments.prepare import reading
 from nashgossip.runners.storage import CheckpointStore
 

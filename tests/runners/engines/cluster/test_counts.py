@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from nashgossip.agents.actors import Report
-from nashgossip.agents.views import PlayerView
+from nashgossip.agents.metrics.views import PlayerView
 from nashgossip.runners.engines.cluster.play import Counts
 
 

@@ -5,7 +5,7 @@ import ray
 
 from nashgossip.runners import read_run
 from nashgossip.runners.engines.cluster.session import loopback
-from nashgossip.topology import names
+from nashgossip.topology._support import names
 
 from ...runs.test_moving import command, write_rows, write_yaml
 

@@ -1,0 +1,1 @@
+"""The metrics of one player: scores, gains and regret."""

@@ -1,0 +1,187 @@
+"""The baseline of a player: its model, trained on its private rows alone."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Literal, TypeAlias, cast
+
+import numpy as np
+
+from ...games import Batch
+from ..blueprint import model_of
+from ..models.exponential_family import ExponentialFamilyModel
+from ..models.ngram import NgramModel
+from ..models.protocol import (
+    GenerativeModel,
+    HasClasses,
+    HasLogDensity,
+    ModelError,
+    Request,
+    State,
+    accountant_of,
+    lift_budget,
+)
+from ..models.trees.model import TreeModel
+from ..player import Player, new_rows, own_sources
+from ..streams import stream
+from .gains import Gains, class_variable, compare
+from .scores import model_failures, most_densities, visible_rows, visible_variables
+
+Baseline: TypeAlias = bool | Literal["auto"]
+"""Whether to compute a player's baseline. The baseline is the player's model trained on the private rows alone.
+
+With `auto`, the baseline is computed only for models that are cheap to train.
+"""
+
+_REFITTED = (TreeModel, NgramModel)
+"""The models that each call of `learn` refits from scratch. They use the previous fit only to impute missing values."""
+
+_REFITS = 10
+"""The maximum number of times that a tree or n-gram baseline is fitted if the private rows have missing values."""
+
+_SETTLED = 1e-13
+"""The tolerance at which the baseline of an exponential family counts as converged.
+
+It applies to the relative change of the mean parameters in one step.
+"""
+
+
+@dataclass(frozen=True, eq=False)
+class BaselineResult:
+    """The comparison of one player with its baseline. The comparison is computed where the player runs.
+
+    Arguments:
+        gains: the gains over the baseline, on the player's held-out rows and on its test set.
+        states: the state of the player's model and the state of the baseline. The driver uses them to compare the two
+            models on further rows. The value is None if the model is expensive to train, or if the driver has no rows.
+            No privacy budget covers the state of the baseline.
+        noisy_state: the state of the baseline that was trained under the player's privacy budget. It is None if the
+            player has no budget, or if `states` is None.
+    """
+
+    gains: Gains
+    states: tuple[State, State] | None = None
+    noisy_state: State | None = None
+
+
+def compare_with_baseline(
+    player: Player,
+    baseline: Baseline = "auto",
+    test: Batch | Sequence[Batch] | None = None,
+    label: str = "",
+    *,
+    streamed: bool = True,
+    states: bool = True,
+) -> BaselineResult:
+    """Compares a player's model with its baseline, which is the same model trained on the private rows alone.
+
+    This function trains the baseline. It does not change the player or its random streams. A model failure during the
+    comparison does not end the run. It is reported in the `note` of the resulting gains.
+
+    A player that trains alone sends nothing, so the baseline has no privacy noise. For a player with a privacy budget,
+    a second baseline is trained under that budget (`Gain.alone_with_noise`).
+
+    Arguments:
+        player: the player at the end of a run.
+        baseline: whether to train the baseline. With `auto`, it is trained only if the model is cheap to train.
+        test: the player's test rows, or None.
+        label: the class variable of the test rows.
+        streamed: whether the player drew new private rows for each move. It applies only to a player with a data stream
+            (`PlayerSpec.stream`).
+        states: whether to include the `state()` of both models in the result. The states are included only if the model
+            is cheap to train.
+    """
+    if (obstacle := _obstacle(player, baseline, test)) is not None:
+        return BaselineResult(Gains(note=obstacle))
+    model, held_out, results = player.model, player.spec.holdout_parts, list[Gains]()
+    try:
+        with model_failures(player, "the baseline"):
+            train = partial(train_alone, player, streamed=streamed, last_fits=baseline == "auto")
+            alone, noisy = train(private=False), None if accountant_of(model) is None else train(private=True)
+            compare_on = partial(compare, model, alone, noisy=noisy)
+            if held_out:
+                results.append(compare_on(held_out, "held_out", class_variable(model, player.spec)))
+            if test is not None and (parts := visible_rows(model, test, label, visible_variables(player.data))):
+                results.append(compare_on(parts, "test", label or None, most_densities(model.space)))
+    except ModelError as error:
+        return BaselineResult(Gains(note=error.cause))
+    notes = [one.note for one in results if one.note] if results else ["the test rows hold no variable of the model"]
+    gains = Gains(tuple(gain for one in results for gain in one.measured), notes[0] if notes else None)
+    if not states or not _is_cheap(model):
+        return BaselineResult(gains)
+    return BaselineResult(gains, (model.state(), alone.state()), None if noisy is None else noisy.state())
+
+
+def train_alone(
+    player: Player, *, streamed: bool = True, last_fits: bool = False, private: bool = True
+) -> GenerativeModel:
+    """Trains and returns the model that a player would have now if it had used only its private rows in every move.
+
+    The new model has the same specification, initial weights and random numbers as the player's model. The
+    training of an exponential family stops early once its parameters no longer change.
+
+    Arguments:
+        player: the player, which is not changed.
+        streamed: whether to draw new private rows for each move. It applies only to a player with a data stream
+            (`PlayerSpec.stream`).
+        last_fits: whether to save time by making only the last call of `learn`, or the last few calls if values are
+            missing. This applies only to models that each call refits from scratch. The result is equally good, but
+            ties are broken with different random numbers.
+        private: whether to train under the player's privacy budget, if it has one. With False, the model is trained
+            without privacy noise, and nothing that it generates may be sent.
+
+    Raises:
+        ModelError: the model failed.
+        ValueError: the factory of the model returned the player's own model.
+    """
+    spec, model = player.spec, model_of(player.spec)
+    if model is player.model:
+        raise ValueError("`PlayerSpec.model` returned the player's own model, expected a new one at each call")
+    if not private:
+        lift_budget(model)  # only after the check above, so that the player's own model keeps its budget
+    if not player.data:
+        return model
+    drawn, rng = spec.stream if streamed else None, stream(*player._place, "learn")
+    moves = range(spec.start == "reference", player.moves + 1)  # move 0 is the training before the first message
+    if last_fits and type(model) in _REFITTED:
+        complete = all(len(part.space.names) == len(model.space.names) for part in player.data)
+        moves = moves[-1 if complete else -_REFITS :]
+    settles, mean = drawn is None and _is_family(model), None
+    for move in moves:
+        rows = player.data if drawn is None or not move else new_rows(player.data, drawn, *player._place, move)
+        Request(player.name, move, model, "learn", own_sources(rows, 1.0), rng, player.threads).answer()
+        if settles:
+            before, mean = mean, cast("ExponentialFamilyModel", model).mean_parameters
+            if before is not None and (np.abs(mean - before) <= _SETTLED * np.abs(before)).all():
+                break
+    return model
+
+
+def _obstacle(player: Player, baseline: Baseline, test: Batch | Sequence[Batch] | None) -> str | None:
+    """Returns the reason why a player cannot be compared with its baseline, or None if it can be compared."""
+    spec, name = player.spec, type(player.model).__name__
+    if spec.commons:
+        return "a commons does not train a model"
+    if test is None and not spec.holdout_parts:
+        return "there are no held-out or test rows; set data.holdout, or give a very small player more rows"
+    if baseline is False:
+        return "the baseline is off (play.baseline=false, data.pool, data.distil, or the split `whole`)"
+    if not isinstance(player.model, HasLogDensity) and not isinstance(player.model, HasClasses):
+        return f"{name} has no log-density and does not classify"
+    if not player.ready or not (player.data or spec.model is None or spec.start == "reference"):
+        return "a player without private rows has no model of its own to compare with"
+    if baseline == "auto" and not _is_cheap(player.model):
+        return (
+            f"the baseline trains each {name} again; request it with play.baseline=true or Measurements(baseline=True)"
+        )
+    return None
+
+
+def _is_cheap(model: GenerativeModel) -> bool:
+    """Returns whether a model is cheap to retrain on the private rows alone, with a few fits in closed form."""
+    return type(model) in _REFITTED or _is_family(model)
+
+
+def _is_family(model: GenerativeModel) -> bool:
+    """Returns whether a model is an `ExponentialFamilyModel` whose `learn` method has not been overridden."""
+    return isinstance(model, ExponentialFamilyModel) and type(model).learn is ExponentialFamilyModel.learn

@@ -1,0 +1,266 @@
+"""Paired comparisons of a player's model with the same model trained alone."""
+
+import math
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Final, Literal, NamedTuple, TypeAlias, cast
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.special import betainc, stdtrit
+
+from ...games import Batch, BoundaryError, PlayerSpec, Space, SpaceError
+from ...games.player_spec import label_of
+from ..models.protocol import Array, GenerativeModel, HasClasses, HasLogDensity
+from .scores import own_label, thinned
+
+Rows: TypeAlias = Literal["held_out", "test", "pooled"]
+Metric: TypeAlias = Literal["log_likelihood", "auc", "accuracy"]
+
+CLEAR: Final = 2.0
+"""The number of standard errors in the error bar of a gain. With few rows, a verdict needs more than that."""
+
+_LEVEL = 0.05
+"""The two-sided significance level of a verdict."""
+
+_SKEW_ALLOWANCE = 8.0
+"""The constant c in the factor 1 + c/n, which widens Student's critical value for n rows to allow for skewness.
+
+The Edgeworth expansion of the t statistic gives c = γ²(z⁴ + 2z² − 3)/18 − κ(z² − 3)/12 at z = 1.96, for the skewness γ
+and the excess kurtosis κ. This is 7.8 for a χ² variable with one degree of freedom, which is how the log-densities of
+two Gaussians differ if only their variances do.
+"""
+
+_UNANIMOUS: Final = {"log_likelihood": 29, "auc": 6}
+"""The minimum number of rows for a verdict if the standard error is 0. For the AUC, it applies to each class.
+
+A difference of log-densities is unbounded, so rare rows can outweigh all others. A sample of 29 rows misses a tenth of
+the distribution with a probability below 0.05. For the AUC, 6 is the minimum of a two-sided sign test.
+"""
+
+_ROUNDING = 1e-9
+"""The tolerance for log-densities. Two log-densities count as equal if their relative difference is below it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Gain:
+    """A comparison of a player's final model with the same model trained on the player's private rows alone.
+
+    Both models are evaluated by one metric on the same rows.
+
+    Arguments:
+        rows: `held_out` for the player's own held-out rows, `test` for its test set, or `pooled` for the held-out rows
+            of all players.
+        metric: `log_likelihood` in nats per row, `auc` or `accuracy`.
+        played: the metric of the model that took part in the game.
+        alone: the metric of the model that was trained alone.
+        error: the standard error of `value` over the rows. It is None if there is only one row, or if `value` is
+            infinite. For the AUC, it is also None if a class has only one row.
+        count: the number of rows.
+        rarest: for the AUC, the number of rows of the rarer class; otherwise None.
+        alone_with_noise: the metric of a model that was trained alone under the player's privacy budget; None if the
+            player has no budget. The model behind `alone` is always trained without privacy noise.
+
+    >>> gain = Gain("held_out", "accuracy", played=0.75, alone=0.5, error=0.1, count=40)
+    >>> gain.value, gain.verdict
+    (0.25, 'gained')
+    """
+
+    rows: Rows
+    metric: Metric
+    played: float
+    alone: float
+    error: float | None
+    count: int
+    rarest: int | None = None
+    alone_with_noise: float | None = None
+
+    @property
+    def value(self) -> float:
+        """The gain, `played` − `alone`. It is infinite if one of the two models gives a row the probability 0."""
+        return self.played - self.alone
+
+    @property
+    def verdict(self) -> Literal["gained", "lost", "unclear"]:
+        """Whether the player `gained` or `lost` by playing, or whether the result is `unclear`.
+
+        The result is unclear unless the gain is infinite or significant at the 5 % level. Accuracy is tested by
+        McNemar's exact test. The other metrics are tested by a paired t-test that allows for skewed differences.
+        """
+        if not math.isinf(self.value) and not self._is_significant():
+            return "unclear"
+        return "gained" if self.value > 0 else "lost"
+
+    def _is_significant(self) -> bool:
+        size, n = abs(self.value), self.rarest or self.count
+        if self.error is None or size == 0:
+            return False
+        if self.metric == "accuracy":
+            # Each difference is −1, 0 or 1, so their sum of squares counts the rows that only one model gets right.
+            discordant, lead = n * (n - 1) * self.error**2 + n * size**2, n * size
+            return bool(2 * betainc((discordant + lead) / 2, (discordant - lead) / 2 + 1, 0.5) < _LEVEL)
+        if self.error == 0:
+            return n >= _UNANIMOUS[self.metric]
+        return bool(size > stdtrit(n - 1, 1 - _LEVEL / 2) * (1 + _SKEW_ALLOWANCE / n) * self.error)
+
+
+@dataclass(frozen=True, slots=True)
+class Gains:
+    """The gains of one player. Each gain compares the final model with the same model trained on private rows alone.
+
+    Arguments:
+        measured: a gain for each kind of rows and each metric that applies.
+        note: why some or all gains are missing, or None.
+    """
+
+    measured: tuple[Gain, ...] = ()
+    note: str | None = None
+
+    def get(self, metric: Metric = "log_likelihood", rows: Rows | None = None) -> Gain | None:
+        """Returns the gain for a metric and a kind of rows, or None if that gain was not measured.
+
+        By default the player's held-out rows are used. If the player has no gains on held-out rows, its test set is
+        used.
+        """
+        rows = rows or next((gain.rows for gain in self.measured if gain.rows != "pooled"), None)
+        return next((gain for gain in self.measured if (gain.metric, gain.rows) == (metric, rows)), None)
+
+
+def compare(
+    played: GenerativeModel,
+    alone: GenerativeModel,
+    parts: Sequence[Batch],
+    rows: Rows,
+    label: str | None,
+    most: int | None = None,
+    *,
+    noisy: GenerativeModel | None = None,
+) -> Gains:
+    """Compares two models of one kind on the same rows.
+
+    Arguments:
+        played: the model that took part in the game.
+        alone: the model that was trained alone.
+        parts: the rows, with one batch for each pattern of missing variables. They hold only variables of the models.
+        rows: the kind of the rows, which is `held_out`, `test` or `pooled`.
+        label: the class variable, or None. Rows that lack it are not classified.
+        most: the maximum number of rows on which the log-density is computed; None for all.
+        noisy: the model that was trained alone under a privacy budget, for `Gain.alone_with_noise`; or None.
+    """
+    gains, note = list[Gain](), None
+    dense = parts if most is None else thinned(parts, most)
+    if not isinstance(played, HasLogDensity):
+        note = f"{type(played).__name__} has no log-density"
+    else:
+        try:
+            logs = (np.concatenate([cast("HasLogDensity", m).log_density(p) for p in dense]) for m in (played, alone))
+            gain = _likelihood_gain(rows, *logs)
+            note = None if gain is not None else "both models give some rows the probability 0; use smoothing"
+            gains += [] if gain is None else [gain]
+        except BoundaryError:
+            note = "a model is on the boundary of its family, where it has no log-density; use smoothing"
+    first = _classify(played, parts, label)
+    if first is not None and (second := _classify(alone, parts, label)) is not None:
+        gains += _class_gains(rows, first.classes, first.probabilities, second.probabilities)
+    if noisy is not None:
+        with_noise = {gain.metric: gain.alone for gain in compare(played, noisy, parts, rows, label, most).measured}
+        gains = [replace(gain, alone_with_noise=with_noise.get(gain.metric)) for gain in gains]
+    return Gains(tuple(gains), note)
+
+
+def class_variable(model: GenerativeModel, spec: PlayerSpec) -> str | None:
+    """Returns the name of the variable that a player's model classifies, or None if it is unknown."""
+    label = own_label(model) or spec.label or label_of(model.space)
+    return label if label in model.space.labels else None
+
+
+def auc_placements(scores: Array, positive: NDArray[np.bool_]) -> tuple[Array, Array]:
+    """Returns DeLong's placement values, from which the AUC and its variance are computed.
+
+    The result is a pair of arrays. The first array, `[m]`, has one entry per positive row: the fraction of negative
+    rows with a lower score. The second array, `[n]`, has one entry per negative row: the fraction of positive rows with
+    a higher score. A tie counts as a half. The mean of either array is the AUC, and the variance of the AUC is
+    var(first) / m + var(second) / n.
+
+    Source: DeLong, DeLong & Clarke-Pearson, *Comparing the areas under two or more correlated receiver operating
+    characteristic curves: a nonparametric approach*, 1988.
+
+    >>> auc_placements(np.array([0.1, 0.4, 0.4, 0.8]), np.array([False, False, True, True]))
+    (array([0.75, 1.  ]), array([1.  , 0.75]))
+    """
+
+    def share_below(values: Array, others: Array) -> Array:
+        ordered = np.sort(others)
+        return (np.searchsorted(ordered, values, "left") + np.searchsorted(ordered, values, "right")) / (
+            2 * len(others)
+        )
+
+    high, low = scores[positive], scores[~positive]
+    return share_below(high, low), 1 - share_below(low, high)
+
+
+class _Classified(NamedTuple):
+    """The true classes of rows, `[n]`, and the probabilities that a model gives to each class, `[n, classes]`."""
+
+    classes: NDArray[np.int64]
+    probabilities: Array
+
+
+def _classify(model: GenerativeModel, parts: Sequence[Batch], label: str | None) -> _Classified | None:
+    """Returns the true classes of the labelled rows, and the class probabilities that the model predicts for them.
+
+    A row is used only if it has the label and at least one other variable. The result is None if there are no such
+    rows, or if the model cannot predict this label.
+    """
+    labelled = [part for part in parts if label in part.space.names and len(part.space.names) > 1]
+    if label is None or not labelled or not isinstance(model, HasClasses) or own_label(model) not in (None, label):
+        return None
+    inputs = [part.restrict(Space(tuple(v for v in part.space if v.name != label))) for part in labelled]
+    try:
+        probabilities = np.concatenate([model.class_probabilities(rows) for rows in inputs])
+    except SpaceError:  # the model was built without a label
+        return None
+    return _Classified(np.concatenate([part[label] for part in labelled]), probabilities)
+
+
+def _likelihood_gain(rows: Rows, played: Array, alone: Array) -> Gain | None:
+    """Returns the gain in mean log-likelihood, given the log-densities of the same rows under both models.
+
+    Both arrays have the shape `[n]`. The result is None if the difference of their means is undefined.
+    """
+    with np.errstate(invalid="ignore"):
+        first, second = float(played.mean()), float(alone.mean())
+    if math.isnan(first - second):
+        return None
+    if math.isinf(first - second):
+        return Gain(rows, "log_likelihood", first, second, None, len(played))
+    differences = played - alone
+    if (np.abs(differences) <= _ROUNDING * np.maximum(1.0, np.abs(played))).all():
+        second, differences = first, np.zeros_like(differences)
+    return Gain(rows, "log_likelihood", first, second, _standard_error(differences), len(played))
+
+
+def _class_gains(rows: Rows, classes: NDArray[np.int64], played: Array, alone: Array) -> Iterator[Gain]:
+    """Yields the gains in classification metrics, given the class probabilities that both models predict.
+
+    The gain in AUC comes first, and only if there are two classes and both occur. The gain in accuracy is always
+    yielded.
+    """
+    if played.shape[1] == 2 and 0 < classes.sum() < len(classes):
+        (high, low), (high_alone, low_alone) = (auc_placements(p[:, 1], classes == 1) for p in (played, alone))
+        error, rarest = _standard_error(high - high_alone, low - low_alone), min(len(high), len(low))
+        yield Gain(rows, "auc", float(high.mean()), float(high_alone.mean()), error, len(classes), rarest)
+    right, right_alone = ((p.argmax(axis=1) == classes).astype(np.float64) for p in (played, alone))
+    error = _standard_error(right - right_alone)
+    yield Gain(rows, "accuracy", float(right.mean()), float(right_alone.mean()), error, len(classes))
+
+
+def _standard_error(*samples: Array) -> float | None:
+    """Returns the standard error of a sum of sample means, where the samples are independent of each other.
+
+    The result is None if any sample has fewer than two values.
+    """
+    if min(map(len, samples)) < 2:
+        return None
+    # Subtracting one value makes the variance of equal values exactly 0, which `Gain.verdict` relies on.
+    return math.sqrt(sum(float((sample - sample[0]).var(ddof=1)) / len(sample) for sample in samples))

@@ -1,0 +1,115 @@
+"""The metrics that are recorded for each player."""
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+from ...games import Batch
+from ..models.protocol import ModelError, Request
+from ..player import Player
+from ..plugins import is_number
+from .context import MetricContext, PlayerMetric
+from .scores import mean_log_density
+
+
+@dataclass(frozen=True)
+class Measure:
+    """A built-in player metric, with the labels that tables and plots show for it.
+
+    Arguments:
+        name: the name of its column.
+        meaning: a description in a few words.
+        read: the function that computes the metric.
+        unit: the unit of its value; empty for a plain number.
+    """
+
+    name: str
+    meaning: str
+    read: PlayerMetric
+    unit: str = ""
+
+    @property
+    def title(self) -> str:
+        """The description of the metric, followed by its unit in parentheses if it has a unit."""
+        return f"{self.meaning} ({self.unit})" if self.unit else self.meaning
+
+
+def held_out_density(context: MetricContext) -> float | None:
+    """Returns the mean log-density of the held-out rows under the player's model, in nats per row.
+
+    A row with missing values is scored on its observed variables. The result is None if there are no held-out rows, or
+    if the model has no log-density, as is the case for an exponential family on the boundary of its parameter space.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    parts = context.holdout
+    try:
+        means = [mean_log_density(context.model, part) for part in parts]
+    except Exception as error:
+        raise ModelError.of(context.player, context.move, "log_density", error) from error
+    total = sum(map(len, parts))
+    shares = [mean * (len(part) / total) for mean, part in zip(means, parts, strict=True) if mean is not None]
+    return sum(shares) if parts and len(shares) == len(parts) else None
+
+
+MEASURES: Final = (Measure("held_out", "held-out log-density", held_out_density, "nats per row"),)
+"""The built-in metrics, in the order of their columns."""
+
+
+def figures(player: Player) -> dict[str, float | None]:
+    """Returns the values of the built-in metrics and of the player's custom metrics, by metric name.
+
+    All values are None until the player's model has been trained.
+
+    Raises:
+        ModelError: the model failed.
+        PluginError: a metric raised an exception or returned an invalid value.
+    """
+    if not player.ready:
+        return dict.fromkeys([*(one.name for one in MEASURES), *player.metrics])
+    values = {one.name: one.read(_context(player)) for one in MEASURES}
+    for name, metric in player.metrics.items():
+        value = metric.call(player.name, player.moves, _context(player))
+        if value is not None and not is_number(value):
+            shown = value if isinstance(value, float) else f"a {type(value).__name__}"  # it may hold private rows
+            cause = f"it returned {shown}, expected a number other than NaN, or None"
+            raise metric.error(player.name, player.moves, cause)
+        values[name] = None if value is None else float(value)
+    return values
+
+
+def own_metrics(values: Iterable[Mapping[str, object]]) -> list[str]:
+    """Returns the names of the custom metrics in `values`, which are the names that are not built in.
+
+    Each element of `values` maps metric names to values, like a result of `figures`. The names are returned in the
+    order of their first occurrence.
+    """
+    built_in = {one.name for one in MEASURES}
+    return list(dict.fromkeys(name for one in values for name in one if name not in built_in))
+
+
+def held_out(player: Player) -> float | None:
+    """Returns the mean log-density of a player's held-out rows; see `held_out_density`.
+
+    The result is None until the player's model has been trained.
+    """
+    return held_out_density(_context(player)) if player.ready else None
+
+
+def measure(player: Player, n: int) -> Batch | None:
+    """Generates n rows for evaluation without affecting play; None until the model has been trained.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    if not player.ready:
+        return None
+    rows: Batch = Request(player.name, player.moves, player.model, "generate", n, player.streams["measure"]).answer()
+    return rows
+
+
+def _context(player: Player) -> MetricContext:
+    stream = partial(player.stream_at_move, "metrics")
+    return MetricContext(player.name, player.moves, player.model, player.data, player.spec.holdout_parts, stream)

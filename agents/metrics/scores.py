@@ -1,0 +1,259 @@
+"""Evaluation metrics of a model on test rows."""
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field, replace
+from typing import Any, cast
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ...games import Batch, BoundaryError, Space, Variable
+from ...games.space import is_text
+from ..blueprint import model_of
+from ..models.protocol import (
+    GenerativeModel,
+    HasByteDensity,
+    HasClasses,
+    HasLogDensity,
+    ModelError,
+)
+from ..models.trees.model import TreeModel
+from ..player import Player
+
+
+@dataclass(frozen=True, slots=True)
+class Scores:
+    """The test metrics of one player. A metric that does not apply is None.
+
+    Arguments:
+        accuracy: the classification accuracy.
+        auc: the area under the ROC curve of p(c = 1). This area is the probability that a row of class 1 ranks above
+            one of class 0. It is None unless there are two classes and both occur in the rows.
+        log_class: the mean log-probability of the true class, in nats per row. It is −∞ if any probability is 0.
+        log_density: the mean log-density of the test rows, in nats per row. It covers the variables that the model may
+            see, and the class if the model has a class variable. It is computed on at most 1,000 evenly spaced rows, or
+            300 texts.
+        bits_per_byte: the code length of the test texts under the model, in bits per byte.
+        untouched: the `bits_per_byte` of the model before any training. It is computed only before the player's first
+            move, and is None if the untrained model cannot score texts.
+        by_part: the `accuracy` on each batch of test rows. It is empty unless the test rows come in several batches.
+        by_byte: the log-probability of each byte of the test texts, for text models; see `HasByteDensity`.
+    """
+
+    accuracy: float | None = None
+    auc: float | None = None
+    log_class: float | None = None
+    log_density: float | None = None
+    bits_per_byte: float | None = None
+    untouched: float | None = None
+    by_part: tuple[float, ...] = field(default=(), repr=False, compare=False)
+    by_byte: NDArray[np.float32] | None = field(default=None, repr=False, compare=False)
+
+
+def score(player: Player, test: Batch | Sequence[Batch], label: str) -> Scores | None:
+    """Evaluates a player on labelled test rows. Returns None while its model is not ready.
+
+    The model sees the variables that occur in the player's private rows, or all its variables if there are no such
+    rows.
+
+    Raises:
+        ModelError: the model failed.
+    """
+    if not player.ready:
+        return None
+    with model_failures(player, "class_probabilities or log_density"):
+        scores = score_model(player.model, test, label, visible_variables(player.data))
+        if player.moves or scores.by_byte is None:
+            return scores
+        try:
+            return replace(scores, untouched=score_model(model_of(player.spec), test, label).bits_per_byte)
+        except ValueError:  # an untrained model may be unable to score texts
+            return scores
+
+
+_MOST_DENSITIES = 1000
+
+_MOST_TEXTS = 300
+"""The maximum number of test texts on which a text model is evaluated."""
+
+
+def score_model(
+    model: GenerativeModel, test: Batch | Sequence[Batch], label: str, held: Collection[str] | None = None
+) -> Scores:
+    """Evaluates a model on test rows.
+
+    Arguments:
+        model: the player's model.
+        test: the test rows, with one batch for each pattern of missing variables. To classify a row, the model uses the
+            variables that it shares with the row, except the label.
+        label: the name of the class variable; empty for unlabelled texts.
+        held: the names of the variables that the model may see, which are usually the variables of the player's private
+            rows. If None, the model may see all of its variables.
+    """
+    parts = [test] if isinstance(test, Batch) else test
+    texts = [v for v in model.space if is_text(v)]
+    if len(texts) == len(model.space.names) == 1 and isinstance(model, HasByteDensity):
+        return _score_on_texts(model, Batch.concatenate([part.restrict(Space((texts[0],))) for part in parts]))
+    has_label, total = label in model.space, max(1, sum(map(len, parts)))
+    truth, predictions, densities = [], [], []
+    for part in parts:
+        shown = _inputs(model, part, label, held)
+        if not shown:
+            continue
+        rows = part.restrict(Space(shown))
+        dense = part.restrict(Space((part.space[label], *shown))) if has_label else rows
+        densities.append(mean_log_density(model, _evenly_spaced(dense, _MOST_DENSITIES * len(dense) / total)))
+        truth.append(part[label])
+        if has_label and isinstance(model, HasClasses) and own_label(model) in (None, label):
+            predictions.append(model.class_probabilities(rows))
+    if not truth:
+        return Scores()
+    classes = np.concatenate(truth)
+    means = [log * (len(part) / len(classes)) for log, part in zip(densities, truth, strict=True) if log is not None]
+    mean = sum(means) if len(means) == len(truth) else None
+    if not predictions:
+        return Scores(log_density=mean)
+    probabilities: NDArray[np.float64] = np.concatenate(predictions)
+    with np.errstate(divide="ignore"):
+        log_class = float(np.log(probabilities[np.arange(len(classes)), classes]).mean())
+    right = probabilities.argmax(axis=1) == classes
+    ends = np.cumsum([len(part) for part in truth])[:-1]
+    by_part = tuple(float(part.mean()) for part in np.split(right, ends)) if len(truth) > 1 else ()
+    auc = None
+    if probabilities.shape[1] == 2 and len(np.unique(classes)) == 2:
+        from sklearn.metrics import roc_auc_score  # imported late, so that players start without scikit-learn
+
+        auc = float(roc_auc_score(classes, probabilities[:, 1]))
+    return Scores(float(right.mean()), auc, log_class, mean, by_part=by_part)
+
+
+def own_label(model: GenerativeModel) -> str | None:
+    """Returns the name of the class variable that a built-in model predicts, or None if the name cannot be found.
+
+    This variable may differ from the label of the data set.
+    """
+    if isinstance(model, TreeModel):
+        return next((name for name, place in model._grid.places.items() if place.start == model._label), None)
+    names = (getattr(getattr(model, "family", None), "label", None), getattr(model, "_label", None))
+    return next((name for name in names if isinstance(name, str) and name in model.space.labels), None)
+
+
+def visible_variables(data: Sequence[Batch]) -> set[str] | None:
+    """Returns the variables that occur in a player's private rows, or None if it has no rows."""
+    return {name for rows in data for name in rows.space.names} or None
+
+
+def visible_rows(
+    model: GenerativeModel, test: Batch | Sequence[Batch], label: str, held: Collection[str] | None
+) -> list[Batch]:
+    """Returns the test rows with only the variables on which the model is evaluated.
+
+    These are the variables that `score_model` passes to the model as inputs, and the label if the model has it.
+    """
+    parts = []
+    for part in [test] if isinstance(test, Batch) else test:
+        if part and (shown := _inputs(model, part, label, held)):
+            parts.append(part.restrict(Space((part.space[label], *shown) if label in model.space else shown)))
+    return parts
+
+
+def most_densities(space: Space) -> int:
+    """Returns the maximum number of test rows on which the log-density of each player is computed."""
+    return _MOST_TEXTS if any(map(is_text, space)) else _MOST_DENSITIES
+
+
+def thinned(parts: Sequence[Batch], most: int) -> list[Batch]:
+    """Subsamples batches to a total of about `most` rows.
+
+    Each batch keeps evenly spaced rows. Their number is proportional to the size of the batch, and is at least one.
+    """
+    total = sum(map(len, parts))
+    return [_evenly_spaced(part, most * len(part) / total) for part in parts]
+
+
+def bits_per_byte(logs: NDArray[Any]) -> float:
+    """Returns the total negative log₂-probability of the texts, divided by their total number of bytes.
+
+    The result is comparable across tokenizers.
+
+    Arguments:
+        logs: the log-probabilities in nats that a model's `byte_log_density` returns, `[n, length + 1]`. There is one
+            row per text, one column per byte, and a last column for the end of the text. NaN entries are ignored.
+
+    >>> bits_per_byte(np.log([[0.5, 0.25, np.nan, 0.5]]))
+    2.0
+    """
+    return float(-np.nansum(logs) / np.log(2) / max(1, np.isfinite(logs[:, :-1]).sum()))
+
+
+def bits_together(logs: Sequence[NDArray[Any]]) -> float | None:
+    """Returns the bits per byte of an ensemble. The ensemble's p(next | context) is the mean over its models.
+
+    Models with different tokenizers are averaged over the segments between their common token boundaries.
+
+    Arguments:
+        logs: the result of each model's `byte_log_density` on the same texts. The function returns None if this
+            sequence is empty or the arrays differ in shape.
+
+    >>> sure, unsure = np.log([[0.75, np.nan]]), np.log([[0.25, np.nan]])
+    >>> round(bits_together([sure, unsure]), 9)
+    1.0
+    """
+    if not logs or len({log.shape for log in logs}) > 1:
+        return None
+    all_logs = np.stack(logs).astype(np.float64)
+    finite: NDArray[Any] = np.asarray(np.isfinite(all_logs).all(axis=0))
+    ends = ((all_logs != 0) & finite).all(axis=0).reshape(-1)
+    piece = np.cumsum(ends) - ends
+    sums = np.stack([np.bincount(piece, np.where(finite, log, 0.0).reshape(-1)) for log in all_logs])
+    largest = sums.max(axis=0)
+    mean = largest + np.log(np.exp(sums - largest).mean(axis=0))
+    return float(-mean.sum() / np.log(2) / max(1, finite[:, :-1].sum()))
+
+
+def mean_log_density(model: GenerativeModel, rows: Batch) -> float | None:
+    """Returns the mean log-density of the rows under the model, in nats per row.
+
+    The result is None if the model has no log-density, or if it is an exponential family whose parameters are on the
+    boundary of the parameter space.
+    """
+    if not isinstance(model, HasLogDensity):
+        return None
+    try:
+        return float(cast("HasLogDensity", model).log_density(rows).mean())
+    except BoundaryError:
+        return None
+
+
+@contextmanager
+def model_failures(player: Player, method: str) -> Iterator[None]:
+    """A context manager that re-raises any exception as a `ModelError` naming the player, the move and `method`."""
+    try:
+        yield
+    except Exception as error:
+        raise ModelError.of(player.name, player.moves, method, error) from error
+
+
+def _inputs(model: GenerativeModel, part: Batch, label: str, held: Collection[str] | None) -> tuple[Variable, ...]:
+    """Returns the test variables that a model may see, without the label."""
+    visible = model.space.names if held is None else held
+    return tuple(v for v in part.space if v.name != label and v.name in model.space and v.name in visible)
+
+
+def _evenly_spaced(rows: Batch, count: float) -> Batch:
+    most = min(len(rows), max(1, round(count)))
+    return rows.select(np.unique(np.linspace(0, len(rows) - 1, most).astype(np.int64)))
+
+
+def _score_on_texts(model: HasByteDensity, rows: Batch) -> Scores:
+    """Evaluates a text model on an evenly spaced subset of the texts."""
+    if not len(rows):
+        return Scores()
+    chosen = np.unique(np.linspace(0, len(rows) - 1, _MOST_TEXTS).astype(np.int64))
+    logs = model.byte_log_density(rows.select(chosen))
+    return Scores(
+        log_density=float(np.nansum(logs, axis=1).mean()),
+        bits_per_byte=bits_per_byte(logs),
+        by_byte=logs.astype(np.float32),
+    )

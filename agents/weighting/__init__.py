@@ -1,0 +1,1 @@
+"""The rules by which a player weights its private rows and its neighbours."""

@@ -1,0 +1,71 @@
+"""The Adult table of the UCI repository."""
+
+import os
+from pathlib import Path
+from typing import Any
+
+from ..dataset import Dataset, dataset_of, own_folders
+from ..errors import DatasetCorrupt
+from .downloads import locate
+
+_URL = "https://archive.ics.uci.edu/ml/machine-learning-databases/adult/"
+
+_CHECKSUMS = {
+    "adult.data": "sha256:5b00264637dbfec36bdeaab5676b0b309ff9eb788d63554ca0a249491c86603d",
+    "adult.test": "sha256:a2a9044bc167a35b2361efbabec64e89d69ce82d9790d2980119aac5fd7e9c05",
+}
+
+_COLUMNS = [
+    *("age", "workclass", "fnlwgt", "education", "education_num", "marital_status", "occupation", "relationship"),
+    *("race", "sex", "capital_gain", "capital_loss", "hours_per_week", "native_country", "income"),
+]
+
+_INCOMES = {">50K": "high", ">50K.": "high", "<=50K": "low", "<=50K.": "low"}
+
+
+def load_adult(*, root: str | Path | None = None, base_url: str | None = None) -> Dataset:
+    """Loads the Adult table, in which each row is a person in the 1994 US census.
+
+    There are 14 features and the label `income`, which is `high` or `low`.
+
+    The training and test rows are merged and sorted, and repeated rows are removed, so that no held-out row is also a
+    training row. The missing-value marker `?` in the published files becomes the category `unknown`.
+
+    A file `adult.csv.gz` in `$NASHGOSSIP_DATA/adult`, with the 15 columns in their published order, is used if it
+    exists. Otherwise `adult.data` and `adult.test` are searched for in that folder and in the user's cache. If they are
+    missing, they are downloaded to the cache and their checksums are verified.
+
+    Arguments:
+        root: a local folder. If it is given, only this folder and its subfolder `adult` are searched, and nothing is
+            downloaded.
+        base_url: the URL of a folder from which to download the files, instead of the published address.
+
+    Raises:
+        DatasetNotFound: the files are missing and cannot be downloaded.
+        DatasetCorrupt: a file is damaged, or a download has the wrong checksum.
+
+    Source: B. Becker and R. Kohavi, Adult, UCI Machine Learning Repository, 1996.
+    """
+    import pandas as pd
+
+    folders = own_folders("adult") if root is None else [Path(root).expanduser() / "adult", Path(root).expanduser()]
+    merged = [path for folder in folders if os.path.isfile(path := folder / "adult.csv.gz")]
+    paths = merged[:1] or locate("adult", _CHECKSUMS, base_url or _URL, root=root)
+    frame = pd.concat(map(_read, paths)).drop_duplicates().sort_values(_COLUMNS, ignore_index=True)
+    return dataset_of(frame, "income", columns=_COLUMNS, name="adult", model_gaps=True)
+
+
+def _read(path: Path) -> Any:
+    """Returns the rows of one file as a pandas frame of strings."""
+    import pandas as pd
+
+    try:
+        frame = pd.read_csv(path, dtype=str, header=None, skipinitialspace=True, comment="|", keep_default_na=False)
+    except (ValueError, EOFError, OSError) as error:
+        raise DatasetCorrupt(f"{path} cannot be read as a table ({error}); fetch it again") from error
+    if frame.shape[1] != len(_COLUMNS):
+        raise DatasetCorrupt(f"{path} has {frame.shape[1]} columns, expected {len(_COLUMNS)}; fetch it again")
+    frame = frame.set_axis(_COLUMNS, axis=1).query("age != 'age'").replace("?", "unknown").replace({"income": _INCOMES})
+    if unknown := set(frame["income"]).difference(_INCOMES.values()):
+        raise DatasetCorrupt(f"{path} has the income {min(unknown)!r}, expected >50K or <=50K; fetch it again")
+    return frame

@@ -1,0 +1,1 @@
+"""Reading of tables, and the rules that their rows obey."""

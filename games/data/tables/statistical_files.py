@@ -1,0 +1,53 @@
+"""Reads the data files of Stata, SAS and SPSS."""
+
+import io
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from ..errors import DatasetNotFound
+
+_PYREADSTAT = {".sav": "read_sav", ".zsav": "read_sav", ".sas7bdat": "read_sas7bdat", ".xpt": "read_xport"}
+
+STATISTICAL_SUFFIXES = (".dta", *_PYREADSTAT)
+
+
+def read_statistical(name: str, suffix: str, data: bytes, encoding: str | None) -> tuple[Any, Any, tuple[str, ...]]:
+    """Returns the content of a file as two pandas frames, without and with value labels, and notes on how it was read.
+
+    Raises:
+        DatasetNotFound: the format needs the package pyreadstat, which is not installed.
+    """
+    if suffix == ".dta":
+        return _read_stata(name, data)
+    try:
+        import pyreadstat
+    except ModuleNotFoundError as error:
+        raise DatasetNotFound(
+            f"{name} is a file of SAS or SPSS, which needs the extra 'sas-spss', and {error.name} is not installed: "
+            "pip install '.[sas-spss]', or make install-dev in a checkout"
+        ) from None
+    with TemporaryDirectory(prefix="nashgossip-") as folder:  # the content may have been decompressed
+        path = Path(folder) / f"table{suffix}"
+        path.write_bytes(data)
+        frame, metadata = getattr(pyreadstat, _PYREADSTAT[suffix])(str(path), encoding=encoding)
+    raw = frame.copy()
+    for column, labels in metadata.variable_value_labels.items():
+        frame[column] = frame[column].astype(object).map(lambda value, labels=labels: labels.get(value, value))
+    return raw, frame, ()
+
+
+def _read_stata(name: str, data: bytes) -> tuple[Any, Any, tuple[str, ...]]:
+    import pandas as pd
+
+    raw, notes = pd.read_stata(io.BytesIO(data), convert_categoricals=False), []
+    try:
+        return raw, pd.read_stata(io.BytesIO(data)), ()
+    except ValueError:  # pandas refuses a label that stands for several values
+        frame = raw.copy()
+        for column in frame.columns:
+            try:
+                frame[column] = pd.read_stata(io.BytesIO(data), columns=[column])[column]
+            except ValueError:
+                notes.append(f"column {column!r} of {name} keeps its numbers, because several of them share a label")
+    return raw, frame, tuple(notes)

@@ -1,0 +1,1 @@
+"""How the rows of a message are drawn, rounded and encoded."""

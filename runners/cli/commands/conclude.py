@@ -1,0 +1,34 @@
+"""The command `nashgossip conclude`."""
+
+import contextlib
+
+from ..options import (
+    Address,
+    AsJson,
+    Directory,
+    Trusted,
+    overrides,
+)
+from ..playing import prepare_run, show_run
+from ..terminal import terminal
+
+
+def conclude(directory: Directory, address: Address = None, as_json: AsJson = False, modules: Trusted = None) -> None:
+    """Write a run's missing summary and plots from its records.
+
+    Use this if the disk was full, or the process was killed, after the last move.
+    """
+    from ...experiments.files.loading import load_stored
+    from ...runs.progress import ProgressDisplay
+    from ...runs.run import Run
+    from ...runs.session import Session
+
+    with terminal(as_json=as_json) as term, contextlib.ExitStack() as stack:
+        with term.request():
+            stored = Run.existing(directory)
+            stack.enter_context(stored.writing())
+            changes = overrides(["observe={}"], {"cluster.address": address})  # no trackers
+            ready = prepare_run(stack, load_stored(stored.folder, changes, to_play=True))
+            with ProgressDisplay(term.console) as progress:
+                outcome = Session(ready, stored, progress).conclude()
+        show_run(outcome, ready, stored, term)

@@ -1,0 +1,67 @@
+"""The command `nashgossip data`."""
+
+import json
+import sys
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ..options import (
+    AsJson,
+    Settings,
+    Trusted,
+    built_in,
+    overrides,
+)
+from ..terminal import terminal
+
+
+def data(
+    source: Annotated[
+        str,
+        typer.Argument(
+            help="A table, a folder of images or texts, a built-in experiment, a YAML file, or a run.",
+            autocompletion=built_in("experiments"),
+        ),
+    ],
+    label: Annotated[str | None, typer.Option(metavar="COLUMN", help="Column that holds the class label.")] = None,
+    player: Annotated[
+        str | None, typer.Option(metavar="COLUMN", help="Column that assigns each row to a player.")
+    ] = None,
+    drop: Annotated[list[str] | None, typer.Option(metavar="COLUMN", help="Column to leave out. Repeatable.")] = None,
+    settings: Settings = None,
+    as_json: AsJson = False,
+    modules: Trusted = None,
+    draft: Annotated[
+        bool, typer.Option("--draft-schema", help="Print a draft of the table's schema as YAML, for you to review.")
+    ] = False,
+) -> None:
+    """Show how a data set is parsed and split among the players.
+
+    The output lists column types, omitted columns and row counts. No rows are printed, and no model is trained.
+    """
+    from ...experiments.data_view import view_data, view_file
+    from ...experiments.experiment import ExperimentError
+    from ...experiments.files.loading import experiment_names, load_experiment, load_stored
+    from ...experiments.schema_draft import draft_schema
+    from ...storage.paths import run_path
+    from ..printing import data_parts
+
+    changes = overrides(settings, {"data.label": label, "data.player": player, "data.drop": drop or None})
+    output = sys.stdout
+    with terminal(as_json=as_json) as term:
+        with term.request():
+            if (run_path(source) / "experiment.yaml").is_file():  # the source is a run directory
+                view = view_data(load_stored(run_path(source), changes, needs=("data.", "topology.")))
+            elif source in experiment_names() or Path(source).suffix.lower() in (".yaml", ".yml"):
+                view = view_data(load_experiment(source, changes, to_play=False))
+            elif Path(source).exists():
+                view = view_file(source, changes)
+            else:
+                raise ExperimentError(f"there is no file {source}, and no built-in experiment of this name")
+            text = draft_schema(view) if draft else None
+        if text is None:
+            term.answer(view.as_json(), data_parts(view))
+        else:  # bypass the console, which would wrap and style the text
+            typer.echo(json.dumps({"schema": text}) if as_json else text.encode(), file=output)

@@ -1,0 +1,115 @@
+"""Plays an experiment for the commands `run`, `resume` and `conclude`, and prints its results."""
+
+import contextlib
+import logging
+import os
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any
+
+import typer
+
+from .terminal import INTERRUPTED, Terminal
+
+if TYPE_CHECKING:
+    from ..evaluation.outcome import Outcome
+    from ..experiments.experiment import Experiment
+    from ..experiments.prepare import Prepared
+    from ..runs.run import Run
+
+
+def prepare_run(stack: contextlib.ExitStack, plan: "Experiment", out: str | None = None) -> "Prepared":
+    """Prepares an experiment for a run, and returns it as a `Prepared` object.
+
+    If a Ray session is opened, it stays open until `stack` is closed. `out` is the directory of a new run.
+    """
+    from ..experiments.prepare import prepare, reading
+    from ..runs.trackers import require_observers
+    from ..storage.paths import run_path
+
+    require_observers(plan.observe, None if out is None else run_path(out))
+    return prepare(plan, stack.enter_context(reading(plan)))
+
+
+def play_run(
+    ready: "Prepared", directory: "Run", term: Terminal, *, resumed: bool = False, changed: bool = False
+) -> None:
+    """Plays an experiment to its end, and prints the results.
+
+    If the run fails or is interrupted, the program exits with a message on how to resume the run.
+
+    Arguments:
+        directory: the run directory, which this process has locked.
+        resumed: whether the run continues from its latest checkpoint.
+        changed: whether the settings differ from the stored settings, for example because the run is extended.
+    """
+    from ...agents import ModelError
+    from ...agents.garbage import space_out_collections
+    from ...games import Game
+    from ...topology._support.names import trusted
+    from ..engines.cluster.errors import StartError, TooLargeError
+    from ..runs.checkpointing import Interrupted
+    from ..runs.progress import ProgressDisplay
+    from ..runs.session import Session
+    from ..storage.checkpoints import CheckpointError
+    from ..storage.credentials import without_credentials
+    from ..storage.growing_table import RecordsError
+    from ..storage.paths import StorageError
+
+    def how_to_resume() -> str:
+        if not directory.has_records:
+            return " before its first record"
+        command = " ".join(["nashgossip resume", str(directory.path), *(f"--trust {name}" for name in trusted())])
+        return f"; the records so far are in {directory.path}; resume with: {command}"
+
+    def abandon() -> None:
+        term.console.show_cursor()  # the progress bar hides it
+        with contextlib.suppress(typer.Exit):
+            term.fail(f"interrupted{how_to_resume()}", INTERRUPTED)
+        os._exit(INTERRUPTED)
+
+    if isinstance(ready.game, Game):
+        space_out_collections(len(ready.game.specs))
+    with ProgressDisplay(term.console) as progress:
+        session = Session(ready, directory, progress, abandon)
+        if resumed:
+            with term.request():
+                session.restore(changed=changed)
+        try:
+            outcome = session.play()
+        except ModelError as error:
+            for note in getattr(error, "__notes__", ()):
+                term.say(without_credentials(note), "dim")
+            term.fail(f"{error}{how_to_resume()}", 1)
+        except (StartError, StorageError) as error:
+            term.fail(str(error), 2 if isinstance(error, TooLargeError) else 1)
+        except (TooLargeError, CheckpointError, RecordsError) as error:
+            term.fail(str(error), 2)
+        except (KeyboardInterrupt, Interrupted):
+            term.fail(f"interrupted{how_to_resume()}", INTERRUPTED)
+        except Exception as error:
+            if isinstance(error, ValueError) and not directory.has_records:  # e.g. a model that cannot be built
+                term.fail(str(error), 2)
+            logging.getLogger(__name__).debug("the run failed", exc_info=True)
+            when, then = ("", how_to_resume()) if directory.has_records else (how_to_resume(), "")
+            term.fail(f"the run failed{when}: {type(error).__name__}: {error}{then}", 1)
+    show_run(outcome, ready, directory, term)
+
+
+def show_run(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
+    """Writes the plots of a run, and prints its results."""
+    from ..reports.figures import draw_run
+    from .printing import player_table, run_summary
+
+    pictures: Sequence[Any] = ()
+    try:
+        pictures = draw_run(outcome, directory.path)
+    except Exception as error:  # A failed plot is only a warning, because all other results have been written.
+        term.say(f"no figure: {type(error).__name__}: {error}", "yellow")
+    term.answer(outcome.summary(), [run_summary(outcome), "", player_table(outcome, term.width), ""])
+    term.console.print(f"written to {directory.path}: records, summary.json, players.json")
+    for picture in pictures:
+        term.say(f"figure: {picture}")
+    if ready.plan.audit.batches:
+        term.say(f"next: nashgossip audit {directory.path}")
+    if not directory.ended:
+        term.fail(f"free disk space, then run: nashgossip conclude {directory.path}", 1)

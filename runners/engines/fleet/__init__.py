@@ -1,0 +1,1 @@
+"""The engine `fleet`, which simulates players with array operations."""

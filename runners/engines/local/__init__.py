@@ -1,0 +1,1 @@
+"""The engines `rounds` and `virtual`, whose players run in the calling process."""

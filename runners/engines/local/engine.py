@@ -1,0 +1,175 @@
+"""The engines whose players run in the calling process: synchronous rounds and discrete-event simulation."""
+
+import math
+from collections.abc import Callable, Hashable
+from dataclasses import KW_ONLY, dataclass, field, replace
+from typing import Self, cast, final
+
+from ....agents import Message
+from ....games import Game
+from ....games.theory.schedule import Schedule
+from ....topology import GraphSequence
+from ....topology._support.units import Timed, quantity
+from ...network.settings import Link, Network, schedule_of
+from ..base import BuiltInEngine, StandIn, Traits
+from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
+from ..published import PublishedBatches
+from .averaging import Exchange
+from .loop import Resume, Simulation
+from .waiting import Mode, require_mode
+
+
+@final
+@dataclass(frozen=True)
+class Rounds(BuiltInEngine):
+    """Synchronous rounds in this process: every message of a round is delivered before any player moves.
+
+    Arguments:
+        every: the number of rounds between observations.
+        workers: the number of threads in which players move. It does not change the results, and helps when a move is
+            long and releases the GIL, as with neural networks.
+        exchange: what players exchange. With `parameters` or `fedavg`, each player trains on its private rows only, and
+            the parameters are averaged after every round.
+        resume: a `Simulation.state()` to continue from, or a function that returns such a state.
+        on_round: a callback that gets the `Simulation` before the moves of each round. At that point the simulation can
+            be saved.
+        on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
+
+    >>> Rounds(every=10)
+    Rounds(every=10, workers=1, exchange='data')
+    """
+
+    every: int = 1
+    workers: int = 1
+    exchange: Exchange = "data"
+    _: KW_ONLY
+    resume: Resume | None = field(default=None, repr=False)
+    on_round: Callable[[Simulation], None] | None = field(default=None, repr=False)
+    on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
+
+    @property
+    def traits(self) -> Traits:
+        """The properties of this engine that determine how a run is monitored and recorded."""
+        return Traits(name="rounds")
+
+    def played_schedule(self, game: Game) -> Schedule:
+        """Returns the `Schedule` of synchronous rounds that theoretical predictions assume.
+
+        If players exchange parameters, the schedule is marked as unknown, because no formula covers that case.
+        """
+        schedule = schedule_of(Network(), game, changing=False)
+        return schedule if self.exchange == "data" else replace(schedule, known=False)
+
+    def stand_in(self, game: Game) -> StandIn | None:
+        """Returns a plain `Rounds` engine with the same timing, or None if players exchange parameters."""
+        return StandIn(Rounds()) if self.exchange == "data" else None
+
+    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+        """Returns the object that saves and restores a run. It saves checkpoints before the moves of a round."""
+        return LocalCheckpointing(storage, self, in_rounds=True)
+
+    def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
+        """Returns a copy of the engine that adds every delivered batch to `published`."""
+        return self if published is None else replace(self, on_delivery=published.add)
+
+
+@final
+@dataclass(frozen=True)
+class Virtual(BuiltInEngine):
+    """A reproducible discrete-event simulation, which plays in simulated (virtual) time in this process.
+
+    The length of an asynchronous run is counted in mean compute times. One mean compute time is the average time that a
+    player of speed 1 takes for a move. In the other modes, the length is counted in rounds. In all modes,
+    `Observation.simulated_time` gives the time on the simulated clock.
+
+    Arguments:
+        network: compute times, latencies, losses and churn. The default is a perfect network, on which the results
+            equal those of `Rounds`.
+        graphs: a sequence of graphs that replace each other. By default the game's graph is fixed.
+        every: the interval between observations, in the unit of the run's length.
+        mode: the rule by which a player waits before it begins a move. With `asynchronous`, a player never waits. With
+            `synchronous`, there is a global barrier, so a round ends when all its moves have ended and its messages
+            have arrived. Round r then uses the graph that applies after r mean compute times. With `neighbours`, a
+            player waits only for its neighbours' messages of the previous round. If nothing fails, `synchronous` gives
+            the same moves as `Rounds`, and so does `neighbours` with push gossip. In these two modes, no player waits
+            for an offline player or sends to it. A receiver waits for a lost message until the time at which it would
+            have arrived.
+        deadline: the time after the start of a round at which players stop waiting. It is a number in the network's
+            unit of time, or a text such as `2 s`. A player that misses the deadline still finishes its move. A late
+            message is used by the next move that its receiver begins.
+        resume: a `Simulation.state()` to continue from, or a function that returns such a state.
+        on_observation: a callback that gets the `Simulation` after each observation. At that point the simulation can
+            be saved.
+        on_delivery: a callback that gets the sender, the receiver and the message of each delivery.
+
+    Raises:
+        ValueError: the mode is unknown, a deadline is given in asynchronous mode, or `graphs` is given in the mode
+            `neighbours`.
+
+    >>> Virtual(Network(compute=2.0)).traits.time_unit
+    2.0
+    """
+
+    network: Network | None = None
+    graphs: GraphSequence | None = None
+    every: float = 1.0
+    mode: Mode = "asynchronous"
+    deadline: float | str | None = None
+    _: KW_ONLY
+    resume: Resume | None = field(default=None, repr=False)
+    on_observation: Callable[[Simulation], None] | None = field(default=None, repr=False)
+    on_delivery: Callable[[Hashable, Hashable, Message], None] | None = field(default=None, repr=False)
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "deadline", quantity(self.deadline, "time", "deadline"))
+        require_mode(self.mode, cast("float | None", self.deadline), changing=self.graphs is not None)
+
+    @property
+    def traits(self) -> Traits:
+        """The properties of this engine that determine how a run is monitored and recorded."""
+        network = self.network or Network()
+        return Traits(
+            name="virtual",
+            graphs=self.graphs,
+            time_unit=network.compute.average,
+            waits=self.mode != "asynchronous",
+            in_seconds=network.in_seconds or isinstance(self.deadline, Timed),
+            wall_clock=False,
+            mean_outage=_mean_outage(network),
+        )
+
+    def played_schedule(self, game: Game) -> Schedule:
+        """Returns the `Schedule` that theoretical predictions assume.
+
+        With a global barrier, the schedule depends on the failures of the network, but not on its latencies or compute
+        times.
+        """
+        network, changing = self.network or Network(), self.graphs is not None
+        if self.mode == "asynchronous":
+            return schedule_of(network, game, changing=changing)
+        losses = {one.loss for one in (network.link, *network.links.values())}
+        fails = any((network.churn, network.link_churn, network.events, network.partitions)) or len(losses) > 1
+        if self.mode == "neighbours" or self.deadline is not None or fails:
+            return Schedule("rounds", known=False)
+        return schedule_of(Network(link=Link(loss=losses.pop())), game, changing=changing)
+
+    def stand_in(self, game: Game) -> StandIn:
+        """Returns a `Virtual` engine with the same network, graphs, mode and deadline."""
+        network = self.network or Network()
+        engine = Virtual(network, self.graphs, mode=self.mode, deadline=self.deadline)
+        return StandIn(engine, sizes_matter=network.has_bandwidth and network.message_size is None)
+
+    def checkpointing(self, storage: RunStorage) -> Checkpointing:
+        """Returns the object that saves and restores a run. It saves checkpoints after an observation."""
+        return LocalCheckpointing(storage, self, in_rounds=False)
+
+    def with_outputs(self, published: PublishedBatches | None, say: Callable[[str], None] | None = None) -> Self:
+        """Returns a copy of the engine that adds every delivered batch to `published`."""
+        return self if published is None else replace(self, on_delivery=published.add)
+
+
+def _mean_outage(network: Network) -> float:
+    """Returns the mean duration of a failure of a player or a link, or infinity if a failure may be permanent."""
+    if network.events or network.partitions or any(link.loss == 1 for link in (network.link, *network.links.values())):
+        return math.inf
+    return max((churn.down for churn in (network.churn, network.link_churn) if churn is not None), default=0.0)

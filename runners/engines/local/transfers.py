@@ -1,0 +1,44 @@
+"""A message or a pull request in transit."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, final
+
+from ....agents import Message
+
+
+@final
+@dataclass(eq=False, slots=True)
+class Transfer:
+    """A message or a pull request in transit.
+
+    Arguments:
+        message: the message. It is None for a request, and for a transfer that is lost.
+        sent: the number of moves that the receiver had made when the transfer was sent. A move in progress is included
+            if it had already read the receiver's mailbox.
+        round: the round that the transfer belongs to, if players wait for rounds.
+        lost: whether the transfer is lost. Its arrival event then delivers nothing, and only stops a player from
+            waiting for the transfer.
+    """
+
+    sender: Hashable
+    receiver: Hashable
+    message: Message | None
+    sent: int = 0
+    round: int = 0
+    lost: bool = False
+
+    def state(self, order: Mapping[Hashable, int]) -> tuple[list[Any], list[Any]]:
+        """Returns the transfer as two lists, for a checkpoint.
+
+        The first list holds the index of the sender, the index of the receiver, and the state of the message if
+        there is one. The second list holds `sent`, `round` and `lost`.
+        """
+        content = [order[self.sender], order[self.receiver], *(() if self.message is None else self.message.state())]
+        return content, [self.sent, self.round, self.lost]
+
+    @staticmethod
+    def from_state(names: Sequence[Hashable], content: Sequence[Any], fields: Sequence[Any]) -> "Transfer":
+        """Restores a transfer from its `state()`."""
+        sender, receiver = names[content[0]], names[content[1]]
+        return Transfer(sender, receiver, Message.from_state(sender, content[2:]) if content[2:] else None, *fields)

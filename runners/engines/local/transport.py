@@ -1,0 +1,165 @@
+"""Decides whether and when messages and requests arrive."""
+
+import math
+from collections import Counter
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import cache
+from typing import Any, TypeAlias, final
+
+import numpy as np
+
+from ...network.durations import Duration
+from ...network.settings import Link, Network
+from .event_queue import DELIVER, REQUEST, EventQueue
+from .shared_links import SharedLinks
+from .transfers import Transfer
+from .waiting import Waiting
+
+Edge: TypeAlias = tuple[Hashable, Hashable]
+
+
+@final
+class Transport:
+    """Applies the latencies, bandwidths and failures of a network, and schedules the arrivals.
+
+    A message is transmitted over the sender's uplink, the network path and the receiver's downlink at the same time. It
+    arrives one latency after the slowest of the three has finished transmitting it. Concurrent transfers share the
+    bandwidth of an uplink or a downlink (see `SharedLinks`), but each transfer gets the full bandwidth of its path.
+    Pull requests have no size and never queue.
+
+    Arguments:
+        queue: the event queue, in which arrivals are scheduled as `Transfer` objects.
+        order: a mapping from each player to its index.
+        wire: a function that returns the random generator of a sender.
+        latency_of: a function that takes a `Duration`, and returns the function that draws latencies from it.
+        counts: the message counter, whose entries `lost` and `replaced` this object increases.
+        waiting: the synchronisation rule, which is notified when a transfer begins and when it ends. It is None if no
+            player waits.
+
+    Attributes:
+        cut: the edges that are down.
+    """
+
+    def __init__(
+        self,
+        network: Network,
+        queue: EventQueue,
+        order: Mapping[Hashable, int],
+        wire: Callable[[Hashable], np.random.Generator],
+        latency_of: Callable[[Duration], Callable[..., float]],
+        counts: Counter[str],
+        waiting: Waiting | None,
+    ) -> None:
+        self._network, self._queue, self._order, self._wire = network, queue, order, wire
+        self._latency_of, self._counts, self._waiting = latency_of, counts, waiting
+        self._unit, self._sized = network.compute.average, network.has_bandwidth
+        self._shared = None
+        if network.uplink or network.downlink:
+            rates = self._rates(network.uplink), self._rates(network.downlink)
+            replaces = waiting is None or not waiting.needs_every_message
+            self._shared = SharedLinks(queue, order, *rates, self._size, replaces=replaces)
+        self._path = cache(self._path_of)
+        self._last_arrival = dict[Edge, float]()
+        self._turn = Counter[Edge]()  # The position of each edge in its latency trace.
+        self.cut = set[Edge]()
+
+    def _rates(self, given: float | Mapping[Hashable, float] | None) -> dict[Hashable, float]:
+        rates = given if isinstance(given, Mapping) else dict.fromkeys(self._order if given else (), given or 0.0)
+        return {player: rates[player] * self._unit for player in self._order if player in rates}
+
+    def _path_of(self, edge: Edge) -> tuple[Link, Callable[..., float], float, float]:
+        """Returns the properties of the network path that an edge uses.
+
+        They are the edge's `Link`, a function that draws the link's latency, the fixed latency between the two sites,
+        and the bandwidth of the path.
+        """
+        network = self._network
+        link = network.links.get(edge, network.link)
+        fixed, bandwidth = (0.0, math.inf) if network.routes is None else network.routes.between(*edge)
+        return link, self._latency_of(link.latency), fixed, min(bandwidth, link.bandwidth or math.inf)
+
+    def send(self, transfer: Transfer) -> None:
+        """Sends a message or a request."""
+        shared, waiting = self._shared, self._waiting
+        if shared is None or transfer.message is None or not shared.limit(transfer.sender, transfer.receiver):
+            self._dispatch(transfer, self._queue.time)
+            return
+        replaced = shared.add(transfer)
+        if waiting is not None:
+            waiting.expect(transfer.receiver, transfer.round)
+        if replaced is not None:
+            self._counts["replaced"] += 1
+            if waiting is not None:
+                waiting.settle(replaced.receiver, replaced.round)
+
+    def transmit(self, links: Sequence[int]) -> None:
+        """Handles the `TRANSMIT` events that are due now, and schedules the arrivals of the finished transfers."""
+        for transfer, started in self._shared.transmitted(links) if self._shared is not None else ():
+            self._dispatch(transfer, started)
+            if self._waiting is not None:
+                self._waiting.settle(transfer.receiver, transfer.round)
+
+    def _dispatch(self, transfer: Transfer, started: float) -> None:
+        """Schedules the arrival of a transfer, after any bandwidth-limited uplink and downlink have transmitted it.
+
+        A lost transfer delivers nothing, and a duplicated transfer arrives twice. `started` is the time at which the
+        transmission began.
+        """
+        edge = sender, receiver = transfer.sender, transfer.receiver
+        now, unit, rng, is_request = self._queue.time, self._unit, self._wire(sender), transfer.message is None
+        link, draw_latency, fixed, bandwidth = self._path(edge)
+        remaining = max(self._size(transfer) / bandwidth - (now - started) * unit, 0.0)
+        if self._is_cut(edge) or (link.loss and rng.random() < link.loss):
+            self._counts["lost"] += 1
+            if self._waiting is None or not self._waiting.has_rounds:
+                return
+            transfer.message, transfer.lost = None, True
+        for _ in range(2 if link.duplication and not transfer.lost and rng.random() < link.duplication else 1):
+            turn = self._turn[edge]
+            at = now + (draw_latency(sender, receiver, now * unit, rng, turn) + fixed + remaining) / unit
+            self._turn[edge] = turn + 1
+            if link.ordered and not transfer.lost:
+                at = self._last_arrival[edge] = max(at, self._last_arrival.get(edge, 0.0))
+            if self._waiting is not None:
+                self._waiting.expect(sender if is_request else receiver, transfer.round)
+            self._queue.at(at, REQUEST if is_request else DELIVER).append(transfer)
+
+    def arrivals(self, transfers: list[Transfer], *, requests: bool) -> list[Transfer]:
+        """Marks the transfers that are due now as finished, and returns the transfers that were not lost."""
+        if self._waiting is None:
+            return transfers
+        for transfer in transfers:
+            self._waiting.settle(transfer.sender if requests else transfer.receiver, transfer.round)
+        return [transfer for transfer in transfers if not transfer.lost]
+
+    def _size(self, transfer: Transfer) -> float:
+        message = transfer.message
+        return (self._network.message_size or message.nbytes) if self._sized and message is not None else 0.0
+
+    def _is_cut(self, edge: Edge) -> bool:
+        if self.cut and edge in self.cut:
+            return True
+        partitions = self._network.partitions
+        return bool(partitions) and any(one.separates(self._queue.time * self._unit, *edge) for one in partitions)
+
+    def state(self) -> dict[str, Any]:
+        """Returns the state of the transport for a checkpoint. Players are identified by index.
+
+        The state does not include the transfers that are in the event queue.
+        """
+        order = self._order
+        return {
+            "cut": sorted([order[a], order[b]] for a, b in self.cut),
+            "link_turn": [[order[a], order[b], count] for (a, b), count in self._turn.items()],
+            "last_arrival": [[order[a], order[b], at] for (a, b), at in self._last_arrival.items()],
+            **({} if self._shared is None else {"shared": self._shared.state()}),
+        }
+
+    def load(self, state: Mapping[str, Any]) -> None:
+        """Restores the state of the transport from the result of `state()`."""
+        names = list(self._order)
+        self.cut = {(names[a], names[b]) for a, b in state["cut"]}
+        self._turn = Counter({(names[a], names[b]): count for a, b, count in state["link_turn"]})
+        self._last_arrival = {(names[a], names[b]): at for a, b, at in state["last_arrival"]}
+        if self._shared is not None:
+            self._shared.load(state["shared"], names)

@@ -1,0 +1,1 @@
+"""The statistical tests that decide how a run ended."""

@@ -1,0 +1,264 @@
+"""Conversion of a run's trace into the time series on which its outcome and failure modes are tested."""
+
+import math
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from scipy.sparse import csr_array
+
+from ....games import BoundaryError, FleetGame, Game, GameError, Prediction, predict
+from ....games.game import unreached_players
+from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
+from ....games.theory.schedule import Schedule
+from ....topology import UnanchoredError, validate
+from ...engines.observation import LazySequence, PlayerArrays
+from ..monitor import Record
+from .comparison import Array
+
+_MOST_VALUES = 20_000_000
+"""The limit on the size of a trace, counted as records × players × statistics. A larger trace is subsampled."""
+
+_ZERO = 1e-7
+"""An error in a probability counts as zero up to this size, to allow for rounding in single precision."""
+
+_MOST_PLAYERS = 20_000
+"""The largest number of players for which `Evidence` includes each player's counts and mean parameters."""
+
+
+@dataclass(frozen=True, eq=False)
+class Evidence:
+    """The time series of a run with T records and N players. A field that does not apply is None.
+
+    Per-player metrics are lazy sequences of T arrays, which are read on access. Iterating over them therefore needs no
+    more memory for a long run than for a short one.
+
+    Arguments:
+        game: a `Game`, or a `FleetGame`, whose players are aggregated and treated as one.
+        times: the time of each record, `[T]`.
+        errors: the root mean square of μ_i − μ*_i, T arrays `[N]`. Here μ_i holds the mean parameters of player i, and
+            μ*_i holds their values at the equilibrium.
+        floors: each player's predicted noise floor. It is predicted for the actual schedule if possible, and otherwise
+            for a schedule without message loss and delay.
+        exact: whether `floors` are for the actual schedule.
+        slowest: the predicted slope of the logarithm of the error against time, in the limit of a long run. Like
+            `floors`, it is predicted for the actual schedule if possible.
+        moves: the number of moves so far, T arrays `[N]`.
+        heard: the number of messages received so far, T arrays `[N]`. Rejected and outdated messages count, but
+            duplicates do not.
+        sent: a matrix, `[N, N]`, whose entry (i, j) is the number of messages that player i is expected to be sent each
+            time player j moves. The matrix ignores message loss.
+        staleness: the mean age of the messages that each player holds, T arrays `[N]`.
+        means: the mean parameters, T arrays `[N, d]`.
+        closed_form: the closed form of the game. A black-box model that declares a family is compared with that family.
+        ideal: the prediction from `closed_form` for the run's clock, assuming no message loss or delay.
+        lost: the players that no real data reaches.
+        regrets: the regrets in nats, T arrays `[N]`.
+        counts: the move and message counts of the players at each record.
+        declared: the game in which each black-box model is replaced by its declared family. `closed_form` is the closed
+            form of this game.
+        long_run: whether the graphs keep changing, so that errors are measured from the long-run mean.
+    """
+
+    game: Any
+    times: Array
+    errors: Sequence[Array] | None
+    floors: Array | None
+    exact: bool
+    slowest: float | None
+    moves: Sequence[Array] | None = None
+    heard: Sequence[Array] | None = None
+    sent: csr_array | None = None
+    staleness: Sequence[Array] | None = None
+    means: Sequence[Array] | None = None
+    closed_form: ClosedForm | None = None
+    ideal: Prediction | None = None
+    lost: tuple[Hashable, ...] = ()
+    regrets: Sequence[Array] | None = None
+    counts: Sequence[PlayerArrays] | None = None
+    declared: Game | None = None
+    long_run: bool = False
+
+    @property
+    def half(self) -> slice:
+        """The slice of the records in the last half of the run, on which the outcome is tested."""
+        return slice(int(np.searchsorted(self.times, self.times[-1] / 2)), None)
+
+    @property
+    def floor(self) -> float | None:
+        """The root mean square of the players' noise floors, or None if the floors or the errors are unknown."""
+        return None if self.floors is None or self.errors is None else float(np.sqrt((self.floors**2).mean()))
+
+    @cached_property
+    def squares(self) -> Array | None:
+        """The mean squared error over all players at each record, `[T]`."""
+        return None if self.errors is None else np.array([(errors**2).mean() for errors in self.errors])
+
+    @property
+    def noise_has_died_out(self) -> bool:
+        """Whether sampling noise has vanished from the run.
+
+        This is true if all players send stratified rows of discrete variables, and all were exactly at the equilibrium
+        throughout the last half of the run.
+        """
+        if self.squares is None or not isinstance(self.game, Game) or not self.squares[self.half].max() <= _ZERO**2:
+            return False
+        specs = self.game.specs.values()
+        return all(s.stratified and all(v.kind in ("binary", "categorical") for v in s.variables) for s in specs)
+
+    @cached_property
+    def loss_and_delay(self) -> tuple[float, float] | None:
+        """Estimates of the fraction of messages that were lost, and of the delay of delivered messages in moves.
+
+        Both estimates come from a linear fit of the number of received messages against the number of sent messages,
+        over the last half of the run. The value is None if the run has too few records of these numbers for a fit.
+        """
+        if self.heard is None or self.sent is None or self.moves is None:
+            return None
+        half, per_mover = self.half, self.sent.sum(axis=0)
+        came = np.array([heard.sum() for heard in self.heard[half]])
+        sent = np.array([per_mover @ moves for moves in self.moves[half]])  # expected without delay and loss
+        if len(self.times) < 4 or sent[-1] <= 0 or np.ptp(sent) <= 0:
+            return None
+        slope = float(np.polyfit(sent, came, 1)[0])
+        lost = min(max(1 - slope, 0.0), 1.0)
+        missing = (sent - came / max(slope, 0.05)).mean()
+        per_move = float(sent[-1] / max(self.moves[-1].mean(), 1e-300))
+        late = max(float(missing) / max(per_move, 1e-300), 0.0) if slope > 0.05 else 0.0
+        return (0.0 if lost < 0.01 else lost), (0.0 if late < 0.05 else late)
+
+
+def gather(game: Game | FleetGame, trace: Sequence[Record], prediction: Prediction) -> Evidence:
+    """Converts a trace into the time series (`Evidence`) on which a run is diagnosed.
+
+    A long trace is subsampled evenly. For a game with very many players, only aggregate metrics are kept.
+    """
+    floors, slowest = prediction.floors, prediction.asymptotic_rate
+    if isinstance(game, FleetGame):
+        together = [record.without_players() for record in trace]
+        pooled = [np.array([r.error_rms], np.float64) for r in together]  # NaN for None
+        floors = None if prediction.noise_floor_rms is None else np.array([prediction.noise_floor_rms])
+        return Evidence(game, np.array([r.time for r in together]), pooled, floors, exact=True, slowest=slowest)
+    by_player = len(game.players) <= _MOST_PLAYERS
+    first = _arrays(trace[0]).mean if by_player else None
+    values = len(trace) * len(game.players) * (1 if first is None else max(first.shape[1], 1))
+    stride = max(1, math.ceil(values / _MOST_VALUES))
+    kept = LazySequence(len(trace), trace.__getitem__)[(len(trace) - 1) % stride :: stride]  # ends with the last record
+    together = [record.without_players() for record in kept]
+
+    def series(read: Callable[[Record], Any]) -> Sequence[Array]:
+        return LazySequence(len(kept), lambda k: np.asarray(read(kept[k]), np.float64))
+
+    means = series(lambda r: _arrays(r).mean) if by_player and _have_means(kept) else None
+    declared, closed_form, ideal = _declared_theory(game, prediction, means)
+    errors = series(lambda r: r.errors) if all(r.error_rms is not None for r in together) else None
+    if errors is None and closed_form is not None and means is not None:
+        errors = LazySequence(len(means), lambda k: np.sqrt(((means[k] - closed_form.equilibrium) ** 2).mean(axis=-1)))
+    regrets = series(lambda r: r.regrets) if all(r.nash_gap is not None for r in together) else None
+    if regrets is None and closed_form is not None and means is not None:
+        regrets = LazySequence(len(means), lambda k: closed_form.regrets(means[k]))
+    heard = series(_messages_heard) if by_player else None
+    if heard is not None and together[-1].messages and not heard[-1].any():
+        heard = None  # an engine that does not count messages
+    return Evidence(
+        game=game,
+        times=np.array([r.time for r in together]),
+        errors=errors,
+        floors=ideal.floors if floors is None and ideal is not None else floors,
+        exact=floors is not None or (ideal is not None and ideal.schedule == prediction.schedule),
+        slowest=ideal.asymptotic_rate if slowest is None and ideal is not None else slowest,
+        moves=series(lambda r: _arrays(r).moves) if by_player else None,
+        heard=heard,
+        sent=messages_per_move(game) if by_player else None,
+        staleness=series(lambda r: _arrays(r).staleness) if by_player else None,
+        means=means,
+        closed_form=closed_form,
+        ideal=ideal,
+        lost=unreached_by_real_data(game),
+        regrets=regrets,
+        counts=LazySequence(len(kept), lambda k: _arrays(kept[k])) if by_player else None,
+        declared=declared,
+        long_run=prediction.long_run is not None,
+    )
+
+
+def _arrays(record: Record) -> PlayerArrays:
+    return PlayerArrays.of(record.players, record.present)
+
+
+def _have_means(records: Sequence[Record]) -> bool:
+    """Returns whether all records have the mean parameters of all players, with the same shape."""
+    means = (_arrays(record).mean for record in records)
+    first = next(means)
+    return first is not None and all(mean is not None and mean.shape == first.shape for mean in means)
+
+
+def _messages_heard(record: Record) -> Any:
+    players = _arrays(record)
+    return players.rejected + players.received.get("accepted", 0) + players.received.get("outdated", 0)
+
+
+def messages_per_move(game: Game) -> csr_array:
+    """Returns how many messages each player is expected to receive when a given player moves once, `[N, N]`.
+
+    Rows are receivers, and columns are the players that move. Pushed messages are counted in the column of their
+    sender. Pulled messages are counted on the diagonal, because the receiver's own move causes them. Message loss is
+    ignored.
+    """
+    graph, names = game.graph, game.players
+    position = {p: k for k, p in enumerate(names)}
+    senders = {p: [j for j in graph.pred[p] if j != p and graph.edges[j, p]["alpha"] > 0] for p in names}
+    audience = Counter(j for neighbours in senders.values() for j in neighbours)
+    entries = []
+    for i, player in enumerate(names):
+        for j in senders[player]:
+            gossip = game.specs[j].gossip
+            if gossip.pushes:
+                share = 1.0 if gossip.fan_out is None else min(1.0, gossip.fan_out / audience[j])
+                entries.append((share / (gossip.every or np.inf), i, position[j]))
+        gossip, degree = game.specs[player].gossip, len(senders[player])
+        if gossip.pulls:
+            asked = min(degree, gossip.fan_out or game.specs[player].neighbour_limit or degree)
+            entries.append((asked / (gossip.every or np.inf), i, i))
+    messages, listeners, movers = np.reshape(entries, (-1, 3)).T
+    return csr_array((messages, (listeners.astype(np.int64), movers.astype(np.int64))), shape=(len(names), len(names)))
+
+
+def _declared_theory(
+    game: Game, prediction: Prediction, means: Sequence[Array] | None
+) -> tuple[Game | None, ClosedForm | None, Prediction | None]:
+    """Builds the game in which each black-box model is replaced by the exponential family that it declares.
+
+    Returns that game, its closed form, and its prediction for a schedule without message loss or delay.
+
+    These are the fields `declared`, `closed_form` and `ideal` of `Evidence`. All three are None if no closed form
+    applies.
+    """
+    if prediction.long_run is not None or any(spec.family is None for spec in game.specs.values()):
+        return None, None, None
+    try:
+        specs = {p: spec if spec.model is None else replace(spec, model=None) for p, spec in game.specs.items()}
+        declared = Game(game.graph, specs, anchored=game.anchored)
+        closed_form = ClosedForm.of(declared)
+    except (NoClosedFormError, BoundaryError, GameError):
+        return None, None, None
+    if means is not None and means[0].shape != closed_form.equilibrium.shape:
+        return None, None, None
+    lossless = Schedule(prediction.schedule.clock)
+    if prediction.schedule == lossless and prediction.floors is not None:
+        return declared, closed_form, prediction
+    return declared, closed_form, predict(declared, lossless, closed_form=closed_form)
+
+
+def unreached_by_real_data(game: Game) -> tuple[Hashable, ...]:
+    """Returns the players that no real data reaches."""
+    if game.anchored:
+        return ()
+    try:
+        validate(game.graph)
+    except UnanchoredError as error:
+        return error.players
+    return unreached_players(game)

@@ -1,0 +1,1 @@
+"""The quality of the players' models and of the rows that they generate."""

@@ -1,0 +1,703 @@
+"""Evaluation of generated rows against real rows.
+
+`Examiner` computes class shares, `Variety` and `Quality`. For tables, `resemblance_of` compares the columns.
+"""
+
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
+from importlib.util import find_spec
+from typing import Any, Protocol, final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from ....agents.metrics.gains import Gains
+from ....agents.metrics.regret import RegretEstimate
+from ....agents.metrics.scores import Scores, bits_together
+from ....agents.models.text_judge import distinct_ngrams, self_similarity
+from ....agents.weighting.guard import energy_test, features
+from ....games import Batch, Game, GameError, Space
+from ....games.data.sets.words import Alphabet
+from ....games.data.tables.columns import Column
+from ....games.data.tables.grid import PRESENT, UNKNOWN
+from ....games.data.texts import decode_texts
+from ....games.game import lacks_fixed_equilibrium
+from ....games.player_spec import class_histogram, class_shares_among, label_of
+from ....games.space import is_text
+from ....games.theory.mixtures import predicted_mixtures, private_mixtures, total_variation
+from ....topology import UnanchoredError
+from ...engines.observation import Observation
+from .class_presence import ClassPresence
+from .pooled_gains import with_pooled_gains
+from .table_rows import table_columns as table_columns
+from .table_rows import table_rows
+
+
+@dataclass(frozen=True, slots=True)
+class Variety:
+    """The diversity of generated rows, relative to the pooled private rows of all players.
+
+    Arguments:
+        diversity: the variance of generated rows divided by that of real rows, summed over features that are scaled by
+            their real standard deviation. It is 1 if both vary equally, and 0 if all generated rows are the same.
+        distance: the energy coefficient between generated and real rows, from 0 (same distribution) to 1.
+        lost: the number of classes whose share of the generated rows is below a tenth of their share of the real rows,
+            or None if there are no classes. Errors of an evaluation classifier can hide a lost class.
+        distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
+        copied: for texts, the share of generated six-word passages that also occur in a private text.
+        unknown: for texts, the share that the evaluation classifier assigns to none of the classes.
+    """
+
+    diversity: float
+    distance: float
+    lost: int | None
+    distinct: float | None = None
+    copied: float | None = None
+    unknown: float | None = None
+
+
+@dataclass(frozen=True, eq=False)
+class Measurement:
+    """The metrics of all players at one measurement, in the order of the graph. A metric that does not apply is None.
+
+    Arguments:
+        time: the time in moves per player.
+        seconds: the wall-clock seconds since the players first published messages.
+        players: the names of the players.
+        shares: the class shares of each player's generated rows, `[k]`.
+        total_variations: the total variation distances between these shares and the predicted ones.
+        regrets: for each player, an estimate of a lower bound on its regret.
+        figures: each player's metrics by name; see `agents.metrics.measures`.
+        scores: each player's scores on the test set.
+        distance_to_expected: for each player, the total variation distance between its class shares and the shares that
+            are expected from the messages it has received so far. These distances are filled in after the run has
+            ended.
+        varieties: the diversity of each player's generated rows. It is not computed for more than 200 players.
+        gains: each player's gains over training alone, keyed by the player's name as a string. Gains are measured only
+            at the end of a run.
+    """
+
+    time: float
+    seconds: float
+    players: tuple[Hashable, ...]
+    shares: tuple[NDArray[np.float64] | None, ...]
+    total_variations: tuple[float | None, ...]
+    regrets: tuple[RegretEstimate | None, ...]
+    figures: tuple[Mapping[str, float | None], ...]
+    scores: tuple[Scores | None, ...]
+    distance_to_expected: tuple[float | None, ...] = ()
+    varieties: tuple[Variety | None, ...] = ()
+    gains: Mapping[str, Gains] = field(default_factory=dict)
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update({"gains": {}, **state})  # pickles of released versions lack this field
+
+    def figure(self, name: str) -> tuple[float | None, ...]:
+        """Returns each player's value of the metric `name`, or None for a player without it.
+
+        See `agents.metrics.measures`.
+        """
+        return tuple(figures.get(name) for figures in self.figures)
+
+    @property
+    def held_out(self) -> tuple[float | None, ...]:
+        """The mean log-density of each player's private holdout set, in nats per row."""
+        return self.figure("held_out")
+
+    @property
+    def bits_per_byte(self) -> float | None:
+        """The bits per byte on the test texts, averaged over the players, or None without test texts."""
+        bits = [s.bits_per_byte for s in self.scores if s is not None and s.bits_per_byte is not None]
+        return sum(bits) / len(bits) if bits else None
+
+    @property
+    def bits_together(self) -> float | None:
+        """The bits per byte on the test texts of an ensemble that averages the predictions of all players.
+
+        The value is None for a run that was loaded from disk.
+        """
+        return bits_together([s.by_byte for s in self.scores if s is not None and s.by_byte is not None])
+
+    @property
+    def accuracies(self) -> tuple[float | None, ...]:
+        """The classification accuracy of each player on the test set."""
+        return tuple(None if s is None else s.accuracy for s in self.scores)
+
+
+@dataclass(frozen=True)
+class Quality:
+    """How close generated rows are to real rows, measured in the features of the evaluation classifier.
+
+    Arguments:
+        frechet: the squared Fréchet distance (FID in these features) to the real rows of the player's own classes
+            (`own`), of the other classes (`other`), and of all classes (`all`).
+        two_sample: the accuracy of a classifier two-sample test between generated rows and real rows. The real rows are
+            drawn with the class shares that theory predicts for the player. It is 0.5 if the classifier cannot
+            distinguish them.
+        p_value: the p-value of that accuracy under the hypothesis that generated and real rows have the same
+            distribution.
+        distinct: for texts, the share of distinct word bigrams among all bigrams. It is 1 if none is repeated.
+        similarity: for texts, the mean similarity of two generated texts, from 0 to 1.
+        share_errors: for texts, the standard errors of the class shares, `[k]`, including classification errors.
+    """
+
+    frechet: Mapping[str, float]
+    two_sample: float | None
+    p_value: float | None
+    distinct: float | None = None
+    similarity: float | None = None
+    share_errors: list[float] | None = None
+
+
+class Labeller(Protocol):
+    """A classifier of generated rows."""
+
+    @property
+    def carrier(self) -> str | None:
+        """The name of the variable that the classifier takes as input.
+
+        It is None if the class can be determined from any of the variables that a message may contain.
+        """
+        ...
+
+    def shares(self, batch: Batch) -> NDArray[np.float64] | None:
+        """Returns the share of each class, `[k]`, or None if the rows cannot be classified."""
+        ...
+
+    def classes(self, batch: Batch) -> NDArray[Any] | None:
+        """Returns the class of each row, `[n]`, or None if the rows cannot be classified."""
+        ...
+
+
+@dataclass(frozen=True, eq=False)
+class References:
+    """Real reference rows, and the evaluation classifier that labels generated rows.
+
+    Arguments:
+        judge: the evaluation classifier, which computes classes and features, such as `agents.models.neural.Judge` for
+            images or `TextJudge` for texts.
+        variable: the variable that it classifies.
+        features: the features of the real rows, `[n, d]`.
+        labels: the classes of the real rows, `[n]`.
+        names: the names of the classes; empty if they are only numbered.
+    """
+
+    judge: Any
+    variable: str
+    features: NDArray[np.float32]
+    labels: NDArray[np.int64]
+    names: tuple[str, ...] = ()
+
+    @property
+    def carrier(self) -> str | None:
+        """The variable that the evaluation classifier takes as input."""
+        return self.variable
+
+    def shares(self, batch: Batch) -> NDArray[np.float64] | None:
+        """Returns the share of each of the k classes among the rows of a batch, `[k]`.
+
+        The result is None if the batch lacks the classifier's input variable, or if no row is of a known class.
+        """
+        shares = np.asarray(self.judge.shares(batch[self.variable])) if self.variable in batch.space else None
+        return shares if shares is not None and shares.any() else None
+
+    def classes(self, batch: Batch) -> NDArray[Any] | None:
+        """Returns the class of each row, `[n]`, or None if the batch lacks the classifier's input variable."""
+        return np.asarray(self.judge.classes(batch[self.variable])) if self.variable in batch.space else None
+
+    def view(self, batch: Batch) -> NDArray[Any] | None:
+        """Returns the d features that the classifier computes for each of the n rows of a batch, `[n, d]`.
+
+        The result is None if the batch lacks the classifier's input variable.
+        """
+        return np.asarray(self.judge.features(batch[self.variable])) if self.variable in batch.space else None
+
+    @cached_property
+    def _presence(self) -> ClassPresence:
+        return ClassPresence(self.features, self.labels)
+
+
+_MOST_COMPARED = 200
+"""The largest number of players for which diversity is computed."""
+
+
+@final
+@dataclass(frozen=True, eq=False)
+class Examiner:
+    """Evaluates the rows that players generate.
+
+    Generated rows are classified by `references`. If there are no references, the label in each generated row is used.
+
+    Players may have different variables. If a player lacks the label or the evaluation classifier's input variable, no
+    class metrics are computed for that player.
+
+    Arguments:
+        references: the classifier of generated rows: `References`, or a `LanguageIdentifier` for words.
+        label: the variable that holds the class. By default it is the players' only categorical variable, provided that
+            this variable is the same for all players.
+        alphabets: the alphabet of each variable that holds words. The alphabet is used to display the words as text.
+    """
+
+    game: Game
+    references: Labeller | None = None
+    label: str | None = None
+    alphabets: Mapping[str, Alphabet] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        spaces = [self.game.space(player) for player in self.game.players]
+        if self.label is None:
+            labels = set(map(label_of, spaces)) - {None}
+            object.__setattr__(self, "label", labels.pop() if len(labels) == 1 else None)
+        elif not any(self.label in space for space in spaces):
+            object.__setattr__(self, "label", None)
+
+    @cached_property
+    def predicted(self) -> NDArray[np.float64] | None:
+        """The predicted class shares of each player at equilibrium, `[N, k]`.
+
+        The value is None if the game has no classes, no real data or no fixed equilibrium. The row of a player without
+        a prediction is NaN; see `games.theory.predicted_mixtures`.
+        """
+        if lacks_fixed_equilibrium(self.game):
+            return None
+        if self.label is None and self.references is None:  # the rows that are sent cannot be classified
+            return None
+        if self.label is None and any(self.game.specs[p].class_shares is None for p in self.game.players):
+            return None
+        carrier = None if self.references is None else self.references.carrier
+        try:
+            return predicted_mixtures(self.game, self.label, carrier=carrier)
+        except (UnanchoredError, GameError):  # some player is not reached by real data, or classes are unknown
+            return None
+
+    @cached_property
+    def private(self) -> NDArray[np.float64] | None:
+        """The class shares of each player's private rows, `[N, k]`, or None if any player has no predicted shares."""
+        if self.predicted is None or np.isnan(self.predicted).any():
+            return None
+        carrier = None if self.references is None else self.references.carrier
+        try:
+            return private_mixtures(self.game, self.label, carrier=carrier)
+        except GameError:  # rows of joint tables may lack the class
+            return None
+
+    @cached_property
+    def real(self) -> "RealRows | None":
+        """The real rows with which the diversity of generated rows is compared, or None for more than 200 players.
+
+        They are normally sampled from the private rows of all players. If there is an evaluation classifier, they are
+        sampled from the whole data set instead, and are represented by the classifier's features.
+        """
+        if len(self.game.players) > _MOST_COMPARED:
+            return None
+        references, specs = self.references, [self.game.specs[p] for p in self.game.players]
+        if isinstance(references, References):
+            chosen = np.random.default_rng(0).permutation(len(references.labels))[:_ROWS]
+            owned = [spec.class_shares for spec in specs if spec.class_shares is not None]
+            classes = np.mean(owned, axis=0) if owned else np.bincount(references.labels) / len(references.labels)
+            return RealRows(references.features[chosen], references.view, classes)
+        if self.label is None:
+            return RealRows.of(self.game, None)
+        parts = [part for spec in specs for part in spec.parts if self.label in part.space]
+        return RealRows.of(self.game, class_shares_among(parts, self.label) if parts else None)
+
+    def predicted_of(self, player: Hashable) -> NDArray[np.float64] | None:
+        """Returns the predicted class shares of one player, `[k]`, or None if there is no prediction."""
+        shares = None if self.predicted is None else self.predicted[list(self.game.players).index(player)]
+        return None if shares is None or np.isnan(shares).any() else shares
+
+    def own_classes(self, player: Hashable) -> list[int]:
+        """Returns the classes in a player's private rows."""
+        spec = self.game.specs[player]
+        if spec.class_shares is not None:
+            return [int(c) for c in np.flatnonzero(spec.class_shares)]
+        if spec.summary is not None and spec.summary.class_shares is not None and spec.summary.label == self.label:
+            return [int(c) for c in np.flatnonzero(spec.summary.class_shares)]
+        labels = [rows[self.label] for rows in spec.parts if self.label is not None and self.label in rows.space]
+        return [int(c) for c in np.unique(np.concatenate(labels))] if labels else []
+
+    def shares(self, batch: Batch | None) -> NDArray[np.float64] | None:
+        """Returns the class shares of generated rows, `[k]`, or None if the rows cannot be classified.
+
+        The evaluation classifier assigns the classes. If there is no classifier, the generated labels are used.
+        """
+        if not batch:
+            return None
+        if self.references is not None:
+            return self.references.shares(batch)
+        return class_histogram(batch, self.label) if self.label is not None and self.label in batch.space else None
+
+    def classes(self, batch: Batch) -> NDArray[Any] | None:
+        """Returns the class of each generated row, `[n]`, or None if the rows cannot be classified.
+
+        The evaluation classifier assigns the classes. If there is no classifier, the generated labels are used.
+        """
+        if self.references is not None:
+            return self.references.classes(batch)
+        return batch[self.label] if self.label is not None and self.label in batch.space else None
+
+    def classes_present(self, batch: Batch | None) -> list[int] | None:
+        """Returns the classes that occur among generated rows more often than classification errors can explain.
+
+        See `ClassPresence` for the test. The result is None if the test does not apply. This is the case if the rows
+        are classified by their own label, or by a `Labeller` without features, such as `LanguageIdentifier`. It is also
+        the case if the rows lack the classifier's input variable.
+        """
+        references = self.references
+        if not batch or not isinstance(references, References) or not len(references.labels):
+            return None
+        features = references.view(batch)
+        return None if features is None else references._presence.present(features)
+
+    def examine(self, observed: Observation) -> Measurement:
+        """Computes the measurement from an observation that includes generated rows and player metrics."""
+        players = tuple(self.game.players)
+        samples = [observed.samples.get(p) for p in players]
+        shares = tuple(map(self.shares, samples))
+        distances = [
+            None if measured is None or predicted is None else total_variation(measured, predicted)
+            for measured, predicted in zip(shares, map(self.predicted_of, players), strict=True)
+        ]
+        return Measurement(
+            observed.time,
+            observed.seconds,
+            players,
+            shares,
+            tuple(distances),
+            tuple(observed.regret_estimates.get(p) for p in players),
+            figures=tuple(observed.figures.get(p, {}) for p in players),
+            scores=tuple(observed.scores.get(p) for p in players),
+            varieties=tuple(map(self._variety, samples, shares)),
+            gains=with_pooled_gains(self.game, observed.baselines),
+        )
+
+    @cached_property
+    def private_texts(self) -> "PrivateTexts | None":
+        """The six-word passages in the players' private texts, or None if no player has texts.
+
+        They are used to detect generated text that copies a private text.
+        """
+        return PrivateTexts.of(self.game)
+
+    def _variety(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
+        """Returns the `Variety` of a batch of generated rows.
+
+        For texts it includes the share of copied passages, the share of distinct bigrams, and the share of texts that
+        are assigned to no class.
+        """
+        variety = None if self.real is None else self.real.compare(batch, shares)
+        text = None if batch is None else next((v.name for v in batch.space if is_text(v)), None)
+        if variety is None or batch is None or text is None:
+            return variety
+        texts, references = decode_texts(batch[text]), self.references
+        judge = references.judge if isinstance(references, References) and references.variable == text else None
+        return replace(
+            variety,
+            distinct=distinct_ngrams(texts),
+            copied=None if self.private_texts is None else self.private_texts.copied(texts),
+            unknown=None if judge is None else float(1 - judge.known(batch[text]).mean()),
+        )
+
+    def quality(
+        self,
+        player: Hashable,
+        batch: Batch | None,
+        rng: np.random.Generator,
+        shares: NDArray[np.float64] | None = None,
+    ) -> Quality | None:
+        """Measures how close a player's generated rows are to real rows.
+
+        The result is None if the examiner has no `References`, if there are no generated rows, or if torchmetrics is
+        not installed. A Fréchet distance is omitted unless both samples have more rows than features. Standard errors
+        of class shares are computed if `shares` is given.
+        """
+        real = self.references
+        if not isinstance(real, References) or not batch or real.variable not in batch.space:
+            return None
+        if find_spec("torchmetrics") is None:  # the evaluation classifier of texts works without this package
+            return None
+        from ....agents.models.neural.judge import frechet_distance, two_sample_test
+
+        generated = real.judge.features(batch[real.variable])
+        own = np.isin(real.labels, self.own_classes(player))
+        parts = {"own": own, "other": ~own, "all": np.ones_like(own)}
+        enough = real.features.shape[1] + 1  # fewer rows have no covariance of full rank
+        shown = {name: rows for name, rows in parts.items() if min(rows.sum(), len(generated)) >= enough}
+        frechet = {name: frechet_distance(real.features[rows], generated) for name, rows in shown.items()}
+        test = None
+        if len(generated) >= enough and (predicted := self.predicted_of(player)) is not None:
+            # Draw the same number of real rows, with the predicted class shares and without replacement.
+            counts = rng.multinomial(len(generated), predicted)
+            draws = [(np.flatnonzero(real.labels == c), count) for c, count in enumerate(counts)]
+            if all(count <= len(rows) for rows, count in draws):
+                chosen = np.concatenate([rng.choice(rows, count, replace=False) for rows, count in draws])
+                test = two_sample_test(real.features[chosen], generated, rng)
+        quality = Quality(frechet, None, None) if test is None else Quality(frechet, test.accuracy, test.p_value)
+        if not is_text(batch.space[real.variable]):
+            return quality
+        texts = decode_texts(batch[real.variable])
+        errors = None if shares is None else real.judge.share_errors(shares, len(batch)).tolist()
+        return replace(quality, distinct=distinct_ngrams(texts), similarity=self_similarity(texts), share_errors=errors)
+
+
+# --- diversity relative to the pooled private rows --------------------------------------------------------------------
+
+_ROWS = 300
+"""The number of real rows that are sampled to measure diversity, and the maximum number of generated rows used."""
+
+_MOST_FEATURES = 5000
+"""Without an evaluation classifier, diversity is measured only if a row has at most this many raw features."""
+
+_LOST = 0.1
+"""A class counts as lost if its share of the generated rows is below this fraction of its share of the real rows."""
+
+
+@final
+class RealRows:
+    """A pooled sample of all players' private rows, used as the reference for the diversity of generated rows.
+
+    Only the driver (the main process of the run) has access to the rows of all players.
+
+    Arguments:
+        rows: the rows as feature vectors, `[n, d]`.
+        view: a function that converts a generated batch to such vectors, or returns None if the batch lacks a variable
+            that is compared.
+        classes: the real share of each class, `[k]`, or None if the classes are unknown.
+    """
+
+    def __init__(
+        self, rows: NDArray[Any], view: Callable[[Batch], NDArray[Any] | None], classes: NDArray[np.float64] | None
+    ) -> None:
+        self._scale = rows.std(axis=0)
+        self._scale[self._scale == 0] = 1.0
+        self._rows, self._view, self._classes = rows / self._scale, view, classes
+
+    @staticmethod
+    def of(game: Game, classes: NDArray[np.float64] | None) -> "RealRows | None":
+        """Draws a sample of all players' private rows, restricted to the variables that all of these rows have.
+
+        The result is None if there is no such variable, or if the variables have too many features.
+        """
+        parts = [part for player in game.players for part in game.specs[player].parts]
+        space = parts[0].space if parts else None
+        for part in parts[1:]:
+            space = None if space is None else space.intersection(part.space)
+        variables = tuple(v for v in space or () if v.gap_of is None)
+        if not variables or sum(v.size * (v.categories or 1) for v in variables) > _MOST_FEATURES:
+            return None
+        space = Space(variables)
+        rng = np.random.default_rng(0)
+        sizes = np.array([len(part) for part in parts])
+        drawn = [  # every row has the same probability
+            part.restrict(space).select(rng.integers(len(part), size=count))
+            for part, count in zip(parts, rng.multinomial(_ROWS, sizes / sizes.sum()), strict=True)
+        ]
+        return RealRows(features(Batch.concatenate(drawn), space), partial(_features_over, space), classes)
+
+    def compare(self, batch: Batch | None, shares: NDArray[np.float64] | None) -> Variety | None:
+        """Measures the diversity of a batch of generated rows, relative to the real rows.
+
+        The result is None if the batch has fewer than two rows, or lacks a variable that is compared.
+
+        Arguments:
+            batch: the rows that a player generated.
+            shares: their class shares, `[k]`.
+        """
+        generated = None if batch is None or len(batch) < 2 else self._view(batch.select(slice(_ROWS)))
+        if generated is None:
+            return None
+        generated = generated / self._scale
+        real, varied = self._rows.var(axis=0).sum(), generated.var(axis=0).sum()
+        lost = None
+        if shares is not None and self._classes is not None and len(shares) == len(self._classes):
+            lost = int(((self._classes > 0) & (shares < _LOST * self._classes)).sum())
+        return Variety(float(varied / real) if real else 1.0, energy_test(self._rows, generated).coefficient, lost)
+
+
+def _features_over(space: Space, batch: Batch) -> NDArray[Any] | None:
+    return features(batch, space) if all(name in batch.space for name in space.names) else None
+
+
+_PASSAGE = 6
+"""The number of consecutive words in a passage. Copied text is detected passage by passage."""
+
+
+@final
+class PrivateTexts:
+    """All passages of six consecutive words in the players' private texts, used to detect copied text.
+
+    Only the driver has access to the texts of all players.
+
+    >>> from nashgossip.games.data.texts import encode_texts
+    >>> PrivateTexts([encode_texts(["one two three four five six"], 40)]).copied(["zero one two three four five six"])
+    0.5
+    """
+
+    def __init__(self, texts: Sequence[NDArray[Any]]) -> None:
+        self._passages = {passage for rows in texts for passage in _passages(decode_texts(rows))}
+
+    @staticmethod
+    def of(game: Game) -> "PrivateTexts | None":
+        """Collects the word passages of all private texts in a game, or returns None if no player has texts."""
+        parts = [part for player in game.players for part in game.specs[player].parts]
+        texts = [part[v.name] for part in parts for v in part.space if is_text(v)]
+        return PrivateTexts(texts) if texts else None
+
+    def copied(self, texts: Sequence[str]) -> float | None:
+        """Returns the share of the six-word passages in `texts` that also occur in a player's private text.
+
+        The result is None if every text has fewer than six words.
+        """
+        matches = [passage in self._passages for passage in _passages(texts)]
+        return sum(matches) / len(matches) if matches else None
+
+
+def _passages(texts: Sequence[str]) -> Iterator[tuple[str, ...]]:
+    for text in texts:
+        words = text.split()
+        yield from (tuple(words[k : k + _PASSAGE]) for k in range(len(words) - _PASSAGE + 1))
+
+
+# --- resemblance: the columns of tables -------------------------------------------------------------------------------
+
+_BINS = 10
+"""The number of bins for a numeric column whose joint distribution with another column is compared."""
+
+
+@dataclass(frozen=True, eq=False)
+class Resemblance:
+    """Similarity scores of synthetic and real tables, from 0 to 1, where 1 means that they are alike.
+
+    A numeric column scores 1 − D, where D is the Kolmogorov-Smirnov statistic, and a categorical column scores 1 minus
+    the total variation distance. A pair of numeric columns without gaps scores 1 − |r − r'| / 2, where r is Pearson's
+    correlation. Any other pair scores 1 minus the total variation distance of the joint categories, with numbers
+    divided into ten bins. A gap (missing value) is treated as larger than all other values. The scores are not
+    comparable with those of the quality report of SDMetrics. That report treats gaps, dates and weakly related pairs
+    differently.
+
+    Arguments:
+        names: the names of the columns, at most the first 60.
+        scores: a matrix, `[k, k]`. The diagonal holds the score of each column, and the other entries hold the score of
+            each pair of columns. An entry is NaN if there is nothing to compare.
+    """
+
+    names: tuple[str, ...]
+    scores: NDArray[np.float64]
+
+    @property
+    def columns(self) -> float:
+        """The mean score of the columns."""
+        return float(np.nanmean(np.diag(self.scores)))
+
+    @property
+    def pairs(self) -> float | None:
+        """The mean score of the pairs of columns, or None if there is one column or no pair has a score."""
+        scores = self.scores[np.triu_indices(len(self.names), 1)]
+        return float(np.nanmean(scores)) if np.isfinite(scores).any() else None
+
+    def frame(self) -> Any:
+        """Returns a pandas frame with one row for each column of the table.
+
+        A row holds the column's `score`, the lowest score of any pair that includes the column (`worst_pair`), and the
+        other column of that pair (`with`).
+        """
+        import pandas as pd
+
+        pairs = np.where(np.eye(len(self.names), dtype=bool) | np.isnan(self.scores), np.inf, self.scores)
+        worst = pairs.argmin(axis=1)
+        rows = [
+            (name, score, row[k], self.names[k]) if np.isfinite(row[k]) else (name, score, None, None)
+            for name, score, row, k in zip(self.names, np.diag(self.scores), pairs, worst, strict=True)
+        ]
+        return pd.DataFrame(rows, columns=["column", "score", "worst_pair", "with"])
+
+    def as_json(self) -> dict[str, Any]:
+        """Returns the names and scores as plain values for a JSON file."""
+        return {"columns": list(self.names), "scores": self.scores.tolist()}
+
+    @classmethod
+    def from_json(cls, stored: Mapping[str, Any]) -> "Resemblance":
+        """Restores the scores from the result of `as_json`."""
+        return cls(tuple(stored["columns"]), np.array(stored["scores"], np.float64))
+
+
+def resemblance_of(game: Game, generated: Mapping[Hashable, Batch | None]) -> Resemblance | None:
+    """Compares the players' final generated rows with all real rows, including held-out rows.
+
+    Each player is weighted by its number of real rows. The result is None if the data is not a table, or if real or
+    generated rows are missing.
+    """
+    rows = table_rows(game, generated)
+    if rows is None:
+        return None
+    training, held_out, synthetic = (
+        np.select([states == PRESENT, states == UNKNOWN], [values, np.nan], np.inf)
+        for (values, states), _ in (rows.training, rows.held_out, rows.generated)
+    )
+    return resemblance(rows.columns, np.concatenate([training, held_out]), synthetic)
+
+
+def resemblance(columns: Sequence[Column], real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> Resemblance:
+    """Scores how closely synthetic rows, `[m, k]`, resemble real rows, `[n, k]`; see `Resemblance`.
+
+    In both arrays, infinity marks a missing value (a gap), and NaN marks a cell that is to be ignored.
+
+    >>> columns = [Column("illness", "illness", "categorical", words=("cold", "flu"))]
+    >>> resemblance(columns, np.array([[0.0], [1.0]]), np.array([[0.0], [0.0], [0.0], [1.0]])).columns
+    0.75
+    """
+    numbers = [column.kind in ("count", "real") for column in columns]
+    gaps = np.asarray(np.isinf(real).any(axis=0) | np.isinf(synthetic).any(axis=0))
+    codes = [_coded(real[:, k], synthetic[:, k], cut=numeric) for k, numeric in enumerate(numbers)]
+    scores = np.full((len(columns), len(columns)), np.nan)
+    for i, of_numbers in enumerate(numbers):
+        for j in range(i, len(columns)):
+            here, there = (~np.isnan(rows[:, [i, j]]).any(axis=1) for rows in (real, synthetic))
+            if not here.any() or not there.any():
+                continue
+            if i == j and of_numbers:
+                score = 1 - _kolmogorov_smirnov(real[here, i], synthetic[there, i])
+            elif of_numbers and numbers[j] and not gaps[i] and not gaps[j]:
+                score = 1 - abs(_correlation(real[here], i, j) - _correlation(synthetic[there], i, j)) / 2
+            else:
+                width = max(int(code.max()) for code in codes[j]) + 1
+                joint = [a * width + b for a, b in zip(codes[i], codes[j], strict=True)]
+                score = 1 - _variation(joint[0][here], joint[1][there])
+            scores[i, j] = scores[j, i] = score
+    return Resemblance(tuple(column.name for column in columns), scores)
+
+
+def _coded(real: NDArray[np.float64], synthetic: NDArray[np.float64], *, cut: bool) -> list[NDArray[np.int64]]:
+    """Encodes one column of the real and the synthetic table as integer codes from 0, and returns the two arrays.
+
+    Each distinct value gets its own code. If `cut` is true, each bin of values gets one code instead. The bins divide
+    the range that the column has in the real table.
+    """
+    filled, both = real[np.isfinite(real)], np.concatenate([real, synthetic])
+    if cut and len(filled):
+        both = np.where(np.isinf(both), both, np.digitize(both, np.histogram_bin_edges(filled, _BINS)[1:-1]))
+    _, place = np.unique(both, return_inverse=True)
+    return np.split(place, [len(real)])
+
+
+def _kolmogorov_smirnov(real: NDArray[np.float64], synthetic: NDArray[np.float64]) -> float:
+    """Returns the largest difference between the two empirical distribution functions."""
+    at = np.concatenate([real, synthetic])
+    shares = [np.searchsorted(np.sort(rows), at, "right") / len(rows) for rows in (real, synthetic)]
+    return float(np.abs(shares[0] - shares[1]).max())
+
+
+def _correlation(rows: NDArray[np.float64], i: int, j: int) -> float:
+    """Returns Pearson's correlation of two columns, or NaN if one of them is constant."""
+    x, y = rows[:, i] - rows[:, i].mean(), rows[:, j] - rows[:, j].mean()
+    scale = np.sqrt((x @ x) * (y @ y))
+    return float(x @ y / scale) if scale > 0 else np.nan
+
+
+def _variation(real: NDArray[np.int64], synthetic: NDArray[np.int64]) -> float:
+    """Returns the total variation distance between the empirical distributions of two samples."""
+    kinds, place = np.unique(np.concatenate([real, synthetic]), return_inverse=True)
+    parts = np.split(place, [len(real)])
+    shares = [np.bincount(part, minlength=len(kinds)) / len(part) for part in parts]
+    return total_variation(*shares)

@@ -1,0 +1,187 @@
+"""The summary of the players' gains over training alone, as plain values and as text."""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from ....agents.metrics.gains import Gain, Gains, Metric, Rows
+from ....topology.graph import first_names, names_of
+
+if TYPE_CHECKING:
+    from ..outcome import PlayerOutcome
+
+ROWS: Final[Mapping[Rows, str]] = {
+    "held_out": "their own held-out rows",
+    "test": "the test rows",
+    "pooled": "the held-out rows of all players",
+}
+"""The kinds of rows on which gains over training alone are measured, with their descriptions.
+
+The main gain of a run is measured on the first of these kinds that the run has.
+"""
+
+METRICS: Final[Mapping[Metric, str]] = {"log_likelihood": "log-likelihood", "auc": "AUC", "accuracy": "accuracy"}
+"""The metrics in which gains are measured, with their display names.
+
+One metric decides which players gained or lost. It is the metric that is available for the most players or, in a tie,
+the metric that is listed first.
+"""
+
+GAIN_HEADS: Final = ("metric", "alone", "played", "mean gain", "worst (player)", "gained", "lost")
+"""The headings of the table of gains."""
+
+_NOT_MEASURED = "the run has no baseline; only the runners rounds, virtual and ray train one"
+
+_MOST_NAMED = 5
+
+
+def summarise_gains(players: Sequence["PlayerOutcome"]) -> dict[str, Any]:
+    """Returns the section `gain` of a summary. The section covers the honest players that are present at the end.
+
+    docs/runs.md lists its keys.
+    """
+    counted = {str(p.player): p.gains for p in players if p.present and p.conduct is None}
+    summary: dict[str, Any] = {"note": _note(counted) if counted or not players else "no honest player is present"}
+    for rows in ROWS:
+        by_metric = {metric: _over_players(counted, metric, rows) for metric in METRICS}
+        summary[rows] = {metric: values for metric, values in by_metric.items() if values is not None} or None
+    main = next((rows for rows in ROWS if summary[rows]), None)
+    if main is None:
+        return summary
+    metric = _deciding_metric(summary[main])
+    deciding, likelihood = summary[main][metric], summary[main].get("log_likelihood", {})
+    return summary | {
+        "rows": main,
+        "metric": metric,
+        "players": deciding["players"],
+        **{verdict: len(deciding[verdict]) for verdict in ("gained", "lost")},
+        **{key: likelihood.get(key) for key in ("mean", "error", "worst", "worst_player")},
+        **{name: summary[main].get(name, {}).get("mean") for name in ("auc", "accuracy")},
+    }
+
+
+def gain_headline(summary: Mapping[str, Any]) -> str:
+    """Returns sentences that state which players gained or lost over training alone.
+
+    There is one sentence for each set of rows on which gains were measured, such as the test rows. The result is an
+    empty string if no gain was measured.
+    """
+    sentences = list[str]()
+    for rows, description in ROWS.items():
+        if not summary.get(rows):
+            continue
+        metric = _deciding_metric(summary[rows])
+        verdicts = _verdicts(summary[rows][metric], named=not sentences)
+        if sentences:
+            other = "" if metric == summary["metric"] else f" by {METRICS[metric]}"
+            sentences.append(f"On {description}, {verdicts}{other}.")
+        else:
+            sentences.append(f"Compared with training alone, by {METRICS[metric]} on {description}, {verdicts}.")
+    return " ".join(sentences)
+
+
+def gain_cells(summary: Mapping[str, Any]) -> Iterator[tuple[str, list[list[str]]]]:
+    """Yields a table of the gains over training alone for each set of rows on which gains were measured.
+
+    Each item is a pair: a description of the set, such as `the test rows`, and the table. The table has one row per
+    metric, and its column headings are `GAIN_HEADS`. Under a privacy budget, a second row has the noisy baseline.
+    """
+    for rows, description in ROWS.items():
+        if summary.get(rows):
+            metrics = [metric for metric in METRICS if metric in summary[rows]]
+            yield description, [line for metric in metrics for line in _lines(metric, summary[rows][metric])]
+
+
+def gains_as_json(gains: Gains | None) -> dict[str, dict[str, Any]] | None:
+    """Returns a player's gains over training alone as plain values for JSON, or None if it has no gains.
+
+    The result is keyed first by the rows on which a gain was measured (`held_out`, `test` or `pooled`), and then by the
+    metric.
+    """
+    result: dict[str, dict[str, Any]] = {}
+    for gain in () if gains is None else gains.measured:
+        names = ("error", "verdict", "played", "alone", "alone_with_noise", "count")
+        result.setdefault(gain.rows, {})[gain.metric] = {"gain": gain.value, **{n: getattr(gain, n) for n in names}}
+    return result or None
+
+
+def _over_players(players: Mapping[str, Gains | None], metric: Metric, rows: Rows) -> dict[str, Any] | None:
+    """Summarises the players' gains over training alone, for one metric on one set of rows, such as the test rows.
+
+    Players without this gain are left out. The result is None if no player has it.
+    """
+    each: dict[str, Gain] = {
+        name: gain for name, gains in players.items() if gains is not None and (gain := gains.get(metric, rows))
+    }
+    if not each:
+        return None
+    worst = min(each, key=lambda name: each[name].value)
+    errors = [gain.error for gain in each.values() if gain.error is not None]
+    noisy = [gain.alone_with_noise for gain in each.values() if gain.alone_with_noise is not None]
+    independent = rows == "held_out" and len(errors) == len(each)  # on common rows the errors are correlated
+    return {
+        "players": len(each),
+        "mean": sum(gain.value for gain in each.values()) / len(each),
+        "error": math.hypot(*errors) / len(each) if independent else None,
+        "worst": each[worst].value,
+        "worst_player": worst,
+        "played": sum(gain.played for gain in each.values()) / len(each),
+        "alone": sum(gain.alone for gain in each.values()) / len(each),
+        "alone_with_noise": sum(noisy) / len(each) if len(noisy) == len(each) else None,
+        **{verdict: [name for name in each if each[name].verdict == verdict] for verdict in ("gained", "lost")},
+    }
+
+
+def _deciding_metric(by_metric: Mapping[str, Mapping[str, Any]]) -> Metric:
+    return max((metric for metric in METRICS if metric in by_metric), key=lambda metric: by_metric[metric]["players"])
+
+
+def _note(players: Mapping[str, Gains | None]) -> str | None:
+    """Returns a note on which gains were not measured and why, or None if there is nothing to report.
+
+    The note names the affected players, unless the same reason applies to all players.
+    """
+    groups: dict[tuple[bool, str], list[str]] = {}
+    for name, gains in (players or {"": None}).items():
+        if (reason := _NOT_MEASURED if gains is None else gains.note) is not None:
+            groups.setdefault((gains is not None and bool(gains.measured), reason), []).append(name)
+    notes = []
+    for (partly, reason), names in groups.items():
+        whose = "" if len(names) >= len(players) else f" for {names_of(names)}"
+        notes.append(f"{'partly measured' if partly else 'not measured'}{whose}: {reason}")
+    return "; ".join(notes) or None
+
+
+def _verdicts(values: Mapping[str, Any], *, named: bool) -> str:
+    """Returns a phrase such as `2 of 6 players gained (a, b), 1 lost (c) and 3 show no clear difference`."""
+    total, phrases = values["players"], list[str]()
+    counts = {"gained": len(values["gained"]), "lost": len(values["lost"])}
+    unclear = total - sum(counts.values())
+    for verb, count in (*counts.items(), (f"{'shows' if unclear == 1 else 'show'} no clear difference", unclear)):
+        if count == total:
+            return (
+                f"{'the player' if total == 1 else 'both players' if total == 2 else f'all {total:,} players'} {verb}"
+            )
+        if count:
+            names = f" ({first_names(values[verb], _MOST_NAMED)})" if named and verb in counts else ""
+            phrases.append(f"{count:,}{'' if phrases else f' of {total:,} players'} {verb}{names}")
+    return f"{', '.join(phrases[:-1])} and {phrases[-1]}"
+
+
+def _lines(metric: Metric, values: Mapping[str, Any]) -> Iterator[list[str]]:
+    error = "" if values["error"] is None else f" ± {values['error']:.2g}"
+    form = ".4g" if metric == "log_likelihood" else ".3f"
+    yield [
+        METRICS[metric],
+        *(_number(values[name], form) for name in ("alone", "played")),
+        _number(values["mean"], "+.3g") + error,
+        f"{_number(values['worst'], '+.3g')} ({values['worst_player']:.12})",
+        *(f"{len(values[verdict]):,}" for verdict in ("gained", "lost")),
+    ]
+    if (noisy := values.get("alone_with_noise")) is not None:
+        yield ["(with noise)", _number(noisy, form), *[""] * (len(GAIN_HEADS) - 2)]
+
+
+def _number(value: float | None, form: str) -> str:
+    """Formats a number, which may be None because a stored summary replaces non-finite numbers by None."""
+    return "not finite" if value is None or math.isnan(value) else format(value, form)

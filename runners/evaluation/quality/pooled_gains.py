@@ -1,0 +1,63 @@
+"""Measures each player's gain over training alone on the pooled held-out rows of all players.
+
+Only the driver has access to the rows of all players.
+"""
+
+from collections.abc import Hashable, Mapping
+from dataclasses import replace
+
+from ....agents.blueprint import model_of
+from ....agents.metrics.baseline import BaselineResult
+from ....agents.metrics.gains import Gains, class_variable, compare
+from ....agents.metrics.scores import most_densities, thinned
+from ....agents.models.protocol import State, lift_budget
+from ....games import Batch, Game, PlayerSpec
+from ....games.model_traits import building_on_cpu
+
+_MOST_PLAYERS = 200
+"""The largest number of players for which gains are measured on the pooled held-out rows of all players."""
+
+
+def with_pooled_gains(game: Game, results: Mapping[Hashable, BaselineResult]) -> dict[str, Gains]:
+    """Returns each player's gains over training alone, extended by its gains on the held-out rows of all players.
+
+    The driver (the main process) computes the added gains, so no real row reaches another player. For this, it rebuilds
+    the models of each player from their states: the final model, and the baselines that were trained alone. A player
+    with a test set gets no added gains, because the players already share the test set.
+    """
+    pool, gains = _pooled_rows(game) if results else [], {}
+    for player, result in results.items():
+        own, pooled = result.gains, Gains()
+        if pool and result.states is not None and player in game.specs and all(g.rows != "test" for g in own.measured):
+            pooled = _on_pool(game.specs[player], result.states, result.noisy_state, pool)
+        gains[str(player)] = Gains(own.measured + pooled.measured, own.note or pooled.note)
+    return gains
+
+
+def _on_pool(spec: PlayerSpec, states: tuple[State, State], noisy_state: State | None, pool: list[Batch]) -> Gains:
+    """Compares a player's final model and baseline on the pooled rows. A failure is recorded as a note, not raised."""
+    if any(name not in spec.variables for name in pool[0].space.names):
+        return Gains()
+    try:
+        with building_on_cpu():
+            played, alone = model_of(spec), model_of(spec)
+            noisy = None if noisy_state is None else model_of(spec)
+        lift_budget(alone)
+        for model, state in zip((played, alone, noisy), (*states, noisy_state), strict=True):
+            if model is not None and state is not None:
+                model.load(state)
+        gains = compare(played, alone, pool, "pooled", class_variable(played, spec), noisy=noisy)
+    except Exception as error:
+        gains = Gains(note=f"the model raised {type(error).__name__}: {error}")
+    return replace(gains, note=gains.note and f"on the held-out rows of all players, {gains.note}")
+
+
+def _pooled_rows(game: Game) -> list[Batch]:
+    """Returns a list with one batch, which is an evenly spaced sample of all players' complete held-out rows.
+
+    The list is empty unless at least two players have such rows in this process, all over the same variables.
+    """
+    held_out = [spec.holdout for spec in game.specs.values() if spec.holdout]
+    if len(game.players) > _MOST_PLAYERS or len(held_out) < 2 or len({rows.space for rows in held_out}) > 1:
+        return []
+    return thinned([Batch.concatenate(held_out)], most_densities(held_out[0].space))

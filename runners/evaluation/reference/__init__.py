@@ -1,0 +1,1 @@
+"""The expected result with which a run is compared."""

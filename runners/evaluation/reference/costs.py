@@ -1,0 +1,244 @@
+"""The effect of Byzantine (hostile) players and of privacy budgets on the equilibrium."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import compress
+from typing import Any
+
+import numpy as np
+
+from ....agents.metrics.views import PlayerView
+from ....games import FleetGame, Game, PlayerSpec, Prediction, predict
+from ....games.adversaries import ATTACKS, Attack, Flooder, Poisoner
+from ....games.theory.costs import honest_players, predict_poisoned, predict_privacy
+from ....games.theory.equilibrium import NoClosedFormError
+from ....topology import mixing_matrix
+from ....topology.graph import first_names, names_of
+from ..monitor import Monitor
+
+_MOST = 2000
+"""The largest number of players for which the effects of attacks and of privacy noise are predicted.
+
+The limit exists because these predictions need the dense influence matrix.
+"""
+
+_NAMED = 10
+
+
+def has_hostile(game: Game | FleetGame) -> bool:
+    """Returns whether the game has a Byzantine (hostile) player."""
+    return isinstance(game, Game) and not honest_players(game.specs, game.players).all()
+
+
+def attack_name(attack: Attack | None) -> str | None:
+    """Returns the name that experiment files use for an attack, such as `poisoner`.
+
+    For an attack that is not built in, the result is its Python name. If `attack` is None, the result is None.
+    """
+    if attack is None:
+        return None
+    own = getattr(attack, "__name__", type(attack).__name__)
+    return next((name for name, kind in ATTACKS.items() if type(attack) is kind), own)
+
+
+def honesty_sentence(attacks: Mapping[Any, str | None], honest: Mapping[str, Any] | None) -> str | None:
+    """Returns a sentence that lists the Byzantine players and states the error of the honest players.
+
+    The sentence has no full stop. The result is None if all players are honest.
+
+    Arguments:
+        attacks: the name of each player's attack, or None for an honest player; empty if attacks were not recorded.
+        honest: the result of `honest_error`.
+    """
+    if honest is None:
+        return None
+    by_name: dict[str, list[str]] = {}
+    for player, name in attacks.items():
+        if name is not None:
+            by_name.setdefault(name, []).append(str(player))
+    listed = "; ".join(f"{name}: {first_names(players, _NAMED)}" for name, players in by_name.items())
+    count = sum(map(len, by_name.values()))
+    verb = "is" if count == 1 else "are"
+    hostile = f"{count} of {len(attacks)} players {verb} Byzantine ({listed})" if count else ""
+    if hostile and (weight := honest.get("hostile_weight")) is not None:
+        hostile += f", to which an honest player gives {weight:.1%} weight on average"
+    measured, predicted = honest.get("rms"), honest.get("predicted_rms")
+    if measured is None:
+        return hostile or None
+    expected = "" if predicted is None else f", predicted {predicted:.4g}"
+    distance = f"the honest players are {measured:.4g} away from the honest equilibrium{expected}"
+    return f"{hostile}; {distance}" if hostile else distance
+
+
+def honest_error(game: Game, monitor: Monitor, prediction: Prediction) -> dict[str, Any] | None:
+    """Returns the error of the honest players over the last quarter of a run, or None if all players are honest.
+
+    The error is measured from the equilibrium of the game in which all players are honest.
+
+    Arguments:
+        monitor: the monitor of the run.
+        prediction: the result of `monitor.replayed()`.
+
+    Returns:
+        A dictionary, with None for unknown values. `players` is the number of honest players. `max` is the root mean
+        square error of the worst honest player, and `rms` is the same error over all honest players.
+        `predicted_shift_rms` is the root mean square of μ − μ* according to `predict_poisoned`, using the weights that
+        defences chose in the last quarter. `predicted_rms` combines this shift with the noise floor of the honest game.
+        For that floor, a message counts as a single row if it consists of copies of one row.
+    """
+    if monitor.honest is None:
+        return None
+    counted = monitor.honest if monitor.phases is None else monitor.honest & monitor.phases.present[-1]
+    figures: dict[str, Any] = dict.fromkeys(("players", "max", "rms", "predicted_shift_rms", "predicted_rms"))
+    figures["players"] = int(counted.sum())
+    if (errors := monitor.errors()) is not None and counted.any():
+        figures["max"], figures["rms"] = float(errors[counted].max()), float(np.sqrt((errors[counted] ** 2).mean()))
+    if len(game.players) > _MOST or monitor.changing:
+        return figures
+    shares = monitor.shares.mean(monitor.window[0].time, mixing_matrix(game.graph))
+    with suppress(NoClosedFormError):
+        shift = predict_poisoned(game, shares).errors[counted]
+        figures["predicted_shift_rms"] = float(np.sqrt((shift**2).mean()))
+        if (floors := _floors(game, prediction, shares)) is not None:
+            figures["predicted_rms"] = float(np.sqrt((shift**2 + floors[counted] ** 2).mean()))
+    return figures
+
+
+def hostile_weight(game: Game, monitor: Monitor) -> float | None:
+    """Returns how much aggregation weight honest players gave to Byzantine (hostile) players in their last move.
+
+    Each honest player with a weighting rule contributes the sum of its weights on hostile players. The result is the
+    mean of these sums, or None if no honest player has a weighting rule.
+    """
+    specs = game.specs
+    totals = [
+        sum(share for sender, share in shares.items() if specs[sender].conduct is not None)
+        for player, shares in monitor.shares.last().items()
+        if specs[player].conduct is None and specs[player].rule is not None
+    ]
+    return float(np.mean(totals)) if totals else None
+
+
+def _floors(game: Game, prediction: Prediction, shares: Any) -> Any:
+    """Returns each player's noise floor, corrected for attackers that change the effective size of their messages.
+
+    A message that consists of copies of one row counts as one row, and a flooding attacker's message counts with all
+    its rows. An attacker is left uncorrected if no other player gives it a positive weight.
+    """
+    heard = np.ones(len(game.players), bool) if shares is None else (shares - np.diag(np.diag(shares)) > 0).any(axis=0)
+    specs = dict(game.specs)
+    for player in compress(game.players, heard):
+        spec = specs[player]
+        if isinstance(spec.conduct, Poisoner) and spec.conduct.how == "collapse":
+            specs[player] = replace(spec, samples=1)
+        elif isinstance(spec.conduct, Flooder):
+            specs[player] = replace(spec, samples=spec.samples * spec.conduct.rows)
+    if all(spec.samples == game.specs[player].samples for player, spec in specs.items()):
+        return prediction.floors
+    return predict(Game(game.graph, specs, anchored=game.anchored), prediction.schedule).floors
+
+
+def _learns_by_steps(spec: PlayerSpec) -> bool:
+    """Returns whether a player's model reads the private rows at every move.
+
+    Exponential families and tree models read the private rows only once.
+    """
+    model = spec.traits
+    return model is not None and model.name != "TreeModel"
+
+
+_PRIVACY_FIGURES = (
+    *("budgets", "epsilon_max", "delta_max", "exhausted", "exhausted_networks"),
+    *("predicted_cost_rms", "measured_cost_rms"),
+)
+
+
+_FAR_BELOW = 2 / 3
+"""The report adds an explanation if the measured privacy cost is below this fraction of the predicted cost.
+
+The explanation is that theory ignores the projection of noisy statistics onto the valid mean parameters.
+"""
+
+_BEFORE = " before the noisy releases are projected onto the set of valid mean parameters"
+
+
+def has_private(game: Game | FleetGame) -> bool:
+    """Returns whether some player of the game has a privacy budget."""
+    return isinstance(game, Game) and any(spec.private is not None for spec in game.specs.values())
+
+
+def privacy_figures(game: Game | FleetGame, views: Sequence[PlayerView], *, changing: bool) -> dict[str, Any]:
+    """Returns the privacy budget that was spent and its effect on the equilibrium. Without budgets all values are None.
+
+    Arguments:
+        views: the views of the players at the end of the run.
+        changing: whether the graph changes during the run, so that there is no single equilibrium.
+
+    Returns:
+        A dictionary. `budgets` is the number of players with a budget. `epsilon_max` and `delta_max` are the largest
+        amounts spent. `exhausted` is the number of players whose budget is used up, and `exhausted_networks` counts the
+        exhausted players whose model would otherwise keep training. Privacy noise shifts the equilibrium μ*.
+        `predicted_cost_rms` and `measured_cost_rms` are the predicted and the measured root mean square of that shift;
+        see `games.theory.predict_privacy`.
+    """
+    if not isinstance(game, Game) or not has_private(game):
+        return dict.fromkeys(_PRIVACY_FIGURES)
+    specs = [game.specs[player] for player in game.players]
+    private = [(view.privacy, spec) for view, spec in zip(views, specs, strict=True) if view.privacy is not None]
+    spent = [one for one, _ in private]
+    cost = None
+    if not changing and len(game.players) <= _MOST:
+        with suppress(NoClosedFormError):
+            cost = predict_privacy(game)
+    return {
+        "budgets": sum(spec.private is not None for spec in specs),
+        "epsilon_max": max((one.epsilon for one in spent), default=None),
+        "delta_max": max((one.delta for one in spent), default=None),
+        "exhausted": sum(one.exhausted for one in spent),
+        "exhausted_networks": sum(one.exhausted and _learns_by_steps(spec) for one, spec in private),
+        "predicted_cost_rms": None if cost is None else cost.predicted_rms,
+        "measured_cost_rms": None if cost is None else cost.measured_rms,
+    }
+
+
+def privacy_sentence(figures: Mapping[str, Any], players: int) -> str | None:
+    """Returns a sentence, without a full stop, on the privacy budget that was spent, or None if there is no budget.
+
+    Arguments:
+        figures: the result of `privacy_figures`. Runs of earlier versions have fewer keys.
+        players: the total number of players.
+    """
+    if figures.get("epsilon_max") is None:
+        return None
+    text = f"Privacy spent: ε up to {figures['epsilon_max']:.3g}, δ up to {figures['delta_max']:.3g}"
+    budgets, exhausted = figures.get("budgets"), figures.get("exhausted_networks")
+    if budgets and budgets < players:
+        text += f" ({budgets} of {players} players {'has' if budgets == 1 else 'have'} a budget)"
+    if exhausted:
+        text += f"; {exhausted} {'network has' if exhausted == 1 else 'networks have'} no budget left for another step"
+    measured, predicted = figures["measured_cost_rms"], figures["predicted_cost_rms"]
+    if predicted is None:
+        return text
+    if measured is None:
+        return f"{text}; the noise is predicted to shift the equilibrium by {predicted:.3g}"
+    text += f"; the noise shifts the equilibrium by {measured:.3g}, predicted {predicted:.3g}"
+    return text + (_BEFORE if measured < _FAR_BELOW * predicted else "")
+
+
+def unpaid_sentence(players: Sequence[tuple[Hashable, float | None, bool | None]]) -> str | None:
+    """Returns a warning about neural networks whose privacy budget did not allow a single training step.
+
+    The warning has no full stop. The result is None if there is no such network.
+
+    Arguments:
+        players: each player's name, the ε that it spent, and whether its budget is exhausted. The last two are None for
+            a player without a budget.
+    """
+    unpaid = [player for player, epsilon, exhausted in players if exhausted and epsilon == 0]
+    if not unpaid:
+        return None
+    return (
+        f"{names_of(unpaid)} learned nothing from private rows: the budget does not allow a single training step at "
+        "this `privacy.noise`; increase the noise or epsilon"
+    )

@@ -1,0 +1,67 @@
+"""Games of stub models, which reproduce the timing of a run without training."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from ....agents import Source, State
+from ....games import Batch, Game, PlayerSpec
+from ....games.theory.equilibrium import NoClosedFormError
+from ...engines.base import StandIn
+
+
+def stub_game(game: Game, stand_in: StandIn) -> Game:
+    """Returns a copy of the game with stub models that do not train.
+
+    The copy is played on the substitute engine `stand_in`, to simulate the timing of a run.
+    """
+    rows = None if stand_in.sizes_matter else 1
+    specs = {
+        player: replace(
+            _with_stub_rows(spec),
+            model=partial(_Mute, spec, rows or spec.samples),
+            privacy=None,
+            metrics={},
+            samples=rows or spec.samples,
+            gossip=replace(spec.gossip, sampling="independent", **stand_in.gossip),
+        )
+        for player, spec in game.specs.items()
+    }
+    return Game(game.graph, specs, anchored=game.anchored)
+
+
+def _with_stub_rows(spec: PlayerSpec) -> PlayerSpec:
+    """If a player's private rows are in another process, returns the player's spec with one sampled placeholder row.
+
+    The placeholder allows the player to be built in this process. Any other spec is returned unchanged.
+    """
+    if spec.summary is None or spec.family is None:
+        return spec
+    return replace(spec, summary=None, data=spec.family.sample(spec.family.reference, 1, np.random.default_rng(0)))
+
+
+class _Mute:
+    """A stub model that never trains, and always generates the same rows of a player's family."""
+
+    def __init__(self, spec: PlayerSpec, rows: int) -> None:
+        family = spec.family
+        if family is None:
+            raise NoClosedFormError("a player is not an exponential family: the equilibrium has no closed form")
+        self.space = family.space
+        self._rows = family.sample(family.reference, rows, np.random.default_rng(0))
+
+    def learn(self, sources: Sequence[Source], rng: np.random.Generator) -> None:
+        """Does nothing."""
+
+    def generate(self, n: int, rng: np.random.Generator) -> Batch:
+        """Returns the fixed rows."""
+        return self._rows
+
+    def state(self) -> State:
+        """Returns an empty state."""
+        return {}
+
+    def load(self, state: State) -> None:
+        """Does nothing."""

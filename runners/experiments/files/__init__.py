@@ -1,0 +1,1 @@
+"""Loading of experiment files and of the inputs that they name."""

@@ -1,0 +1,213 @@
+"""Finds the input files that an experiment names by relative paths."""
+
+import os
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Literal, TypeAlias
+
+from ...network.public_networks import GENERATED, PUBLIC_NETWORKS
+
+SEARCH = "_search"
+"""The key under which an experiment's mapping carries the `Search` for its input files to another process.
+
+This key is never written to a file.
+"""
+
+GAME_INPUTS = ("data.", "model.", "topology.")
+"""The prefixes of the keys whose input files are needed to build a game."""
+
+Role: TypeAlias = Literal["file", "model", "unchecked"]
+"""The kind of input that a path refers to: `file`, `model` or `unchecked`.
+
+A `model` path may also be the name of a model on a model hub. An `unchecked` input is either copied into the stored
+experiment, or is the folder of a public data set. A resumed run therefore does not verify its checksum.
+"""
+
+_DATA_OPTIONS = ("data.options", "data.players.*", "data.test")
+_MODEL_OPTIONS = [
+    f"{section}.options{inner}" for section in ("model", "model.players.*") for inner in ("", ".generator.options")
+]
+
+_KEYS: dict[Role, tuple[str, ...]] = {
+    "file": (
+        *("data.file", *(f"{section}.file" for section in _DATA_OPTIONS)),
+        *("topology.file", "changes.graphs.*.file", "changes.files.*.1", "changes.events_file"),
+        *("network.sites", "network.sites.file", "network.events_file"),
+    ),
+    "model": tuple(f"{section}.{name}" for section in _MODEL_OPTIONS for name in ("model", "tokenizer")),
+    "unchecked": (
+        *("data.schema", *(f"{section}.root" for section in _DATA_OPTIONS)),
+        *("network.compute.file", "network.latency.file", "network.edges.*.latency.file"),
+    ),
+}
+"""The experiment keys whose values are input paths, by `Role`. A star stands for every item of a list or a mapping."""
+
+_OUTPUTS = ("graph.graphml", "words.txt", "written.jsonl")
+"""The output files that a run writes and that could be mistaken for an input of the same name."""
+
+
+@dataclass(frozen=True)
+class Search:
+    """The folders in which relative input paths are looked up.
+
+    Arguments:
+        folders: the absolute folders that are tried after the working directory, in this order.
+        pinned: maps a `normalised` input path to a folder that is searched first for this path, even before the working
+            directory.
+    """
+
+    folders: Sequence[str] = ()
+    pinned: Mapping[str, str] = field(default_factory=dict)
+
+    def places(self, name: str) -> list[str]:
+        """Returns the folders in which a path is looked up. The empty string is the working directory."""
+        if is_absolute(name):
+            return [""]
+        here = os.path.abspath("")
+        ordered = (self.pinned.get(normalised(name), ""), "", *self.folders)
+        return list(dict.fromkeys("" if folder == here else folder for folder in ordered))
+
+
+@dataclass(frozen=True)
+class Input:
+    """A path to an input file or folder that an experiment names.
+
+    Arguments:
+        key: the dotted experiment key that names the input.
+        name: the path as the user wrote it.
+        role: the kind of input; see `Role`.
+        folder: the absolute folder in which the path was found, or None if it was not found.
+        path: the resolved path, which is the value of the key in the loaded experiment.
+    """
+
+    key: str
+    name: str
+    role: Role
+    folder: str | None
+    path: str
+
+
+@dataclass(frozen=True)
+class Inputs:
+    """The input files of an experiment, and the folders that were searched for them.
+
+    This information is ignored when two experiments are compared.
+    """
+
+    search: Search = field(default_factory=Search, compare=False)
+    entries: tuple[Input, ...] = field(default=(), compare=False)
+
+    def as_written(self, value: Any) -> Any:
+        """Converts a resolved input path back to the path that the user wrote. Other values are returned unchanged."""
+        moved = [one for one in self.entries if one.path != one.name and isinstance(value, str)]
+        names = {str(Path(one.path)): one.name for one in moved} | {one.path: one.name for one in moved}
+        return names.get(value, value) if names else value
+
+    def restored(self, content: dict[str, Any]) -> dict[str, Any]:
+        """Returns an experiment's mapping with each resolved input path replaced by the path that the user wrote."""
+        return _with_paths(content, lambda key, name, role: self.as_written(name))
+
+    @contextmanager
+    def naming_places(self) -> Iterator[None]:
+        """A context manager that adds the searched folders to the message of any error about a missing input file.
+
+        The type of the error is preserved.
+        """
+        try:
+            yield
+        except Exception as error:
+            if len(error.args) == 1 and (hint := self.places_tried(str(error))):
+                error.args = (f"{error}{hint}",)
+            raise
+
+    def places_tried(self, message: str) -> str:
+        """Returns a text that lists the searched folders, to be appended to an error about a missing input file.
+
+        The result is an empty string if the message is not about a missing input.
+        """
+        for one in self.entries:
+            mention = f"{one.name!r} cannot be loaded" if one.role == "model" else Path(one.name).name
+            named = mention in message or f"{one.key}: " in message
+            if one.folder is None and named and not is_absolute(one.name) and _TRIED not in message:
+                return f" ({_TRIED} {one.name} of {one.key} in {places_text(self.search.places(one.name))})"
+        return ""
+
+
+_TRIED = "looked for"
+
+
+def locate(content: dict[str, Any], search: Search) -> tuple[dict[str, Any], Inputs]:
+    """Resolves the input paths in the mapping of an experiment.
+
+    Returns the mapping with the resolved paths, and an `Inputs` object that records where each input was found.
+
+    A path is left unchanged if it exists in the working directory, or if it is not found anywhere.
+    """
+    entries = []
+
+    def located(key: str, name: str, role: Role) -> str:
+        if key.startswith("network.sites") and name.removeprefix(GENERATED) in PUBLIC_NETWORKS:
+            return name
+        folder = next((place for place in search.places(name) if exists(place, name, role)), None)
+        path = os.path.join(folder or "", name)
+        entries.append(Input(key, name, role, None if folder is None else os.path.abspath(folder), path))
+        return path
+
+    return _with_paths(content, located), Inputs(search, tuple(entries))
+
+
+def exists(folder: str, name: str, role: Role) -> bool:
+    """Returns whether the input path `name` exists in `folder`.
+
+    If the input is a model, it must be a directory that contains a JSON configuration file.
+    """
+    path = os.path.join(folder, os.path.expanduser(name))
+    if folder and normalised(name) in _OUTPUTS and os.path.isfile(os.path.join(folder, "about.json")):
+        return False
+    if role == "model":
+        return os.path.isdir(path) and any(Path(path).glob("*.json"))
+    return os.path.exists(path)
+
+
+def normalised(name: str) -> str:
+    """Returns a path without a leading `./` or a trailing slash, so that different spellings compare equal."""
+    return str(Path(name))
+
+
+def is_absolute(name: str) -> bool:
+    """Returns whether a path is independent of the working directory."""
+    return os.path.isabs(os.path.expanduser(name))
+
+
+def places_text(folders: Sequence[str]) -> str:
+    """Formats a list of searched folders for an error message. An empty string stands for the working directory."""
+    return ", ".join(folder or f"the working directory {os.path.abspath('')}" for folder in folders)
+
+
+def _with_paths(content: dict[str, Any], change: Callable[[str, str, Role], str]) -> dict[str, Any]:
+    """Returns an experiment's mapping with each input path replaced by `change(key, path, role)`.
+
+    The mapping does not have to be a valid experiment.
+    """
+
+    def changed(value: Any, rest: Sequence[str], key: str, role: Role) -> Any:
+        if not rest:
+            is_path = isinstance(value, str | Path) and str(value) and "://" not in str(value)
+            new = change(key, str(value), role) if is_path else str(value)
+            return value if new == str(value) else new
+        if not isinstance(value, Mapping | list | tuple):
+            return value
+        items = dict(value.items() if isinstance(value, Mapping) else enumerate(value))
+        before = items.copy()
+        for name in (name for name in before if rest[0] in ("*", str(name))):
+            items[name] = changed(items[name], rest[1:], f"{key}.{name}".lstrip("."), role)
+        if all(items[name] is before[name] for name in items):
+            return value
+        return items if isinstance(value, Mapping) else list(items.values())
+
+    for role, keys in _KEYS.items():
+        for key in keys:
+            content = changed(content, key.split("."), "", role)
+    return content

@@ -1,0 +1,374 @@
+"""Loading of experiments from YAML files and dictionaries, and their serialisation to YAML."""
+
+import copy
+import re
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from pydantic import TypeAdapter, ValidationError
+
+from ....games.adversaries import Screen, Trust
+from ....games.data.tables.table import TABLE_SUFFIXES
+from ....topology import UnknownNameError
+from ....topology._support.ignored import warn_ignored
+from ....topology._support.json_text import load_json
+from ....topology._support.plugins import reference_to
+from ....topology._support.units import Timed
+from ..._compat.old_keys import is_whole_of_format_1, renewed
+from ...network.durations import Duration
+from ...storage.directory import format_of, has_consent, require_readable
+from ...storage.paths import RunPath, run_path
+from ..experiment import USED_BY, ClusterSection, Experiment, ExperimentError, ObserveSection, given, inputs_of
+from .built_in import built_in_list, built_in_names, built_in_text
+from .input_record import search_beside, verified_search
+from .inputs import SEARCH, Inputs, Search, locate, normalised
+from .overrides import override, put_key, unknown_key, with_settings
+from .plain_yaml import YamlError, dump_yaml, read_yaml
+
+_SEARCH_TYPE = TypeAdapter(Search)
+
+
+def experiment_names() -> dict[str, str]:
+    """Returns the description of each built-in experiment, sorted by name."""
+    return built_in_names("experiments")
+
+
+def load_experiment(source: str | RunPath, settings: list[str] | None = None, *, to_play: bool = True) -> Experiment:
+    """Loads a built-in experiment or a YAML file, and applies settings to it.
+
+    A relative path of an input is looked up in the working directory, and then in the folder of the YAML file.
+
+    Arguments:
+        source: a name from `experiment_names()`, or the path or URL of a YAML file.
+        settings: overrides of the form `key=value`; see `override`.
+        to_play: whether the experiment will be played. If so, and if the file names a Ray cluster, `settings` must name
+            that cluster too, because the owner of a cluster can run code on the machines that join it. Remote trackers
+            in `observe` must be named in `settings` too, except when resuming a run that was already allowed to use
+            them.
+
+    Raises:
+        UnknownNameError: there is neither a built-in experiment nor a file of this name.
+        StorageError: the storage of the URL cannot be reached with what is installed.
+        ExperimentError: the file cannot be read, a key or value is invalid (the nearest key is suggested), or the file
+            names a Ray cluster or a remote tracker that `settings` does not confirm.
+        NewerVersionError: the file belongs to a run of a newer version.
+    """
+    where = run_path(source)
+    source = str(source)
+    if isinstance(where, Path) and source in built_in_list("experiments"):
+        return parse_experiment(built_in_text("experiments", source), source, settings)
+    if not where.is_file():
+        if where.suffix in (".yaml", ".yml"):
+            raise ExperimentError(f"there is no file {source}; `nashgossip list` shows the built-in experiments")
+        raise UnknownNameError("experiment", source, experiment_names())
+    return _load_file(where, settings, search_beside(where), to_play=to_play, source=source)
+
+
+def load_stored(
+    directory: RunPath, settings: Sequence[str] = (), *, to_play: bool = False, needs: tuple[str, ...] = ("",)
+) -> Experiment:
+    """Loads the experiment of a run, with the input files that the run was played with.
+
+    Arguments:
+        directory: the run.
+        settings, to_play: see `load_experiment`.
+        needs: the prefixes of the keys whose inputs must be present and unchanged; by default all.
+
+    Raises:
+        ExperimentError: a needed input is missing or has changed; see also `load_experiment`.
+    """
+    where = directory / "experiment.yaml"
+    search = search_beside(where)
+    experiment = _load_file(where, list(settings), search, to_play=to_play, source=str(where))
+    names = {normalised(one.name) for one in inputs_of(experiment).entries if one.key.startswith(needs)}
+    search, problem = verified_search(directory, search, names)
+    if problem is not None:
+        raise ExperimentError(problem)
+    if not search.pinned:
+        return experiment
+    return _load_file(where, list(settings), search, to_play=to_play, source=str(where))
+
+
+def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to_play: bool, source: str) -> Experiment:
+    require_readable(where.parent, format_of(where.parent))
+    try:
+        text = where.read_text(encoding="utf-8")
+    except (OSError, UnicodeDecodeError) as error:
+        raise ExperimentError(f"{where} cannot be read as text: {error}") from None
+    stored = (where.parent / "about.json").is_file()
+    content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
+    if stored:
+        content = with_stored_split(_with_columns(content, where.parent / "columns.json"))
+        content = _with_stored_noise(with_stored_roles(content))
+    content[SEARCH] = vars(search)
+    experiment = experiment_of(content, source, settings)
+    if to_play:
+        observed = has_consent(where) and experiment.observe == experiment_of(content, source).observe
+        _require_consent(experiment, source, settings or [], observed=observed)
+    return experiment
+
+
+def parse_experiment(text: str, source: str = "the experiment", settings: list[str] | None = None) -> Experiment:
+    """Parses an experiment from YAML text; see `experiment_of`."""
+    return experiment_of(_read_mapping(text, source), source, settings)
+
+
+def experiment_of(
+    content: dict[str, Any], source: str = "the experiment", settings: Sequence[str] | None = None
+) -> Experiment:
+    """Applies settings to a mapping of plain values, and validates the result as an experiment.
+
+    `source` is the name by which error messages refer to the experiment.
+
+    Raises:
+        ExperimentError: a key or value is invalid. The nearest key is suggested.
+    """
+    search, inputs = _search_in(content, source), Inputs()
+    content = {key: value for key, value in content.items() if key != SEARCH}
+    format_1 = is_whole_of_format_1(content)
+    content = renewed(_nested(content, source))  # a copy: the caller's mapping is not modified
+    try:
+        applied = with_settings(content, settings or [])
+        # A setting may choose another runner: drop the keys that only the runner of the file uses, and apply again.
+        runner = _runner(applied)
+        if runner != _runner(content) or format_1:
+            play = content.get("play")
+            if not format_1 and isinstance(play, dict) and play.get("exchange", "data") != "data":
+                warn_ignored(f"play.exchange has no effect: the runner {runner!r} exchanges data; use runner rounds")
+            applied = with_settings(used_by(content, runner, network=format_1), settings or [])
+        applied, inputs = locate(applied, search)
+        experiment = Experiment.model_validate(applied)
+    except ValidationError as error:
+        message = "; ".join(_explain(e) for e in error.errors()[:5])
+        raise ExperimentError(f"{source}: {message}{inputs.places_tried(message)}") from None
+    experiment._inputs = inputs
+    return experiment
+
+
+def plain_content(value: Any) -> Any:
+    """Returns a copy of a dictionary of settings with the types that a YAML file would give.
+
+    Plug-ins become references by name, so that the experiment can be stored and resumed.
+
+    Raises:
+        ValueError: a plug-in cannot be stored; see `topology._support.plugins.reference_to`.
+    """
+    if isinstance(value, Duration):
+        mean = {"mean": value.mean} if isinstance(value.mean, Timed) else {}
+        value = value.kind if callable(value.kind) else {**given(value), **mean, "kind": value.kind}
+    if isinstance(value, Timed):
+        return f"{value} s"
+    if isinstance(value, Screen | Trust):
+        return {"kind": type(value).__name__.lower(), "options": asdict(value)}
+    if isinstance(value, Mapping) and callable(value.get("kind")):
+        named = reference_to(value["kind"])
+        value = {**value, "kind": named["kind"], "options": {**named["options"], **(value.get("options") or {})}}
+    if isinstance(value, Mapping):
+        return {key: plain_content(inner) for key, inner in value.items()}
+    if isinstance(value, list | tuple):
+        return [plain_content(inner) for inner in value]
+    if isinstance(value, np.ndarray | np.generic):
+        return value.tolist()
+    if isinstance(value, Path):
+        return str(value)
+    return plain_content(reference_to(value)) if callable(value) else value
+
+
+def dump_experiment(experiment: Experiment) -> str:
+    """Returns the experiment as YAML, with all defaults included and with input paths as the user wrote them."""
+    return dump_yaml(written_content(experiment))
+
+
+def written_content(experiment: Experiment) -> dict[str, Any]:
+    """Returns the experiment as a mapping for storage, with its paths as the user wrote them."""
+    return inputs_of(experiment).restored(experiment.model_dump(mode="json"))
+
+
+def reloadable_content(experiment: Experiment) -> dict[str, Any]:
+    """Returns the experiment as a mapping that also lists the folders in which its input files are searched.
+
+    Given this mapping, `experiment_of` finds the same input files again, even in another process.
+    """
+    search = inputs_of(experiment).search
+    return written_content(experiment) | {SEARCH: {"folders": list(search.folders), "pinned": dict(search.pinned)}}
+
+
+def as_written(experiment: Experiment) -> Experiment:
+    """Returns the experiment with its input paths as the user wrote them, for display."""
+    moved = any(one.path != one.name for one in inputs_of(experiment).entries)
+    return Experiment.model_validate(written_content(experiment)) if moved else experiment
+
+
+def file_name(where: RunPath) -> str:
+    """Derives the default name of an experiment from the name of its file."""
+    return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
+
+
+def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, with settings added that reproduce an earlier version's behaviour.
+
+    The added settings make the experiment hold out the same rows, and parse tables in the same way, as when it was
+    stored.
+
+    If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
+    `rules_version` 1. Other runs without the key `data.rules_version` used version 2.
+    """
+    data = content.get("data")
+    if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
+        return content
+    if "holdout_gaps" not in data and _names_table(data):
+        data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
+    if data["source"] in ("table", "text") or (data["source"] == "npz" and not str(data.get("file")).endswith(".npz")):
+        data = {"rules_version": 2, **data}
+    return {**content, "data": {"holdout_gaps": False, **data}}
+
+
+def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, set to read its graph, event and latency files as when it was stored.
+
+    `varied` holds the settings of a study, which may name further files.
+    """
+    topology = content.get("topology")
+    if not isinstance(topology, dict) or "rules_version" in topology:
+        return content
+    inputs = locate(content, Search())[1].entries
+    named = any(one.role == "file" and one.key.startswith(("topology.", "changes.", "network.")) for one in inputs)
+    return (
+        {**content, "topology": {**topology, "rules_version": 1}}
+        if named or re.search("file|sites", str(varied))
+        else content
+    )
+
+
+def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, set to draw the same privacy noise as when it was stored.
+
+    With other noise, a resumed run would release the private rows a second time.
+    """
+    privacy = content.get("privacy")
+    if isinstance(privacy, dict) and (privacy.get("players") or privacy.get("epsilon") not in (None, float("inf"))):
+        return {**content, "privacy": {"noise_version": 1, **privacy}}
+    return content
+
+
+def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
+    """Returns the mapping of an experiment without the keys that the engine `runner` does not use.
+
+    By default an unused `network` section is kept, so that validation rejects it. With `network=True` that section is
+    removed too. This is needed for runs in the old storage format 1, which could contain a `network` section that was
+    ignored.
+    """
+    unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
+    kept = {key: value for key, value in content.items() if key not in unused}
+    if isinstance(kept.get("play"), dict):
+        kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}
+    return kept
+
+
+def _search_in(content: Mapping[str, Any], source: str) -> Search:
+    try:
+        return _SEARCH_TYPE.validate_python(content[SEARCH]) if SEARCH in content else Search()
+    except ValidationError:
+        raise ExperimentError(f"{source}: {unknown_key(SEARCH)}") from None
+
+
+def _names_table(data: Mapping[str, Any]) -> bool:
+    named_as_table = str(data.get("file")).lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)
+    return data.get("source") == "table" or (data.get("source") == "npz" and named_as_table)
+
+
+def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
+    """Sets `data.columns` of a stored experiment to the table columns that its run used.
+
+    Without this, a later version of the package might choose other columns.
+    """
+    data = content.get("data")
+    if not file.is_file() or not isinstance(data, dict) or not _names_table(data):
+        return content
+    if data.get("columns") is not None or data.get("schema") is not None:
+        return content
+    try:
+        used = [column["name"] for column in load_json(file, list) if column["variable"] is not None]
+    except (ValueError, LookupError, TypeError) as error:
+        raise ExperimentError(f"{file} is damaged ({error}); restore it, or play the run again") from None
+    return {**content, "data": {**data, "columns": used}}
+
+
+def _require_consent(plan: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:
+    """Raises `ExperimentError` if the experiment file names a Ray cluster or remote tracker without user consent.
+
+    The user consents by naming the same cluster or tracker in `settings`.
+
+    `plan` has `settings` applied. `observed` is true if this run has already sent metrics to the same trackers.
+    """
+    allowed: dict[str, Any] = {}
+    for setting in settings:
+        if setting.partition("=")[0].strip() not in plan.variants:
+            override(allowed, setting)
+    cluster = ClusterSection.model_validate(allowed.get("cluster", {}))
+    observe = ObserveSection.model_validate(allowed.get("observe", {}))
+    address, on_ray = plan.cluster.address, plan.play.runner == "ray" or plan.data.where == "players"
+    if on_ray and address not in (None, "auto", "local", cluster.address):
+        raise ExperimentError(
+            f"{source} names the Ray cluster {address}, whose owner could run code on this machine; if you trust them, "
+            f"add --address {shlex.quote(address)}, else play here with --address local"
+        )
+    mlflow, wandb = plan.observe.mlflow, plan.observe.wandb
+    if mlflow.enabled and mlflow.tracking not in (None, observe.mlflow.tracking) and not observed:
+        raise ExperimentError(
+            f"{source} names the MLflow store {mlflow.tracking}, whose owner would get the metrics of the run; if you "
+            f"trust them, add --set {shlex.quote(f'observe.mlflow.tracking={mlflow.tracking}')}, else keep the "
+            "metrics here with --set observe.mlflow.tracking=null"
+        )
+    if wandb.enabled and wandb.online and not observe.wandb.online and not observed:
+        name = wandb.project if wandb.entity is None else f"{wandb.entity}/{wandb.project}"
+        raise ExperimentError(
+            f"{source} names the project {name} of Weights & Biases, whose owner would get the metrics of the run; if "
+            "you trust them, add --set observe.wandb.online=true, else keep the metrics here with "
+            "--set observe.wandb.online=false"
+        )
+
+
+def _read_mapping(text: str, source: str, *, stored: bool = False) -> dict[str, Any]:
+    try:
+        content = read_yaml(text, stored=stored)
+    except YamlError as error:
+        raise ExperimentError(f"{source} is not YAML: {error}") from None
+    if not isinstance(content, dict):
+        what = "nothing" if content is None else type(content).__name__
+        raise ExperimentError(f"{source} holds {what}, expected keys such as topology and model")
+    return content
+
+
+def _nested(content: dict[str, Any], source: str) -> dict[str, Any]:
+    """Returns the mapping with its dotted keys, such as `play.moves`, moved into their sections."""
+    dotted = [key for key in content if isinstance(key, str) and "." in key]
+    if not dotted:
+        return content
+    nested = copy.deepcopy({key: value for key, value in content.items() if key not in dotted})
+    for key in dotted:
+        section, _, rest = key.partition(".")
+        if isinstance(nested.get(section), dict) and rest in nested[section]:
+            raise ExperimentError(f"{source} gives {key} twice, also as {rest!r} in {section!r}; remove one of them")
+        put_key(nested, key, content[key])
+    return nested
+
+
+def _runner(content: dict[str, Any]) -> Any:
+    play = content.get("play")
+    return play.get("runner", "rounds") if isinstance(play, dict) else "rounds"
+
+
+def _explain(error: Any) -> str:
+    """Converts a pydantic error to a sentence that names the key."""
+    key = ".".join(str(part) for part in error["loc"] if part not in ("float", "dict[str,float]"))
+    if error["type"] in ("extra_forbidden", "unexpected_keyword_argument"):
+        return unknown_key(key)
+    if error["type"] == "missing":
+        return f"{key} is missing"
+    value = f" (got: {error['input']!r:.60})" if not isinstance(error["input"], dict) else ""
+    return f"{key or 'the experiment'}: {error['msg'].removeprefix('Value error, ')}{value}"

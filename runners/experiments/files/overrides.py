@@ -1,0 +1,159 @@
+"""Overrides of keys with `--set`, and named variants of an experiment."""
+
+import copy
+import difflib
+from collections.abc import Sequence
+from dataclasses import is_dataclass
+from functools import cache
+from typing import Any, get_type_hints
+
+from pydantic import BaseModel
+
+from ....topology._support.units import is_quantity
+from ..._compat.old_keys import renewed_settings
+from ..experiment import Experiment, ExperimentError, Section
+from .plain_yaml import YamlError, read_yaml
+
+_SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}
+"""Maps each abbreviated key that is now ambiguous to the full key that it meant in a released version."""
+
+_REFERENCES = ("rule", "order", "latency", "compute")
+"""The keys for which a plain value `NAME` is short for `{kind: NAME}`.
+
+The short form is expanded when a setting adds options to such a key.
+"""
+
+
+def override(content: dict[str, Any], setting: str) -> None:
+    """Applies a setting of the form `key=value` to an experiment's mapping, in place.
+
+    The key is dotted, as in `play.moves`. Its last part is enough if no other key ends with it.
+
+    Raises:
+        ExperimentError: the key is unknown (the nearest is suggested) or ambiguous, there is no `=`, or the value is
+            not valid YAML.
+    """
+    key, equals, value = setting.partition("=")
+    if not equals:
+        raise ExperimentError(f"--set {setting!r} has no '='; expected key=value, such as play.moves=100")
+    try:
+        put_key(content, key.strip(), read_yaml(value, key=key.strip()))
+    except YamlError as error:
+        raise ExperimentError(f"the value of --set {setting!r:.200} is not YAML: {error}") from None
+
+
+def with_settings(content: dict[str, Any], settings: Sequence[str]) -> dict[str, Any]:
+    """Returns a copy of an experiment's mapping with the settings applied.
+
+    Choices of variants (`NAME=CHOICE`) are applied first, so that the other settings override them.
+    """
+    content = copy.deepcopy(content)
+    variants = content.get("variants")
+    chosen: dict[str, str] = {}
+    rest = []
+    for setting in settings:
+        key, _, value = setting.partition("=")
+        if isinstance(variants, dict) and key.strip() in variants:
+            chosen[key.strip()] = value.strip()
+        else:
+            rest.append(setting)
+    if chosen:
+        _choose(content, chosen)
+    for setting in rest:
+        override(content, setting)
+    return content
+
+
+def put_key(content: dict[str, Any], key: str, value: Any) -> None:
+    """Sets one dotted key in place, and creates the sections above it if they are missing."""
+    ((key, value),) = renewed_settings({key: value}).items()
+    *sections, last = _full_key(key).split(".")
+    place = content
+    for section in sections:
+        present = place.get(section)
+        if section in ("latency", "compute") and (isinstance(present, int | float) or is_quantity(present)):
+            place[section] = {"mean": present}
+        elif isinstance(present, str) and section == "sites":
+            place[section] = {"file": present}
+        elif isinstance(present, str) and (section in _REFERENCES or sections[:2] == ["play", "metrics"]):
+            place[section] = {"kind": present}
+        elif not isinstance(present, dict):
+            place[section] = {}
+        place = place[section]
+    place[last] = value
+
+
+def unknown_key(key: str) -> str:
+    """Returns the error message for an unknown key, which suggests the nearest valid key if there is one."""
+    names = {short: name for name in _keys(Experiment) for short in (name.rsplit(".", 1)[-1], name)}
+    near, last = difflib.get_close_matches(key, names, n=1, cutoff=0.4), key.rsplit(".", 1)[-1]
+    if key.count(".") == 1 and len(elsewhere := [name for name in _keys(Experiment) if name.endswith(f".{last}")]) == 1:
+        near = elsewhere  # the right name in the wrong section
+    near = near or difflib.get_close_matches(last, names, n=1, cutoff=0.4)
+    hint = f"did you mean {names[near[0]]!r}?" if near else "see docs/experiment-keys.md for the keys"
+    return f"unknown key {key!r}; {hint}"
+
+
+class _Variants(Section):
+    """The sections `variants` and `chosen`, which are validated first because they modify the other sections."""
+
+    variants: dict[str, dict[str, dict[str, Any]]]
+    chosen: dict[str, str]
+
+
+def _choose(content: dict[str, Any], chosen: dict[str, str]) -> None:
+    """Applies the chosen variants in place, in the order of the file.
+
+    A variant is a named choice among groups of settings: `variants: {scale: {paper: {play.moves: 1000}}}`. A group may
+    contain a key of the form `NAME=CHOICE`. The settings under this key apply only if the variant `NAME` is also set to
+    `CHOICE`. The section `chosen` only records the choices. Loading a file does not apply them again.
+    """
+    sections = _Variants(variants=content["variants"], chosen=content.get("chosen") or {})
+    variants, all_chosen = sections.variants, sections.chosen | chosen
+    for name in sorted(chosen, key=list(variants).index):
+        choice, choices = chosen[name], variants[name]
+        if choice not in choices:
+            raise ExperimentError(f"{name} is {choice!r}, expected one of: {', '.join(choices)}")
+        for key, value in choices[choice].items():
+            other, equals, wanted = key.partition("=")
+            if not equals:
+                put_key(content, key, value)
+            elif other not in variants:
+                raise ExperimentError(
+                    f"variant {name}={choice} asks for {key!r}, expected one of: {', '.join(variants)}"
+                )
+            elif not isinstance(value, dict):
+                raise ExperimentError(
+                    f"variant {name}={choice} has {value!r} under {key!r}, expected settings such as {{play.moves: 10}}"
+                )
+            elif all_chosen.get(other) == wanted:
+                for inner, setting in value.items():
+                    put_key(content, inner, setting)
+    content["chosen"] = all_chosen
+
+
+def _full_key(key: str) -> str:
+    """Expands an abbreviated key, such as `moves`, to its full dotted key. A full key is returned unchanged."""
+    keys = _keys(Experiment)
+    if key in keys or any(key.startswith(f"{name}.") for name, free in keys.items() if free):
+        return key
+    if key in _SHORT_KEYS:
+        return _SHORT_KEYS[key]
+    ends = [name for name in keys if name.rsplit(".", 1)[-1] == key]
+    if len(ends) == 1:
+        return ends[0]
+    if ends:
+        raise ExperimentError(f"key {key!r} could be {' or '.join(ends)}; write one of them")
+    raise ExperimentError(unknown_key(key))
+
+
+@cache
+def _keys(section: Any, prefix: str = "") -> dict[str, bool]:
+    """Returns all dotted keys of a section, each with a flag that is true if the key takes a free-form mapping."""
+    keys: dict[str, bool] = {}
+    for name in section.model_fields if issubclass(section, BaseModel) else section.__dataclass_fields__:
+        annotation = get_type_hints(section)[name]
+        keys[prefix + name] = any(kind in str(annotation) for kind in ("dict", "Mapping", "SizeRange"))
+        if isinstance(annotation, type) and (issubclass(annotation, BaseModel) or is_dataclass(annotation)):
+            keys |= _keys(annotation, f"{prefix}{name}.")
+    return keys

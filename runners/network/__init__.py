@@ -1,0 +1,1 @@
+"""The settings of the simulated network: links, durations, sites and timetables."""

@@ -1,0 +1,1 @@
+"""The columns of a study's table: their values, checks and titles."""

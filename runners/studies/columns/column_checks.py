@@ -1,0 +1,131 @@
+"""Checks that the objective, the figures and the claim of a study refer to existing columns."""
+
+import difflib
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from ..curves import CURVE_COLUMNS
+from ..objective import Objective
+from ..study import FigureSection, StudyError, StudyFile
+from .measures import PLAYER_NUMBERS, TRIAL_MEASURES, built_in_measures, user_metrics
+from .metric_references import column_name
+from .metrics import clashing_column
+from .run_columns import summary_columns
+
+_TEXTS = ("time_unit", "simulated_time_unit", "predicted_long_run")
+
+_NOT_METRICS = ("trial", "point", "replicate", "seed", "outcome", "error", "runner", "reached", *_TEXTS)
+"""The columns of a study's table that cannot be an objective, because they identify a trial or are not numeric."""
+
+
+def table_columns(study: StudyFile, player_metrics: Collection[str] = ()) -> list[str]:
+    """Returns the columns of a study's table of trials that are known before any trial is played.
+
+    These exclude the columns of individual players (`players: {single: true}`) and of the user's study metrics.
+    """
+    of_trial = ["trial", "point", "replicate", *study.vary, "seed", "outcome", "error", "seconds"]
+    means = [f"mean_{name}" for name in player_metrics]
+    return list(dict.fromkeys([*of_trial, *measure_columns(study.measure), *means]))
+
+
+def measure_columns(measures: Mapping[str, Any]) -> list[str]:
+    """Returns the names of the columns that come from a run's summary and from the built-in measures in `measures`."""
+    of_measures = [column for name, _ in built_in_measures(measures) for column in TRIAL_MEASURES[name].columns]
+    return [*summary_columns({}), *of_measures]
+
+
+def require_objective(
+    study: StudyFile, player_metrics: Collection[str] = (), rows: Sequence[Mapping[str, Any]] = ()
+) -> bool:
+    """Checks that the objective of a study names a numeric column.
+
+    Returns True if the check passed, and False if the columns are not yet known well enough to decide.
+
+    The columns of the user's study metrics are known only after each of these metrics has returned a value other than
+    None.
+
+    Arguments:
+        study: the study.
+        player_metrics: the names of the user's player metrics.
+        rows: the trials that have been played without an error.
+
+    Raises:
+        StudyError: there is no such numeric column. The message suggests the nearest one.
+    """
+    if study.objective is None:
+        return True
+    column = Objective.parse(study.objective).column
+    if column in (*_NOT_METRICS, *study.vary):
+        raise StudyError(f"the objective asks for column {column!r}, which is not a numeric result of a trial")
+    known = dict.fromkeys([*table_columns(study, player_metrics), *(name for row in rows for name in row)])
+    if column in known:
+        return True
+    own = [column_name(name) for name in user_metrics(study.measure)]
+    if not all(any(row.get(name, 0) is not None for row in rows) for name in own):
+        return False
+    for name, measure in TRIAL_MEASURES.items():
+        if column in measure.columns:
+            raise StudyError(
+                f"the objective asks for column {column!r}, which the measure {name!r} fills; add --measure {name}"
+            )
+    if not rows and column.startswith(_player_prefixes(study, player_metrics)):
+        return False
+    numeric = [name for name in known if name not in (*_NOT_METRICS, *study.vary)]
+    require_columns(numeric, [column], "table.parquet", "the objective")
+    return True
+
+
+def require_figures(study: StudyFile, player_metrics: Collection[str] = ()) -> None:
+    """Checks the columns of all figures and of the claim, as far as they are known before any trial is played.
+
+    Raises:
+        StudyError: a figure has no `x`, or a column will not exist. The message suggests the nearest one.
+    """
+    columns, prefixes = table_columns(study, player_metrics), _player_prefixes(study, player_metrics)
+    for mean in (f"mean_{name}" for name in player_metrics):
+        if other := clashing_column(mean, [column for column in columns if column != mean]):
+            raise StudyError(f"the column {mean!r} of a player metric clashes with the column {other!r}; rename it")
+
+    def require(names: Sequence[str], who: str) -> None:
+        if not user_metrics(study.measure):  # these may return any column
+            require_columns(columns, [name for name in names if not name.startswith(prefixes)], "table.parquet", who)
+
+    for name, section in study.figures.items():
+        asked = selecting_columns(section)
+        if section.kind == "curves":
+            axes = (section.x or "time", *section.y)
+            require_columns([*CURVE_COLUMNS, "seconds", *player_metrics], axes, "curves.parquet", f"figure {name!r}")
+        elif section.x:
+            asked += [section.x, *section.y]
+        else:
+            raise StudyError(f"figure {name!r} has no x, expected a column of table.parquet such as {columns[3]!r}")
+        require(asked, f"figure {name!r}")
+    for expected in () if study.claim is None else study.claim.expected:
+        for key, value in {**expected.where, **(expected.other or {})}.items():
+            if isinstance(values := study.vary.get(key), list) and value not in values:
+                raise StudyError(f"the claim expects something of {key}={value}, which the study does not play")
+        require([expected.of, *expected.where, *(expected.other or {})], "the claim")
+
+
+def selecting_columns(section: FigureSection) -> list[str]:
+    """Returns the columns by which a figure selects and groups trials."""
+    return [*section.where, *section.best, *section.best.values(), *([section.by] if section.by else [])]
+
+
+def require_columns(columns: Sequence[str], names: Sequence[str], where: str, who: str = "a figure") -> None:
+    """Raises `StudyError` for a name that is not among the columns, and suggests the nearest one."""
+    for name in names:
+        if name not in columns:
+            near = [f"mean_{name}"] if f"mean_{name}" in columns else difflib.get_close_matches(name, columns, n=1)
+            hint = f"did you mean {near[0]!r}?" if near else f"it has {', '.join(columns)}"
+            raise StudyError(f"{who} asks for column {name!r}, which is not in {where}; {hint}")
+
+
+def _player_prefixes(study: StudyFile, player_metrics: Collection[str]) -> tuple[str, ...]:
+    """Returns the name prefixes of the columns that hold a metric of a single player.
+
+    For example, the column `accuracy_3` has the prefix `accuracy_`. The result is empty if the study has no such
+    columns.
+    """
+    single = any(options.get("single") for name, options in built_in_measures(study.measure) if name == "players")
+    return tuple(f"{name}_" for name in (*PLAYER_NUMBERS, *player_metrics)) if single else ()

@@ -1,0 +1,1 @@
+"""What all layers need: plug-ins, parsing of text and time, units, and the limits of the machine."""

@@ -16,11 +16,11 @@ from .engines.observation import Measurements, Observation
 from .engines.registry import engine_of
 from .evaluation.columns import metric_names
 from .evaluation.conclusion import conclude
-from .evaluation.monitor import Record
 from .evaluation.outcome import Outcome
 from .evaluation.quality.copying import checks_copies
 from .evaluation.quality.examiner import Examiner, Measurement
 from .evaluation.reference.prediction import monitor_of
+from .evaluation.trace import Record
 
 
 def play(

@@ -1,10 +1,11 @@
-"""Writes the pages of the reference from what each package hands on, so that no name is forgotten."""
+"""Writes the pages of the reference from the list of public names."""
 
 import ast
 import re
 import textwrap
 from importlib import import_module
 from importlib.util import find_spec
+from inspect import isroutine
 from pathlib import Path
 from typing import Any
 
@@ -12,12 +13,18 @@ from sphinx.application import Sphinx
 from sphinx.pycode import ModuleAnalyzer
 
 ROOT = Path(__file__).parents[2]
-PACKAGES = tuple(
-    ".".join(stub.parent.relative_to(ROOT).parts)
-    for folder in ("topology", "games", "agents", "runners")
-    for stub in sorted((ROOT / folder).rglob("__init__.pyi"))
-)
-"""Every package that hands names on."""
+PUBLIC = [line for line in (ROOT / "docs/reference/public-names.txt").read_text("utf-8").splitlines() if line[0] != "#"]
+
+
+def _package_of(name: str) -> str:
+    """The innermost package that a dotted name passes through; empty for the names of `nashgossip` itself."""
+    while name and not ROOT.joinpath(*name.split("."), "__init__.pyi").is_file():
+        name = name.rpartition(".")[0]
+    return name
+
+
+PACKAGES = tuple(sorted({_package_of(name.rpartition(".")[0]) for name in PUBLIC} - {""}))
+"""Every package that has public names."""
 _INTERNAL = """\
 Functions of `nashgossip.games.theory` that hold an equation of the :doc:`mathematics </theory>` and are no part of the
 public interface: they may change without notice."""
@@ -29,12 +36,13 @@ def setup(app: Sphinx) -> dict[str, Any]:
 
 
 def public_names(package: str) -> dict[str, list[str]]:
-    """Module → its public names, from the package's stub; a submodule that is handed on itself is left out."""
-    origin = find_spec(f"nashgossip.{package}").origin  # type: ignore[union-attr]
+    """Module → the public names of a package that it defines."""
+    stub = ast.parse(ROOT.joinpath(*package.split("."), "__init__.pyi").read_text("utf-8"))
+    homes = {alias.name: node.module for node in stub.body if isinstance(node, ast.ImportFrom) for alias in node.names}
     found: dict[str, list[str]] = {}
-    for node in ast.parse(Path(str(origin)).with_suffix(".pyi").read_text("utf-8")).body:
-        if isinstance(node, ast.ImportFrom) and node.module:
-            found.setdefault(node.module, []).extend(alias.asname or alias.name for alias in node.names)
+    for place, _, name in (name.rpartition(".") for name in PUBLIC):
+        if _package_of(place) == package:
+            found.setdefault(place.removeprefix(package).lstrip(".") or str(homes[name]), []).append(name)
     return dict(sorted(found.items()))
 
 
@@ -74,12 +82,11 @@ def _page(package: str, modules: dict[str, list[str]], title: str = "", says: st
 
 
 def _entry(package: str, module: str, name: str) -> str:
-    public = name in public_names(package).get(module, [])
-    full = f"nashgossip.{package}.{name}" if public else f"nashgossip.{package}.{module}.{name}"
+    full = f"nashgossip.{package}.{name}" if f"{package}.{name}" in PUBLIC else f"nashgossip.{package}.{module}.{name}"
     thing = getattr(import_module(f"nashgossip.{package}.{module}"), name)
     if isinstance(thing, type):
         return f".. {'autoexception' if issubclass(thing, BaseException) else 'autoclass'}:: {full}"
-    if callable(thing):
+    if isroutine(thing):
         return f".. autofunction:: {full}"
     comments = ModuleAnalyzer.for_module(f"nashgossip.{package}.{module}").find_attr_docs()
     says = "\n".join(comments.get(("", name), []))  # a constant says what it is below its assignment

@@ -99,6 +99,7 @@ MODULES: dict[str, str] = {
     "runners.evaluation.forecast": "runners.evaluation.reference.prediction",
     "runners.evaluation.gain_summary": "runners.evaluation.quality.gain_summary",
     "runners.evaluation.long_run": "runners.evaluation.reference.long_run",
+    "runners.evaluation.monitor": "runners.evaluation.trace",
     "runners.evaluation.outcome": (
         "runners.evaluation.columns runners.evaluation.conclusion runners.evaluation.diagnosis.verdict"
     ),
@@ -123,6 +124,7 @@ MODULES: dict[str, str] = {
     "runners.experiments.files": (
         "runners.experiments.files.built_in runners._compat.old_keys runners.experiments.files.plain_yaml"
     ),
+    "runners.experiments.files.loading": "runners._compat.stored_settings",
     "runners.experiments.game": (
         "runners.experiments.adversaries runners.experiments.budgets runners.experiments.building "
         "runners.experiments.canaries runners.experiments.players runners.experiments.remote_rows"

@@ -1,4 +1,4 @@
 from .diagnosis.outcomes import diagnose as diagnose
 from .diagnosis.signatures import Signature as Signature
-from .monitor import Record as Record
 from .quality.examiner import Measurement as Measurement
+from .trace import Record as Record

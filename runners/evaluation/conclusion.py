@@ -12,12 +12,13 @@ from ...games.phases import Change, Phases
 from ..engines.observation import LazySequence, Observation
 from .diagnosis.comparison import Array, is_certain
 from .diagnosis.verdict import diagnose_run
-from .monitor import WINDOW, Monitor, Record, examine_present
+from .monitor import WINDOW, Monitor, examine_present
 from .outcome import Outcome, PlayerOutcome, class_names_of
 from .quality.copying import copying_of
 from .quality.examiner import Examiner
 from .reference.costs import attack_name, honest_error, hostile_weight, privacy_figures
 from .reference.final_weights import final_graph, with_final_weights
+from .trace import Record
 
 _SET_ASIDE = Gains(note="it failed and was set aside")
 

@@ -23,13 +23,13 @@ from ..engines.clocks import ROUNDS, Axis, Clock, Timeline
 from ..plain_values import finite
 from .columns import OPTIONAL_COLUMNS, RUN_COLUMNS, examined_players, outcome_rows
 from .diagnosis.outcomes import NOT_TESTED, Diagnosis
-from .monitor import Record, aggregates_of
 from .quality.copying import Copying
 from .quality.examiner import Examiner, Measurement, Quality, References, Variety
 from .quality.gain_summary import gain_headline, summarise_gains
 from .quality.table_quality import TableQuality, table_quality
 from .reference.costs import honesty_sentence
 from .shares import Share, weights_frame
+from .trace import Record, aggregates_of
 
 if TYPE_CHECKING:
     import networkx as nx

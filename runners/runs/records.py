@@ -18,9 +18,9 @@ from ...agents.metrics.views import PlayerView
 from ...games.theory.replay import Replay
 from ...topology._compat.adapters import warn_old
 from ..engines.observation import PlayerArrays
-from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import Measurement, Variety
+from ..evaluation.trace import Record
 from ..storage.directory import format_of, require_readable
 from ..storage.growing_table import GrowingTable, RecordsError, read_table, table_parts
 from ..storage.paths import RunPath, listing, run_path

@@ -15,10 +15,11 @@ from ..engines.clocks import Clock
 from ..engines.observation import Observation, total_moves
 from ..engines.published import NoBatchesError, PublishedBatches, read_published
 from ..evaluation.columns import metric_names
-from ..evaluation.monitor import Record, judged_without_equilibrium
+from ..evaluation.monitor import judged_without_equilibrium
 from ..evaluation.outcome import Outcome
 from ..evaluation.reference.costs import has_hostile, has_private
 from ..evaluation.reference.prediction import simulate_run
+from ..evaluation.trace import Record
 from ..experiments.data_view import data_lines
 from ..experiments.devices import device_notes, require_devices
 from ..experiments.experiment import Experiment, inputs_of

@@ -20,8 +20,8 @@ from ...agents.metrics.measures import MEASURES, Measure, own_metrics
 from ...games.theory.equilibrium import ClosedForm
 from ...topology._compat.adapters import released, warn_old
 from ..engines.observation import total_moves, total_rejected
-from ..evaluation.monitor import Record
 from ..evaluation.outcome import Outcome
+from ..evaluation.trace import Record
 from ..experiments.experiment import Experiment, ExperimentError, ObserveSection
 from ..experiments.files.loading import as_written
 from ..plain_values import flat

@@ -18,8 +18,8 @@ from ...games import Game
 from ...topology._support.ignored import IgnoredSettingWarning, warn_ignored
 from ...topology._support.plugins import Reference
 from ..engines.published import PublishedBatches
-from ..evaluation.monitor import aggregates_of
 from ..evaluation.outcome import Outcome
+from ..evaluation.trace import aggregates_of
 from ..experiments.devices import devices_of
 from ..experiments.engine_settings import engine_uses
 from ..experiments.experiment import Experiment, inputs_of

@@ -12,6 +12,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, fi
 
 from ...topology import UnknownNameError
 from .._compat.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
+from .._compat.stored_settings import with_stored_roles, with_stored_split
 from ..engines.clocks import Axis
 from ..experiments.experiment import Experiment, Section
 from ..experiments.files.built_in import built_in_names, built_in_text
@@ -22,8 +23,6 @@ from ..experiments.files.loading import (
     file_name,
     load_experiment,
     used_by,
-    with_stored_roles,
-    with_stored_split,
 )
 from ..experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
 from ..reports.numbers import number_text

@@ -20,7 +20,7 @@ from nashgossip.runners import Measurements, Monitor, Observation, play
 from nashgossip.runners.engines import PlayerView
 from nashgossip.runners.engines.local.loop import Simulation, virtual
 from nashgossip.runners.evaluation.diagnosis.verdict import final_phase
-from nashgossip.runners.evaluation.monitor import Record
+from nashgossip.runners.evaluation.trace import Record
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Churn, Link, Network
 from nashgossip.runners.playing import Playthrough

@@ -9,7 +9,7 @@ import pytest
 from nashgossip.runners import ENGINES, Cluster, Fleet, Rounds, Virtual
 
 ROOT = Path(__file__).resolve().parents[2]
-ALLOWED = ("runners/engines/", "runners/experiments/")
+ALLOWED = ("runners/engines/", "runners/experiments/", "runners/_compat/")
 CLASSES = {"Rounds", "Virtual", "Cluster", "Fleet", "BuiltInEngine", "UserEngine"}
 OPTIONS = {one.name for kind in (Rounds, Virtual, Cluster, Fleet) for one in fields(kind)}
 

@@ -9,17 +9,15 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 
-# Each room imports only itself and rooms that stand before it.
+# Each room imports only itself and rooms that stand before it. A room is a file or a folder; the longest name counts.
 ORDER = {
+    "topology": ["_support", "graph", "matrices", "formats", "files", "changing"],
     "games": [
         "errors",
         "space",
-        "grid",
-        "rules",
-        "stratified",
+        "messages/stratified",
         "families",
-        "encoding",
-        "rounding",
+        "messages",
         "learned_weights",
         "adversaries",
         "privacy",
@@ -47,22 +45,15 @@ ORDER = {
         "mailbox",
         "sender",
         "weighting",
-        "guard",
-        "learned",
-        "metrics",
         "player",
         "blueprint",
-        "scores",
-        "gains",
-        "baseline",
-        "regret",
-        "views",
-        "measures",
+        "metrics",
         "actors",
     ],
     "runners": [
         "plain_values",
         "storage",
+        "network",
         "engines",
         "evaluation",
         "playing",
@@ -76,7 +67,7 @@ ORDER = {
         "cli",
     ],
 }
-DATA = ["space", "grid", "families", "data"]
+DATA = ["space", "families", "data"]
 """What `games/data`, which stands beside the others, may import of `games`."""
 
 
@@ -128,7 +119,7 @@ def key(path: Path) -> str:
 def files() -> "nx.DiGraph[str]":
     """The files of the package; an edge leads from each to what it imports."""
     graph: nx.DiGraph[str] = nx.DiGraph()
-    for folder in ("topology", *ORDER):
+    for folder in ORDER:
         for path in (ROOT / folder).rglob("*.py"):
             graph.add_edges_from((key(path), other) for other in imported(path))
     return graph
@@ -139,7 +130,7 @@ def against(order: list[str], layer: str, edges: list[tuple[str, str]]) -> list[
     place = {f"{layer}/{room}": number for number, room in enumerate(order)}
 
     def number(file: str) -> int | None:
-        return place.get("/".join(file.split("/")[:2]))
+        return place.get("/".join(file.split("/")[:3]), place.get("/".join(file.split("/")[:2])))
 
     numbered = [(a, b, number(a), number(b)) for a, b in edges]
     return sorted((a, b) for a, b, x, y in numbered if x is not None and y is not None and y > x)

@@ -47,11 +47,8 @@ def build(folder: Path, text: str) -> tuple[str, str]:
 def test_the_reference_holds_every_public_name(extensions):
     pages = import_module("reference_pages")
     assert {"topology", "games.theory", "agents.models.neural"} <= set(pages.PACKAGES)
-    for name in pages.PACKAGES:
-        package = import_module(f"nashgossip.{name}")
-        listed = [n for names in pages.public_names(name).values() for n in names]
-        rooms = [n for n in package.__all__ if hasattr(getattr(package, n), "__path__")]
-        assert sorted([*listed, *rooms]) == sorted(package.__all__)
+    shown = [n for package in pages.PACKAGES for names in pages.public_names(package).values() for n in names]
+    assert sorted(shown) == sorted(name.rpartition(".")[2] for name in pages.PUBLIC if "." in name)
 
 
 def test_each_page_is_in_a_table_of_contents():

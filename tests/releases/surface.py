@@ -4,13 +4,13 @@ import dataclasses
 import importlib
 import inspect
 import json
-import pkgutil
 import re
+from pathlib import Path
 
 import pyarrow.parquet as pq
 from pydantic import BaseModel
 
-ROOMS = ("agents", "games", "runners", "topology")
+PUBLIC = Path(__file__).resolve().parents[2] / "docs" / "reference" / "public-names.txt"
 
 
 def surface():
@@ -24,21 +24,9 @@ def surface():
 
 
 def public_names():
-    """The dotted name of each public object → the object, of every package that hands on names."""
-    found = {}
-    for room in ROOMS:
-        top = importlib.import_module(f"nashgossip.{room}")
-        packages = [top] + [
-            importlib.import_module(info.name)
-            for info in pkgutil.walk_packages(top.__path__, f"{top.__name__}.", onerror=lambda name: None)
-            if info.ispkg
-        ]
-        for package in packages:
-            for name in getattr(package, "__all__", ()):
-                value = getattr(package, name)
-                if not inspect.ismodule(value):
-                    found[f"{package.__name__}.{name}"] = value
-    return found
+    """The dotted name of each object in the list of public names → the object."""
+    names = [f"nashgossip.{line}" for line in PUBLIC.read_text("utf-8").splitlines() if not line.startswith("#")]
+    return {name: getattr(importlib.import_module(name.rpartition(".")[0]), name.rpartition(".")[2]) for name in names}
 
 
 def described(value):

@@ -20,8 +20,7 @@ Adapter: TypeAlias = Callable[[Any], Any]
 
 
 def released(place: str) -> Any:
-    """Imports a function or class by its dotted name within the package, such as
-    `games._compat.released.equilibria`."""
+    """Imports a function or class by its dotted name within the package, such as `games.Game`."""
     module, _, name = place.rpartition(".")
     return getattr(importlib.import_module(f"{ROOT}.{module}"), name)
 

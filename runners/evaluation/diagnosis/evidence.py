@@ -16,7 +16,7 @@ from ....games.theory.equilibrium import ClosedForm, NoClosedFormError
 from ....games.theory.schedule import Schedule
 from ....topology import UnanchoredError, validate
 from ...engines.observation import LazySequence, PlayerArrays
-from ..monitor import Record
+from ..trace import Record
 from .comparison import Array
 
 _MOST_VALUES = 20_000_000

@@ -13,8 +13,9 @@ import numpy as np
 from ....games import FleetGame, Game, Prediction
 from ....games.theory.prediction import floor_limits
 from ....topology.graph import names_of
-from ..monitor import Record, average
+from ..monitor import average
 from ..reference.costs import has_hostile
+from ..trace import Record
 from .comparison import Array, Comparison, SenderScores, compare, critical, fit
 from .confirmation import distances, noise_level, refusals
 from .evidence import Evidence, gather, unreached_by_real_data

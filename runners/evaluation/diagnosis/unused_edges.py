@@ -12,7 +12,7 @@ from ....games import Game
 from ....games.theory.move_log import MoveLog, Senders, newest_used, senders_by_graph
 from ....topology.graph import first_names
 from ...engines.observation import PlayerArrays
-from ..monitor import Record
+from ..trace import Record
 from .evidence import messages_per_move
 
 _NAMED = 4

@@ -13,9 +13,10 @@ from ....games.theory.equilibrium import ClosedForm, row_rms
 from ....games.theory.noise_bounds import variance_bound
 from ....games.theory.schedule import Schedule
 from ...engines.observation import LazySequence, PlayerArrays
-from ..monitor import Monitor, Record, average
+from ..monitor import Monitor, average
 from ..quality.examiner import Examiner
 from ..reference.long_run import LONG_RUN_NOTES
+from ..trace import Record
 from .confirmation import APPROXIMATE, beyond_noise
 from .outcomes import SIGNIFICANCE, Diagnosis, diagnose, judge_variety, with_objections
 from .unused_edges import unused_edges

@@ -12,13 +12,12 @@ import numpy as np
 from pydantic import TypeAdapter, ValidationError
 
 from ....games.adversaries import Screen, Trust
-from ....games.data.tables.table import TABLE_SUFFIXES
 from ....topology import UnknownNameError
 from ....topology._support.ignored import warn_ignored
-from ....topology._support.json_text import load_json
 from ....topology._support.plugins import reference_to
 from ....topology._support.units import Timed
 from ..._compat.old_keys import is_whole_of_format_1, renewed
+from ..._compat.stored_settings import as_run_was_stored
 from ...network.durations import Duration
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
@@ -102,8 +101,7 @@ def _load_file(where: RunPath, settings: list[str] | None, search: Search, *, to
     stored = (where.parent / "about.json").is_file()
     content: dict[str, Any] = {"name": file_name(where), **_read_mapping(text, source, stored=stored)}
     if stored:
-        content = with_stored_split(_with_columns(content, where.parent / "columns.json"))
-        content = _with_stored_noise(with_stored_roles(content))
+        content = as_run_was_stored(content, where.parent)
     content[SEARCH] = vars(search)
     experiment = experiment_of(content, source, settings)
     if to_play:
@@ -208,53 +206,6 @@ def file_name(where: RunPath) -> str:
     return re.sub(r"[^A-Za-z0-9_.-]+", "-", where.stem).strip("-_.")[:64] or "experiment"
 
 
-def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
-    """Returns the mapping of a stored experiment, with settings added that reproduce an earlier version's behaviour.
-
-    The added settings make the experiment hold out the same rows, and parse tables in the same way, as when it was
-    stored.
-
-    If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
-    `rules_version` 1. Other runs without the key `data.rules_version` used version 2.
-    """
-    data = content.get("data")
-    if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
-        return content
-    if "holdout_gaps" not in data and _names_table(data):
-        data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
-    if data["source"] in ("table", "text") or (data["source"] == "npz" and not str(data.get("file")).endswith(".npz")):
-        data = {"rules_version": 2, **data}
-    return {**content, "data": {"holdout_gaps": False, **data}}
-
-
-def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:
-    """Returns the mapping of a stored experiment, set to read its graph, event and latency files as when it was stored.
-
-    `varied` holds the settings of a study, which may name further files.
-    """
-    topology = content.get("topology")
-    if not isinstance(topology, dict) or "rules_version" in topology:
-        return content
-    inputs = locate(content, Search())[1].entries
-    named = any(one.role == "file" and one.key.startswith(("topology.", "changes.", "network.")) for one in inputs)
-    return (
-        {**content, "topology": {**topology, "rules_version": 1}}
-        if named or re.search("file|sites", str(varied))
-        else content
-    )
-
-
-def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:
-    """Returns the mapping of a stored experiment, set to draw the same privacy noise as when it was stored.
-
-    With other noise, a resumed run would release the private rows a second time.
-    """
-    privacy = content.get("privacy")
-    if isinstance(privacy, dict) and (privacy.get("players") or privacy.get("epsilon") not in (None, float("inf"))):
-        return {**content, "privacy": {"noise_version": 1, **privacy}}
-    return content
-
-
 def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> dict[str, Any]:
     """Returns the mapping of an experiment without the keys that the engine `runner` does not use.
 
@@ -274,28 +225,6 @@ def _search_in(content: Mapping[str, Any], source: str) -> Search:
         return _SEARCH_TYPE.validate_python(content[SEARCH]) if SEARCH in content else Search()
     except ValidationError:
         raise ExperimentError(f"{source}: {unknown_key(SEARCH)}") from None
-
-
-def _names_table(data: Mapping[str, Any]) -> bool:
-    named_as_table = str(data.get("file")).lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)
-    return data.get("source") == "table" or (data.get("source") == "npz" and named_as_table)
-
-
-def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
-    """Sets `data.columns` of a stored experiment to the table columns that its run used.
-
-    Without this, a later version of the package might choose other columns.
-    """
-    data = content.get("data")
-    if not file.is_file() or not isinstance(data, dict) or not _names_table(data):
-        return content
-    if data.get("columns") is not None or data.get("schema") is not None:
-        return content
-    try:
-        used = [column["name"] for column in load_json(file, list) if column["variable"] is not None]
-    except (ValueError, LookupError, TypeError) as error:
-        raise ExperimentError(f"{file} is damaged ({error}); restore it, or play the run again") from None
-    return {**content, "data": {**data, "columns": used}}
 
 
 def _require_consent(plan: Experiment, source: str, settings: Sequence[str], *, observed: bool) -> None:

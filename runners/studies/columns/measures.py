@@ -25,8 +25,8 @@ from ....topology import UnanchoredError, fates, homogenisation, influence, self
 from ....topology._support.plugins import check_reference
 from ...engines.published import PublishedBatch
 from ...evaluation.columns import PLAYER_COLUMNS, Number, player_columns
-from ...evaluation.monitor import aggregates_of
 from ...evaluation.outcome import Outcome, PlayerOutcome
+from ...evaluation.trace import aggregates_of
 from ...experiments.engine_settings import collapse_clock
 from ...experiments.experiment import Experiment
 from ..curves import mean_or_none

@@ -9,8 +9,8 @@ from typing import Any, Protocol
 from ....agents.plugins import Plugin, describe_exception, is_number
 from ....topology._support.plugins import load_plugin, plugin_name
 from ...evaluation.outcome import Outcome
-from ..code_digest import code_digest
 from ..study import StudyError
+from .code_digest import code_digest
 from .metric_references import OBJECT, ROLE, column_name, reference_of
 
 

@@ -19,8 +19,9 @@ from nashgossip.runners.engines.local.loop import rounds, virtual
 from nashgossip.runners.evaluation.conclusion import conclude
 from nashgossip.runners.evaluation.diagnosis.outcomes import OUTCOMES, Diagnosis, diagnose
 from nashgossip.runners.evaluation.diagnosis.signatures import SIGNATURES
-from nashgossip.runners.evaluation.monitor import Monitor, Record
+from nashgossip.runners.evaluation.monitor import Monitor
 from nashgossip.runners.evaluation.outcome import Outcome
+from nashgossip.runners.evaluation.trace import Record
 from nashgossip.runners.network.durations import Duration
 from nashgossip.runners.network.settings import Link, Network, Partition
 from nashgossip.runners.playing import play

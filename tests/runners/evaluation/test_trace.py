@@ -15,9 +15,10 @@ from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.theory import ClosedForm
 from nashgossip.runners import Monitor, Observation, play
 from nashgossip.runners.engines import PlayerView
-from nashgossip.runners.evaluation import Record, diagnose, monitor
+from nashgossip.runners.evaluation import Record, diagnose
+from nashgossip.runners.evaluation import trace as traces
 from nashgossip.runners.evaluation.conclusion import conclude
-from nashgossip.runners.evaluation.monitor import Trace
+from nashgossip.runners.evaluation.trace import Trace
 from nashgossip.topology import attach_alpha, generate_graph
 
 
@@ -39,7 +40,7 @@ def record(time: float, *, known: bool = True, size: int | None = 2) -> Record:
 
 @pytest.mark.slow
 def test_memory_does_not_grow_with_the_length_of_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(monitor, "_IN_MEMORY", 2**16, raising=False)
+    monkeypatch.setattr(traces, "_IN_MEMORY", 2**16, raising=False)
     played = game(50)
     watching, rng = Monitor(played, "rounds"), np.random.default_rng(0)
     start = ClosedForm.of(played).equilibrium
@@ -97,7 +98,7 @@ def test_records_stay_apart_when_others_are_thinned_out() -> None:
 def test_records_stay_whole_while_slots_are_reused_and_widened(
     detailed: int | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(monitor, "_KEPT", 8)
+    monkeypatch.setattr(traces, "MOST_RECORDS", 8)
     trace = Trace(detailed=detailed)
     for t in range(70):
         trace.append(record(float(t), size=1 + t // 5))
@@ -139,7 +140,7 @@ def small_files(most: int) -> Iterator[None]:
 
 
 def test_a_full_disk_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(monitor, "_IN_MEMORY", 1)
+    monkeypatch.setattr(traces, "_IN_MEMORY", 1)
     with small_files(10_000), pytest.raises(OSError, match="too large") as caught:
         Trace(record(float(t)) for t in range(1000))
     found: Any = caught.value

@@ -7,7 +7,7 @@ from types import ModuleType
 import pytest
 
 from nashgossip.runners import read_study, study
-from nashgossip.runners.studies.code_digest import code_digest
+from nashgossip.runners.studies.columns.code_digest import code_digest
 from nashgossip.topology import trust
 
 SET = {"play.moves": 2, "play.samples": 20, "play.measure": 0, "play.baseline": False, "topology.arguments": {"n": 3}}

@@ -11,7 +11,7 @@ from typing import Any
 
 import numpy as np
 
-from ...topology._support.plugins import plugin_name
+from ....topology._support.plugins import plugin_name
 
 _INSTALLED = tuple(sysconfig.get_path(name) for name in ("stdlib", "purelib", "platlib"))
 

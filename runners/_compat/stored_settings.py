@@ -1,0 +1,86 @@
+"""The settings that make a stored run or study behave as in the version that stored it."""
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from ...games.data.tables.table import TABLE_SUFFIXES
+from ...topology._support.json_text import load_json
+from ..experiments.experiment import ExperimentError
+from ..experiments.files.inputs import Search, locate
+from ..storage.paths import RunPath
+
+
+def as_run_was_stored(content: dict[str, Any], directory: RunPath) -> dict[str, Any]:
+    """Returns the mapping of a run's experiment, with the settings that were the defaults when the run was stored."""
+    content = with_stored_split(_with_columns(content, directory / "columns.json"))
+    return _with_stored_noise(with_stored_roles(content))
+
+
+def with_stored_split(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, with settings added that reproduce an earlier version's behaviour.
+
+    The added settings make the experiment hold out the same rows, and parse tables in the same way, as when it was
+    stored.
+
+    If a run was stored without the key `data.holdout_gaps`, it held out only complete rows, and parsed tables with
+    `rules_version` 1. Other runs without the key `data.rules_version` used version 2.
+    """
+    data = content.get("data")
+    if not isinstance(data, dict) or data.get("source", "synthetic") == "synthetic":
+        return content
+    if "holdout_gaps" not in data and _names_table(data):
+        data = {**data, "options": {"rules_version": 1, **(data.get("options") or {})}}
+    if data["source"] in ("table", "text") or (data["source"] == "npz" and not str(data.get("file")).endswith(".npz")):
+        data = {"rules_version": 2, **data}
+    return {**content, "data": {"holdout_gaps": False, **data}}
+
+
+def with_stored_roles(content: dict[str, Any], varied: Any = None) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, set to read its graph, event and latency files as when it was stored.
+
+    `varied` holds the settings of a study, which may name further files.
+    """
+    topology = content.get("topology")
+    if not isinstance(topology, dict) or "rules_version" in topology:
+        return content
+    inputs = locate(content, Search())[1].entries
+    named = any(one.role == "file" and one.key.startswith(("topology.", "changes.", "network.")) for one in inputs)
+    return (
+        {**content, "topology": {**topology, "rules_version": 1}}
+        if named or re.search("file|sites", str(varied))
+        else content
+    )
+
+
+def _with_stored_noise(content: dict[str, Any]) -> dict[str, Any]:
+    """Returns the mapping of a stored experiment, set to draw the same privacy noise as when it was stored.
+
+    With other noise, a resumed run would release the private rows a second time.
+    """
+    privacy = content.get("privacy")
+    if isinstance(privacy, dict) and (privacy.get("players") or privacy.get("epsilon") not in (None, float("inf"))):
+        return {**content, "privacy": {"noise_version": 1, **privacy}}
+    return content
+
+
+def _names_table(data: Mapping[str, Any]) -> bool:
+    named_as_table = str(data.get("file")).lower().removesuffix(".gz").endswith(TABLE_SUFFIXES)
+    return data.get("source") == "table" or (data.get("source") == "npz" and named_as_table)
+
+
+def _with_columns(content: dict[str, Any], file: RunPath) -> dict[str, Any]:
+    """Sets `data.columns` of a stored experiment to the table columns that its run used.
+
+    Without this, a later version of the package might choose other columns.
+    """
+    data = content.get("data")
+    if not file.is_file() or not isinstance(data, dict) or not _names_table(data):
+        return content
+    if data.get("columns") is not None or data.get("schema") is not None:
+        return content
+    try:
+        used = [column["name"] for column in load_json(file, list) if column["variable"] is not None]
+    except (ValueError, LookupError, TypeError) as error:
+        raise ExperimentError(f"{file} is damaged ({error}); restore it, or play the run again") from None
+    return {**content, "data": {**data, "columns": used}}

@@ -43,12 +43,17 @@ GONE: dict[str, str] = {
     "runners.Recovered": "`runners.read_run(path).notes` lists the parts of a damaged run that could not be read"
 }
 
+_OUTPUT = " ".join(
+    f"runners.cli.output.{name}" for name in ("cells", "data", "players", "prediction", "study", "summary")
+)
+
 MODULES: dict[str, str] = {
     "runners.audits.attacks": "runners.audits.audit",
     "runners.audits.shadows": "runners.audits.audit",
     "runners.audits.tables": "runners.audits.table_attacks",
     "runners.cli.main": "runners.cli.options",
-    "runners.cli.tables": "runners.cli.printing",
+    "runners.cli.printing": _OUTPUT,
+    "runners.cli.tables": _OUTPUT,
     "runners.command": "runners.cli.main",
     "runners.diagnosis": "runners.evaluation",
     "runners.engines.assignment": "runners.network.assignment",

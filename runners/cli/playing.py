@@ -98,7 +98,8 @@ def play_run(
 def show_run(outcome: "Outcome", ready: "Prepared", directory: "Run", term: Terminal) -> None:
     """Writes the plots of a run, and prints its results."""
     from ..reports.figures import draw_run
-    from .printing import player_table, run_summary
+    from .output.players import player_table
+    from .output.summary import run_summary
 
     pictures: Sequence[Any] = ()
     try:

@@ -26,7 +26,8 @@ from ..experiments.needs import require_game
 from ..experiments.prepare import Prepared, prepare, reading
 from ..experiments.recurring import shown_graph
 from .message_advice import advice_parts, advise_message_size, require_players
-from .printing import one_line, prediction_parts
+from .output.cells import one_line
+from .output.prediction import prediction_parts
 from .terminal import Terminal
 
 _NO_TRACKERS = "observe={}"

@@ -16,7 +16,7 @@ from nashgossip.agents.garbage import space_out_collections
 from nashgossip.games import Game, Gaussian, PlayerSpec
 from nashgossip.games.fleet import array_graph, synthetic_fleet
 from nashgossip.runners import Deployment, Outcome, play
-from nashgossip.runners.cli import printing
+from nashgossip.runners.cli.output import players as player_output
 from nashgossip.runners.engines.cluster.capacity import estimate_start, start_limit
 from nashgossip.runners.engines.cluster.layout import Layout
 from nashgossip.runners.engines.observation import PlayerArrays
@@ -54,8 +54,9 @@ def test_results_of_a_fleet_create_objects_only_for_the_listed_players(
 def test_terminal_states_how_many_players_are_listed(
     fleet_outcome: Outcome, limit: int, listed: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(printing, "MOST_PLAYERS", limit)
-    assert printing.player_table(fleet_outcome, 80).renderables == [f"players.json has the metrics of {listed} players"]
+    monkeypatch.setattr(player_output, "MOST_PLAYERS", limit)
+    table = player_output.player_table(fleet_outcome, 80)
+    assert table.renderables == [f"players.json has the metrics of {listed} players"]
 
 
 def test_large_game_in_rounds_gets_its_floor_from_a_replay_without_a_covariance_matrix(

@@ -25,7 +25,7 @@ def compare(
     from ...studies.compare import compare as side_by_side
     from ...studies.figures import draw_study
     from ...studies.page import write_study_report
-    from ..printing import study_table
+    from ..output.study import study_table
 
     with terminal(as_json=as_json) as term:
         with term.request():

@@ -46,7 +46,7 @@ def data(
     from ...experiments.files.loading import experiment_names, load_experiment, load_stored
     from ...experiments.schema_draft import draft_schema
     from ...storage.paths import run_path
-    from ..printing import data_parts
+    from ..output.data import data_parts
 
     changes = overrides(settings, {"data.label": label, "data.player": player, "data.drop": drop or None})
     output = sys.stdout

@@ -64,7 +64,7 @@ def study(
     from ...studies.columns.metrics import StudyMetricError
     from ...studies.run import study as play_study
     from ...studies.study import StudyError
-    from ..printing import claim_table, study_table
+    from ..output.study import claim_table, study_table
 
     total = done = failed = 0
 

@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 from nashgossip.games import Dataset, FleetGame, predict
 from nashgossip.runners import build_game, load_experiment, play, read_run
 from nashgossip.runners.cli import main as command
-from nashgossip.runners.cli.printing import player_table
+from nashgossip.runners.cli.output.players import player_table
 from nashgossip.runners.reports.run_page import players_table, render_report
 from nashgossip.runners.runs.run import Run
 

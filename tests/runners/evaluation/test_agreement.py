@@ -10,7 +10,7 @@ from nashgossip.games import Game, Gossip, PlayerSpec, StepSize, predict
 from nashgossip.games.families import synthetic_data, synthetic_family
 from nashgossip.games.fleet import array_graph, synthetic_fleet
 from nashgossip.runners import Outcome, play, rounds
-from nashgossip.runners.cli.printing import run_summary
+from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.evaluation.conclusion import conclude
 from nashgossip.runners.evaluation.diagnosis.comparison import measured_slope
 from nashgossip.runners.evaluation.diagnosis.outcomes import diagnose

@@ -15,7 +15,7 @@ from nashgossip.agents import ConditionalGaussianModel, EmpiricalModel, Exponent
 from nashgossip.games import ClassConditional, Game, Gaussian, PlayerSpec, Privacy, Space, Variable, family_for
 from nashgossip.runners import Measurements, load_experiment, play, read_run, run_experiment, study
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.cli.printing import run_summary
+from nashgossip.runners.cli.output.summary import run_summary
 from nashgossip.runners.engines.observation import Observation
 from nashgossip.runners.evaluation.quality.gain_summary import gain_cells
 from nashgossip.runners.experiments.prepare import prepare

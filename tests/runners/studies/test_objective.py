@@ -12,7 +12,7 @@ from typer.testing import CliRunner
 
 from nashgossip.runners import Study, read_study, study
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.cli.printing import study_table
+from nashgossip.runners.cli.output.study import study_table
 from nashgossip.runners.studies import FigureSection, StudyError, draw_curves, draw_figure, render_study
 from nashgossip.runners.studies.results import tabulate
 from nashgossip.runners.studies.study import parse_study

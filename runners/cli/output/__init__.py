@@ -1,0 +1,1 @@
+"""The tables and summaries that commands print."""

@@ -1,0 +1,43 @@
+"""The formats of cells and tables that all terminal output shares."""
+
+import numpy as np
+from rich.table import Table
+
+from ...experiments.data_view import shorten
+
+MOST_LISTED = 40
+"""The maximum number of players that a table lists."""
+
+BORDER = 2
+"""The number of spaces after a column."""
+
+
+def bare_table(*heads: str) -> Table:
+    """Returns a table without borders, in which all columns but the first are right-aligned."""
+    table = Table(box=None, header_style="bold underline", pad_edge=False, padding=(0, BORDER, 0, 0))
+    for head in heads:
+        table.add_column(head, justify="left" if head == heads[0] else "right")
+    return table
+
+
+def one_line(text: str, most: int = 40) -> str:
+    """Returns a text as one line of at most `most` characters, without line breaks or control characters.
+
+    >>> one_line("Bristol\\n  North"), one_line("a" * 50, 5)
+    ('Bristol North', 'aaaa…')
+    """
+    plain = "".join(c for c in " ".join(text.split()) if c.isprintable())
+    return shorten(plain, most)
+
+
+def counted(count: int, thing: str) -> str:
+    return f"{count:,} {thing}{'' if count == 1 else 's'}"
+
+
+def shrinkage(rate: float | None) -> str:
+    """Formats a convergence rate (the slope of the log-distance) as the percentage reduction per move."""
+    return "–" if rate is None else f"{100 * (1 - np.exp(rate)):.3g} %"
+
+
+def number(value: float | None) -> str:
+    return "–" if value is None else f"{value:.3g}"

@@ -1,0 +1,39 @@
+"""The terminal tables that show how data was interpreted."""
+
+from collections.abc import Iterator
+
+from rich.table import Table
+
+from ...experiments.data_view import DataView, rows_line
+from .cells import bare_table, one_line
+
+_MOST_COLUMNS, _NAME_WIDE, _LONGEST = 100, 24, 400
+"""The limits for displaying a user's data table in the terminal.
+
+They are the number of listed columns, the width of a column name, and the length of a text. The width and the length
+count characters.
+"""
+
+
+def data_parts(data: DataView) -> Iterator[Table | str]:
+    """Yields the tables and lines that show how the data was interpreted."""
+    for dataset in data.datasets:
+        yield f"{one_line(dataset.name, _LONGEST)}: {len(dataset):,} rows"
+        table = bare_table()
+        table.add_column("column", overflow="fold", max_width=_NAME_WIDE)
+        table.add_column("what it is", overflow="fold")
+        for view in dataset.views[:_MOST_COLUMNS]:
+            label = "the label: " if view.column == dataset.label else ""
+            table.add_row(one_line(view.column, _LONGEST), label + one_line(view.meaning, _LONGEST))
+        yield table
+        if len(dataset.views) > _MOST_COLUMNS:
+            yield f"and {len(dataset.views) - _MOST_COLUMNS:,} columns more: --json has them all"
+        yield ""
+    yield from data.notes
+    yield from (f"rule: {one_line(rule, _LONGEST)}" for rule in data.rules[:_MOST_COLUMNS])
+    if len(data.rules) > _MOST_COLUMNS:
+        yield f"and {len(data.rules) - _MOST_COLUMNS:,} rules more: --json has them all"
+    if data.rows:
+        yield rows_line(data.rows)
+    if data.spare:
+        yield f"{data.spare:,} rows are kept for tests, or belong to no player"

@@ -1,0 +1,115 @@
+"""The terminal tables of the predictions for a graph."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+from rich.table import Table
+
+from ....games.phases import Change
+from ....topology import UnanchoredError, effective_sources, influence, self_weights
+from ....topology.graph import first_names
+from .cells import MOST_LISTED, bare_table, counted, number, shrinkage
+
+_SCHEDULES = {"synchronous": "in rounds", "poisson": "at random times (Poisson clocks)"}
+
+
+def prediction_parts(figures: Mapping[str, Any], graph: Any, changes: Sequence[Change]) -> Iterator[Table | str]:
+    """Yields the tables and lines that show the predictions for a graph.
+
+    Arguments:
+        figures: the graph properties and predictions, as `graph_figures` or `array_figures` returns them.
+        graph: the final graph with its weights α. It is None for a large graph that is stored as arrays. The players of
+            such a graph are not listed.
+        changes: the set of players at the start, followed by each join or leave. It is empty if no player joins or
+            leaves.
+    """
+    if changes:
+        yield _changes_table(changes)
+        yield ""
+    counts = f"{counted(figures['players'], 'player')}, {counted(figures['edges'], 'edge')}"
+    yield f"{counts}, spectral radius {figures['spectral_radius']:.3g}"
+    if graph is not None:
+        yield _topology_table(graph)
+        yield "sources: effective number of players whose data makes up the player's model"
+        if len(graph) > MOST_LISTED:
+            yield f"{len(graph) - MOST_LISTED} more players"
+    if figures.get("collapse") is not None:
+        yield ""
+        yield from _collapse_lines(figures["collapse"])
+    elif figures.get("unreached"):
+        yield ""
+        yield f"collapse: no real data ever reaches {_listed(figures['unreached'])} (gossip.echo is 1)"
+    yield ""
+    yield _prediction_table(figures["predicted"])
+    if "long_run" in figures:
+        yield "shrinks: reduction of the distance to the long-run mean per move (convergence rate)"
+        yield "distance: the noise floor, which remains because the graph changes and batches are finite"
+        return
+    yield "shrinks: reduction of the distance to the equilibrium per move (convergence rate)"
+    yield "distance: the noise floor, which remains because batches are finite"
+
+
+def _collapse_lines(collapse: Mapping[str, Any]) -> Iterator[str]:
+    """Yields lines that state which players' models are predicted to collapse, and what would prevent the collapse."""
+    lone, drifting = collapse["orphans"][0], collapse["drifting"]
+    more = len(collapse["orphans"]) - 1
+    others = f" (nor {more} more such {'group' if more == 1 else 'groups'})" if more else ""
+    yield f"collapse: no real data ever reaches {_listed(lone)}{others}"
+    yield f"{_listed(drifting)} {'drifts' if len(drifting) == 1 else 'drift'} away from the equilibrium"
+    if collapse["uniform"]:
+        fate = "will generate rows that are all alike, or noise if their models blur"
+        yield f"with independent sampling, {_listed(collapse['uniform'])} {fate}"
+    edge = "" if collapse["edge"] is None else f"; so would an edge from {collapse['edge'][0]}"
+    yield f"real data for {collapse['helper']} would save {collapse['saved']} of {len(drifting)}{edge}"
+
+
+def _listed(players: Sequence[str]) -> str:
+    return f"{'player' if len(players) == 1 else 'players'} {first_names(players, 8)}"
+
+
+def _changes_table(changes: Sequence[Change]) -> Table:
+    """Returns a table of the players that are present at the start, and of each time at which players join or leave.
+
+    Each line includes the noise floor that is predicted from then on.
+    """
+    table = bare_table("time", "joined", "left", "players", "distance", "largest shift")
+    for change in changes:
+        table.add_row(
+            f"{change.time:g}",
+            ", ".join(map(str, change.joined)),
+            ", ".join(map(str, change.left)),
+            str(change.players),
+            number(change.noise_floor_rms),
+            "–" if change.shift is None else f"{change.shift:.3g} (player {change.shifted})",
+        )
+    return table
+
+
+def _topology_table(graph: Any) -> Table:
+    """Returns a table of each player's self-weight, in-degree, out-degree and effective number of sources."""
+    table = bare_table("player", "self-weight", "receives from", "sends to", "sources")
+    shown = list(graph)[:MOST_LISTED]
+    try:
+        sources = effective_sources(influence(graph, listeners=shown))
+    except UnanchoredError:
+        sources = np.full(len(shown), np.nan)  # players that no real data reaches have no sources
+    for player, weight, effective in zip(shown, self_weights(graph), sources, strict=False):
+        degrees = [str(len(side.keys() - {player})) for side in (graph.pred[player], graph.succ[player])]
+        table.add_row(str(player), f"{weight:.3g}", *degrees, "–" if np.isnan(effective) else f"{effective:.2f}")
+    return table
+
+
+def _prediction_table(predicted: Mapping[str, Any]) -> Table:
+    """Returns a table of the predicted convergence rate and noise floor of each schedule."""
+    table = bare_table("played", "shrinks", "distance")
+    for name, figures in predicted.items():
+        own = f"as here, on {figures['runner']} ({figures['schedule']})" if "schedule" in figures else None
+        rate, start, floor, error = (
+            figures.get(key) for key in ("rate", "rate_from_start", "noise_floor_rms", "standard_error")
+        )
+        speed = shrinkage(rate)
+        if start is not None and shrinkage(start) != speed:
+            speed += f" ({shrinkage(start)} from this start)"
+        table.add_row(own or _SCHEDULES.get(name, name), speed, number(floor) + (f" ± {error:.1g}" if error else ""))
+    return table

@@ -1,0 +1,131 @@
+"""The summary of a run in the terminal."""
+
+from collections.abc import Iterator
+
+from rich.console import Group
+from rich.filesize import decimal
+from rich.table import Table
+from rich.text import Text
+
+from ....games.theory import NoClosedFormError, expected_regrets
+from ....topology.graph import names_of
+from ...engines.observation import LazySequence
+from ...evaluation.outcome import Outcome
+from ...evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
+from ...evaluation.reference.costs import privacy_sentence, unpaid_sentence
+from ...evaluation.reference.long_run import reference_name
+from ...runs.progress import harmless
+from .cells import bare_table, counted, number, one_line, shrinkage
+
+
+def run_summary(outcome: Outcome) -> Group:
+    """Returns the summary of a run for the terminal.
+
+    It shows the headline, the main metrics, the first warning and the gains over training alone. If the data is a
+    table, it also shows the quality report.
+    """
+    summary = outcome.summary()
+    predicted, error, gap = summary["predicted"], summary["equilibrium_error"], summary["nash_gap"]
+    lines = Table.grid(padding=(0, 2, 0, 0))
+    lines.add_row("outcome", outcome.outcome)
+    if outcome.outcome != "converged":
+        lines.add_row("reason", outcome.diagnosis.reasons[0])
+    # With Byzantine players, the headline already reports the error.
+    if error["rms"] is not None and outcome.honest_error is None:
+        floor = "0 in the long run" if predicted["noise_floor_rms"] == 0 else number(predicted["noise_floor_rms"])
+        method = outcome.prediction.long_run
+        reference, by = reference_name(method), "" if method is None else f" by {method}"
+        lines.add_row("distance", f"{number(error['rms'])} from the {reference}, predicted {floor}{by}")
+        lines.add_row("speed", _speed(outcome, predicted["rate"]))
+        expected = _expected_regret(outcome)
+        noise = "" if expected is None else f"; message noise alone causes {number(expected)}"
+        lines.add_row("regret", f"at most {number(gap['max'])} nats, {number(gap['mean'])} on average{noise}")
+    if outcome.gain["note"] is not None:
+        lines.add_row("gain", Text(harmless(outcome.gain["note"])))
+    setting = f"{counted(summary['players'], 'player')} on {summary['runner']}, seed {summary['seed']}"
+    traffic = f"{summary['moves']:,} moves and {summary['messages']:,} messages ({decimal(summary['bytes'])})"
+    late = outcome.last.undelivered
+    replaced = f"; {late:,} more were lost or replaced by newer ones" if late else ""
+    lines.add_row("played", f"{setting}: {traffic} in {summary['seconds']:.1f} s{replaced}")
+    if summary["simulated_time"] is not None:
+        each = "" if outcome.time_per_round is None else f", {outcome.clock.duration(outcome.time_per_round)} per round"
+        lines.add_row("simulated", f"{outcome.clock.duration(summary['simulated_time'])}{each}")
+    if privacy := privacy_sentence(summary["privacy"], summary["players"]):
+        lines.add_row("privacy", privacy)
+    for caveat in outcome.privacy_caveats:
+        lines.add_row("", Text(harmless(caveat)), style="yellow")
+    if warnings := list(_warnings(outcome)):
+        more = f" ({len(warnings) - 1} more: see `nashgossip report`)" if len(warnings) > 1 else ""
+        lines.add_row("warning", f"{warnings[0]}{more}", style="yellow")
+    return Group(Text(harmless(outcome.headline), style="bold"), "", lines, *_gains(outcome), *_table_quality(outcome))
+
+
+def _gains(outcome: Outcome) -> Iterator[Table | Text]:
+    """Yields a table of the players' gains over training alone, for each evaluation set."""
+    for rows, lines in gain_cells(outcome.gain):
+        table = bare_table(*GAIN_HEADS)
+        for cells in lines:
+            table.add_row(*(Text(one_line(cell)) for cell in cells))
+        yield from (Text(), Text(f"Gain over training alone on {rows}", style="bold"), table)
+
+
+def _table_quality(outcome: Outcome) -> list[Table | Text]:
+    """Returns the quality report of a run's generated rows, or an empty list if the data is not a table."""
+    try:
+        quality = outcome.table_quality
+    except Exception as error:  # the other results are written, and must still be shown
+        return [Text(harmless(f"no quality report: {type(error).__name__}: {error}"), style="yellow")]
+    if quality is None:
+        return []
+    lines = Table.grid(padding=(0, 2, 0, 0))
+    lines.add_column(no_wrap=True)
+    for title, text in quality.lines():
+        lines.add_row(title, Text(one_line(text, len(text))))
+    notes = [Text(harmless(note), style="dim") for note in quality.notes]
+    return [Text(), Text("Quality of the generated table", style="bold"), lines, *notes]
+
+
+def _speed(outcome: Outcome, predicted: float | None) -> str:
+    """Formats the measured and the predicted convergence rate, as the reduction of the distance per unit of time."""
+    shrinks = f"the distance shrinks by {shrinkage(outcome.rate)} per {outcome.clock.step}"
+    if predicted is None:
+        return "not predicted" if outcome.rate is None else shrinks
+    prediction = f"predicted {shrinkage(predicted)}"
+    if outcome.prediction.mode is None:
+        return f"{prediction}; the players started too close to the equilibrium to measure it"
+    if outcome.rate is None:
+        return f"not measured, {prediction}"
+    return f"{shrinks}, {prediction}"
+
+
+def _expected_regret(outcome: Outcome) -> float | None:
+    """Returns the mean regret that message noise causes at the equilibrium, or None if it is not known."""
+    if outcome.examiner is None or outcome.outcome != "converged" or outcome.changes:
+        return None
+    try:
+        regrets = expected_regrets(outcome.examiner.game, outcome.prediction.schedule)
+    except NoClosedFormError:
+        return None
+    return None if regrets is None else float(regrets.mean())
+
+
+def _warnings(outcome: Outcome) -> Iterator[str]:
+    """Yields the warnings of a run, the most serious first."""
+    listed = () if isinstance(outcome.players, LazySequence) else outcome.players
+    for player, why in outcome.aside.items():
+        yield f"player {player} was set aside, and the others continued: {why}"
+    for signature in outcome.diagnosis.signatures:
+        yield f"{signature.name}: {signature.sentence}; {signature.remedy}"
+    for c in outcome.diagnosis.comparisons:
+        if c.verdict != "agrees" and outcome.honest_error is None:  # predictions assume honest players
+            yield f"prediction and measurement disagree; {c.sentence}" if c.verdict == "disagrees" else c.sentence
+    spent = [(p.player, p.privacy.epsilon, p.privacy.exhausted) for p in listed if p.privacy is not None]
+    if unpaid := unpaid_sentence(spent):
+        yield unpaid
+    if rejected := sum(sum(p.rejected.values()) for p in listed):
+        yield f"{rejected} messages were rejected; players.json names the reasons"
+    if outcome.copying is not None and outcome.copying.unchecked:
+        yield (
+            f"generated rows were not checked for copies of the private rows of {names_of(outcome.copying.unchecked)}; "
+            "that needs play.measure above 0, data.where=driver and at least ten rows"
+        )

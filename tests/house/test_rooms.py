@@ -29,6 +29,7 @@ ORDER = {
         "stream_noise",
         "rounding_warning",
         "game",
+        "features",
         "theory",
         "phases",
         "fleet",

@@ -1,0 +1,106 @@
+"""The features that a game can use, and the declaration of which features a part supports.
+
+Engines, exchange methods and predictors each declare a `Support`. A feature that a part does not name is unsupported,
+so a new feature is refused everywhere until a part declares it. Every field of `Gossip` is a feature of its own.
+"""
+
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
+from dataclasses import dataclass, field, fields
+from typing import Literal
+
+from .game import Game
+from .gossip import Gossip
+from .player_spec import PlayerSpec
+
+
+@dataclass(frozen=True)
+class Feature:
+    """Something that a run can use, and that a part may not support.
+
+    Arguments:
+        name: the name in declarations. Unless `keys` is given, it is the experiment key that turns the feature on.
+        title: a short description for messages and the manual.
+        used: a function that returns true if a player uses the feature; None if no single player does.
+        keys: the experiment keys that turn the feature on, each as `key` or `key=value`, separated by spaces.
+        removable: whether a run remains valid if the feature's keys are reset to their defaults.
+    """
+
+    name: str
+    title: str
+    used: Callable[[PlayerSpec], object] | None = None
+    keys: str | None = None
+    removable: bool = True
+
+
+def _gossip_feature(name: str) -> Feature:
+    default = getattr(Gossip(), name)
+    return Feature(f"gossip.{name}", f"gossip.{name}", lambda spec: getattr(spec.gossip, name) != default)
+
+
+FEATURES: dict[str, Feature] = {
+    feature.name: feature
+    for feature in (
+        *(_gossip_feature(one.name) for one in fields(Gossip)),
+        Feature("gossip.memory", "gossip.memory", lambda spec: spec.gossip.keeps.window != 1),
+        Feature("rounding", "a gossip.encoding that rounds values", lambda spec: spec.rounded, keys=""),
+        Feature("model.kind", "a black-box model", lambda spec: spec.model is not None, removable=False),
+        Feature("data.stream", "a stream of new rows", lambda spec: spec.stream is not None),
+        Feature("conduct", "an attack", lambda spec: spec.conduct is not None),
+        Feature("defence", "a defence", lambda spec: spec.defence is not None),
+        Feature("verifier", "a verifier", lambda spec: spec.verifier is not None),
+        Feature("alpha.rule", "a weighting rule", lambda spec: spec.rule is not None),
+        Feature("commons", "a shared data pool", lambda spec: spec.commons),
+        Feature("privacy", "a privacy budget", lambda spec: spec.private is not None),
+        Feature("play.metrics", "a custom player metric", lambda spec: spec.metrics),
+    )
+}
+"""The features of players, by name."""
+
+
+def features_of(game: Game, among: Iterable[str] = FEATURES) -> dict[str, Hashable]:
+    """Returns the names of the features that a game uses, each with the first player that uses it.
+
+    Only the features named in `among` are tested.
+    """
+    found, wanted = {}, set(among)
+    for name, feature in FEATURES.items():
+        if name in wanted and feature.used is not None:
+            for player in game.graph:
+                if feature.used(game.specs[player]):
+                    found[name] = player
+                    break
+    return found
+
+
+@dataclass(frozen=True)
+class Support:
+    """The features that a part supports. All other features are refused, unless they are listed as ignored.
+
+    Arguments:
+        part: the name of the part in messages, such as `the runner 'fleet'`.
+        features: the names of the supported features.
+        ignored: the features that have no effect and cause a warning. Each maps to the reason, which may be empty.
+        tolerated: the features that have no effect, but that a release accepted in Python. They cause a warning there,
+            and are refused in experiment files.
+        error: the exception that a refusal raises.
+
+    >>> support = Support("the formula", {"gossip.fresh"}, ignored={"gossip.encoding": ""})
+    >>> [support.status(name) for name in ("gossip.fresh", "gossip.encoding", "defence")]
+    ['supported', 'ignored', 'refused']
+    """
+
+    part: str
+    features: Collection[str]
+    ignored: Mapping[str, str] = field(default_factory=dict)
+    tolerated: Collection[str] = ()
+    error: type[ValueError] = ValueError
+
+    def status(self, feature: str, *, strict: bool = False) -> Literal["supported", "ignored", "refused"]:
+        """Returns how the part treats a feature. With `strict`, tolerated features are refused."""
+        if feature in self.features:
+            return "supported"
+        return "ignored" if feature in self.ignored or (feature in self.tolerated and not strict) else "refused"
+
+    def lacks(self, game: Game) -> dict[str, Hashable]:
+        """Returns the features of a game that the part does not support, each with the first player that uses it."""
+        return features_of(game, (name for name in FEATURES if name not in self.features))

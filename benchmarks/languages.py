@@ -20,8 +20,8 @@ import numpy as np
 from nashgossip.games import Batch, Game, Space
 from nashgossip.games.theory import total_variation
 from nashgossip.runners import Experiment, Outcome, build_game, load_experiment
-from nashgossip.runners.experiments.data import load_data
 from nashgossip.runners.experiments.prepare import build_examiner, prepare
+from nashgossip.runners.experiments.sections.data.loading import load_data
 from nashgossip.runners.runs.samples import word_sheet
 
 

@@ -35,8 +35,8 @@ from nashgossip.games.data import load_digits, load_random_tables, load_words
 from nashgossip.games.data.tables.table import load_table
 from nashgossip.games.messages.stratified import Stratified
 from nashgossip.runners import Experiment
-from nashgossip.runners.experiments.models import black_box
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 
 PAIRS, RAREST, LATENTS = 200, 0.01, {"z0": 10, "z1": 30}
 SMALL_UNET = {

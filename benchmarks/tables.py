@@ -134,7 +134,7 @@ def trees(table: Table, out: Path, seed: int, epsilon: float | None = None, **op
     from nashgossip.agents import Source, TreeModel
     from nashgossip.games import Privacy
     from nashgossip.games.data.tables.table import load_table
-    from nashgossip.runners.experiments.private_rows import by_variables
+    from nashgossip.runners.experiments.sections.data.private_rows import by_variables
 
     declared = {} if epsilon is None else {"schema": schema(table)}
     data = load_table(out.with_name("train.csv"), table.label, model_gaps=True, **declared)

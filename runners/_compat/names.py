@@ -123,26 +123,62 @@ MODULES: dict[str, str] = {
     "runners.evaluation.unused_edges": "runners.evaluation.diagnosis.unused_edges",
     "runners.evaluation.variety": "runners.evaluation.quality.examiner",
     "runners.evaluation.verdict": "runners.evaluation.diagnosis.verdict",
+    "runners.experiments.adversaries": (
+        "runners.experiments.sections.verifier.building runners.experiments.sections.conduct "
+        "runners.experiments.sections.defence"
+    ),
+    "runners.experiments.budgets": "runners.experiments.sections.privacy.budgets",
     "runners.experiments.built_in": "runners.experiments.files.built_in runners.experiments.files",
-    "runners.experiments.data": "runners.experiments.private_rows runners.experiments.data_view",
-    "runners.experiments.experiment": "runners.experiments.files.loading runners.experiments.files.overrides",
+    "runners.experiments.canaries": "runners.experiments.sections.audit.canaries",
+    "runners.experiments.changes": "runners.experiments.sections.changes.building",
+    "runners.experiments.coverage": "runners.experiments.sections.network.coverage",
+    "runners.experiments.data": (
+        "runners.experiments.sections.data.loading runners.experiments.sections.data.private_rows "
+        "runners.experiments.data_view"
+    ),
+    "runners.experiments.devices": "runners.experiments.sections.model.devices",
+    "runners.experiments.events": "runners.experiments.sections.network.events",
+    "runners.experiments.experiment": (
+        "runners.experiments.files.loading runners.experiments.files.overrides runners.experiments.sections.section "
+        "runners.experiments.sections.topology.keys runners.experiments.sections.data.keys "
+        "runners.experiments.sections.model.keys runners.experiments.sections.network.keys "
+        "runners.experiments.sections.changes.keys runners.experiments.sections.conduct "
+        "runners.experiments.sections.defence runners.experiments.sections.verifier.keys "
+        "runners.experiments.sections.privacy.keys runners.experiments.sections.play "
+        "runners.experiments.sections.audit.keys runners.experiments.sections.cluster "
+        "runners.experiments.sections.observe"
+    ),
+    "runners.experiments.file_roles": "runners.experiments.sections.topology.file_roles",
     "runners.experiments.files": (
         "runners.experiments.files.built_in runners._compat.old_keys runners.experiments.files.plain_yaml"
     ),
     "runners.experiments.files.loading": "runners._compat.stored_settings",
     "runners.experiments.game": (
-        "runners.experiments.adversaries runners.experiments.budgets runners.experiments.building "
-        "runners.experiments.canaries runners.experiments.players runners.experiments.remote_rows"
+        "runners.experiments.sections.verifier.building runners.experiments.sections.privacy.budgets "
+        "runners.experiments.building runners.experiments.sections.audit.canaries runners.experiments.players "
+        "runners.experiments.remote_rows runners.experiments.sections.conduct runners.experiments.sections.defence"
     ),
+    "runners.experiments.graph": (
+        "runners.experiments.sections.topology.graph runners.experiments.sections.player_names"
+    ),
+    "runners.experiments.graph_files": "runners.experiments.sections.changes.graph_files",
+    "runners.experiments.graph_inputs": "runners.experiments.sections.topology.graph_inputs",
     "runners.experiments.input_record": "runners.experiments.files.input_record",
     "runners.experiments.inputs": "runners.experiments.files.inputs",
     "runners.experiments.loading": "runners.experiments.files.loading",
+    "runners.experiments.models": "runners.experiments.sections.model.black_boxes",
+    "runners.experiments.network": "runners.experiments.sections.network.building",
     "runners.experiments.old_keys": "runners._compat.old_keys runners.experiments.files",
+    "runners.experiments.overlays": "runners.experiments.sections.topology.overlays",
     "runners.experiments.overrides": "runners.experiments.files.overrides",
     "runners.experiments.plain_yaml": "runners.experiments.files.plain_yaml runners.experiments.files",
     "runners.experiments.players": "runners.experiments.game",
+    "runners.experiments.privacy_scope": "runners.experiments.sections.privacy.scope",
+    "runners.experiments.private_rows": "runners.experiments.sections.data.private_rows",
     "runners.experiments.quantities": "runners.experiments.files.quantities",
+    "runners.experiments.recurring": "runners.experiments.sections.changes.recurring",
     "runners.experiments.sections": "runners.experiments.experiment",
+    "runners.experiments.timeline": "runners.experiments.sections.network.timeline",
     "runners.experiments.understood": "runners.experiments.data_view",
     "runners.figure_graph": "runners",
     "runners.figure_shares": "runners",

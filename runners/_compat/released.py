@@ -256,8 +256,8 @@ def specs_here(experiment_yaml: str) -> Mapping[Hashable, PlayerSpec]:
     rows.
     """
     from ..experiments.files.loading import parse_experiment
-    from ..experiments.graph import topology_graph
     from ..experiments.remote_rows import spec_here
+    from ..experiments.sections.topology.graph import topology_graph
 
     players = topology_graph(parse_experiment(experiment_yaml))
     return {player: spec_here(experiment_yaml, player) for player in players}

@@ -22,14 +22,14 @@ from ...games.game import privacy_caveats
 from ...games.player_spec import exchangeable_rows
 from ..engines.published import NoBatchesError, PublishedBatch, PublishedBatches, read_published
 from ..evaluation.quality.copying import equal_to_any
-from ..experiments.budgets import with_new_noise
 from ..experiments.building import build_game
-from ..experiments.canaries import canaries_of
-from ..experiments.devices import on_present_devices
 from ..experiments.engine_settings import twin
 from ..experiments.experiment import Experiment
 from ..experiments.files.loading import load_stored, written_content
 from ..experiments.prepare import prepare
+from ..experiments.sections.audit.canaries import canaries_of
+from ..experiments.sections.model.devices import on_present_devices
+from ..experiments.sections.privacy.budgets import with_new_noise
 from ..runs.run import Run
 from ..storage.paths import RunPath
 from .findings import (

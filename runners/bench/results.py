@@ -9,7 +9,8 @@ import numpy as np
 from pydantic import Field, FiniteFloat, ValidationError
 
 from ...topology._support.json_text import load_json
-from ..experiments.experiment import Experiment, Section
+from ..experiments.experiment import Experiment
+from ..experiments.sections.section import Section
 from ..studies.results import FAILED, Study, rows_by
 from .quality import QUALITY
 from .suite import ALONE, BenchmarkError, LoadedTask, Settings

@@ -13,11 +13,12 @@ from pydantic import Field
 from ...games import Dataset
 from ...games.data import DatasetCorrupt, DatasetNotFound
 from ...topology._support.plugins import reference_to
-from ..experiments.data import load_data
-from ..experiments.experiment import Experiment, Section
+from ..experiments.experiment import Experiment
 from ..experiments.files.built_in import built_in_text
 from ..experiments.files.loading import experiment_of
 from ..experiments.files.plain_yaml import read_yaml
+from ..experiments.sections.data.loading import load_data
+from ..experiments.sections.section import Section
 from .quality import METRICS, QUALITY, SCORE, honest_qualities
 
 ALONE = "alone"

@@ -21,10 +21,10 @@ from ..evaluation.reference.long_run import LONG_RUN_NOTES
 from ..evaluation.reference.prediction import predict_as_played
 from ..experiments.experiment import Experiment, ExperimentError, inputs_of
 from ..experiments.files.loading import load_experiment
-from ..experiments.graph import graph_notes, graph_with_alpha, topology_graph
 from ..experiments.needs import require_game
 from ..experiments.prepare import Prepared, prepare, reading
-from ..experiments.recurring import shown_graph
+from ..experiments.sections.changes.recurring import shown_graph
+from ..experiments.sections.topology.graph import graph_notes, graph_with_alpha, topology_graph
 from .message_advice import advice_parts, advise_message_size, require_players
 from .output.cells import one_line
 from .output.prediction import prediction_parts

@@ -9,13 +9,13 @@ from ...games import FleetGame, Game, PlayerSpec
 from ...games.fleet.game import synthetic_fleet
 from ...games.fleet.graphs import ARRAY_GRAPHS, array_graph
 from ...games.game import ROWS_OF
-from .data import Part, Purpose, spawned_rng
 from .experiment import Experiment, ExperimentError, inputs_of
-from .graph import data_inputs, graph_with_alpha, topology_graph
 from .needs import require_game
-from .overlays import designed_graph
 from .players import specs_and_parts
-from .private_rows import family_of_synthetic
+from .sections.data.loading import Part, Purpose, spawned_rng
+from .sections.data.private_rows import family_of_synthetic
+from .sections.topology.graph import data_inputs, graph_with_alpha, topology_graph
+from .sections.topology.overlays import designed_graph
 
 
 def build_game(experiment: Experiment) -> Game | FleetGame:

@@ -17,12 +17,12 @@ from ...games.data.tables.rules import find_rules
 from ...games.data.tables.table import TABLE_SUFFIXES
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import privacy_caveats, title_of
-from .data import LOADERS, Part, groups_of, load_data, parts_of
 from .experiment import Experiment, ExperimentError, inputs_of
 from .files.loading import experiment_of
-from .graph import topology_graph
 from .needs import require_game
-from .private_rows import synthetic_shards
+from .sections.data.loading import LOADERS, Part, groups_of, load_data, parts_of
+from .sections.data.private_rows import synthetic_shards
+from .sections.topology.graph import topology_graph
 
 _MOST_NAMED = 12
 """The largest number of players whose row counts `rows_line` lists individually."""

@@ -15,23 +15,16 @@ from ...topology.generators import is_deterministic
 from ..engines.fleet.simulation import MOST_MEASURED
 from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
-from .coverage import review_times
-from .experiment import (
-    RECURRING_KINDS,
-    USED_BY,
-    ChangesSection,
-    ClusterSection,
-    Experiment,
-    MlflowSection,
-    OneDefenceSection,
-    OnePrivacySection,
-    Section,
-    SitesSection,
-    TensorBoardSection,
-    WandbSection,
-    given,
-)
-from .timeline import Timeline, read_timeline
+from .experiment import USED_BY, Experiment
+from .sections.changes.keys import RECURRING_KINDS, ChangesSection
+from .sections.cluster import ClusterSection
+from .sections.defence import OneDefenceSection
+from .sections.network.coverage import review_times
+from .sections.network.keys import SitesSection
+from .sections.network.timeline import Timeline, read_timeline
+from .sections.observe import MlflowSection, TensorBoardSection, WandbSection
+from .sections.privacy.keys import OnePrivacySection
+from .sections.section import Section, given
 
 Review: TypeAlias = dict[str, str | None]
 """The result of checking which settings of an experiment have an effect.

@@ -13,8 +13,10 @@ from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import require_name
 from ...topology._support.ignored import warn_ignored
 from ..engines.published import PUBLISHING_ENGINES
-from .experiment import RECURRING_KINDS, USED_BY, Experiment, ExperimentError, Section, given
+from .experiment import USED_BY, Experiment, ExperimentError
 from .ignored import EXECUTION_KEYS, review_settings, warnings_of
+from .sections.changes.keys import RECURRING_KINDS
+from .sections.section import Section, given
 
 OWN_FILES = ("images", "npz", "table", "text")
 """The values of `data.source` that read a user's files."""

@@ -19,16 +19,11 @@ from ...games.player_spec import class_histogram
 from ...games.privacy import PrivacyError
 from ...topology import require_name
 from ...topology._support.plugins import load_plugin
-from .adversaries import attacks_of, defences_of, verifiers_of
-from .budgets import budgets_of, private_learning
-from .canaries import plant_canaries
-from .data import Part, Purpose, parts_of, spawned_rng
-from .devices import on_present_devices
 from .experiment import Experiment, ExperimentError
-from .graph import by_player, players_named
-from .models import black_box
-from .privacy_scope import exclusions
-from .private_rows import (
+from .sections.audit.canaries import plant_canaries
+from .sections.conduct import attacks_of
+from .sections.data.loading import Part, Purpose, parts_of, spawned_rng
+from .sections.data.private_rows import (
     FamilyShard,
     PrivateRows,
     family_shards,
@@ -37,6 +32,13 @@ from .private_rows import (
     private_rows,
     synthetic_shards,
 )
+from .sections.defence import defences_of
+from .sections.model.black_boxes import black_box
+from .sections.model.devices import on_present_devices
+from .sections.player_names import by_player, players_named
+from .sections.privacy.budgets import budgets_of, private_learning
+from .sections.privacy.scope import exclusions
+from .sections.verifier.building import verifiers_of
 
 
 def player_specs(
@@ -69,9 +71,9 @@ def specs_and_parts(
     else:
         shards = synthetic_shards(experiment, len(players), wanted) if drawn else family_shards(experiment, parts)
         specs = _family_specs(experiment, players, shards)
-    attacks = attacks_of(experiment, players)
+    attacks = attacks_of(experiment.conduct, players)
     verifiers = verifiers_of(experiment, players)
-    defences = defences_of(experiment, players)
+    defences = defences_of(experiment.defence, players)
     commons = players_named(experiment.commons, players, "commons")
     gossip = experiment.gossip
     if not (isinstance(gossip.order, str) and gossip.order in SAMPLERS):  # loaded here, so that errors come before play

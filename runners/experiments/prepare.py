@@ -31,22 +31,23 @@ from ..evaluation.quality.examiner import Examiner, References
 from ..network.settings import edges_of
 from ..playing import Playthrough
 from .building import game_and_parts
-from .changes import build_changes as build_changes
-from .coverage import event_notes
-from .data import Purpose, groups_of, lexicon_of, load_data, load_tests, spawned_rng, unbounded
 from .data_view import data_notes
 from .experiment import Experiment, ExperimentError, inputs_of
-from .graph import players_named, topology_graph
-from .graph_files import contact_notes
 from .ignored import review_for_game, review_settings, warnings_of
-from .models import judge_of
 from .needs import require_fleet, require_game, require_play
-from .network import build_network as build_network
-from .network import network_notes
-from .private_rows import by_variables
-from .recurring import on_mean_graph
 from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources, summaries, summary_here
-from .timeline import Timeline, read_timeline
+from .sections.changes.building import build_changes as build_changes
+from .sections.changes.graph_files import contact_notes
+from .sections.changes.recurring import on_mean_graph
+from .sections.data.loading import Purpose, groups_of, lexicon_of, load_data, load_tests, spawned_rng, unbounded
+from .sections.data.private_rows import by_variables
+from .sections.model.black_boxes import judge_of
+from .sections.network.building import build_network as build_network
+from .sections.network.building import network_notes
+from .sections.network.coverage import event_notes
+from .sections.network.timeline import Timeline, read_timeline
+from .sections.player_names import players_named
+from .sections.topology.graph import topology_graph
 
 _MOST_TESTS, _MOST_REFERENCES = 10_000, 20_000
 """Two limits on the number of rows that are used for evaluation.

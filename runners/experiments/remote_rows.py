@@ -12,13 +12,14 @@ from ...games import Game, PlayerSpec
 from ...games.player_spec import without_rows
 from ...topology.graph import first_names
 from .building import game_of
-from .data import groups_of
 from .experiment import Experiment, ExperimentError
 from .files.loading import parse_experiment, reloadable_content
 from .files.plain_yaml import dump_yaml
-from .graph import players_named, topology_graph
 from .needs import require_game
 from .players import player_specs
+from .sections.data.loading import groups_of
+from .sections.player_names import players_named
+from .sections.topology.graph import topology_graph
 
 SpecReader: TypeAlias = Callable[[str, list[Hashable] | None], list[PlayerSpec]]
 """A function that reads an experiment's data in other processes, and returns specifications without rows.

@@ -23,9 +23,9 @@ from ..evaluation.columns import PLAYER_COLUMNS
 from ..evaluation.quality.gain_summary import GAIN_HEADS, gain_cells
 from ..evaluation.reference.costs import honesty_sentence, privacy_sentence, unpaid_sentence
 from ..evaluation.reference.long_run import LONG_RUN_NOTES, reference_name
-from ..experiments.experiment import RECURRING_KINDS
 from ..experiments.needs import OWN_FILES
-from ..experiments.recurring import shown_graph
+from ..experiments.sections.changes.keys import RECURRING_KINDS
+from ..experiments.sections.changes.recurring import shown_graph
 from ..runs.axes import timeline_of
 from ..runs.records import evenly_spaced
 from ..runs.run import Run, read_run

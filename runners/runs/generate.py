@@ -20,13 +20,13 @@ from ..engines.observation import Observation
 from ..evaluation.outcome import Outcome
 from ..evaluation.quality.examiner import table_columns
 from ..experiments.building import build_game
-from ..experiments.data import lexicon_of
-from ..experiments.devices import on_present_devices
 from ..experiments.experiment import Experiment
 from ..experiments.files.inputs import GAME_INPUTS
 from ..experiments.files.loading import load_stored
-from ..experiments.graph import by_player
 from ..experiments.players import model_factories
+from ..experiments.sections.data.loading import lexicon_of
+from ..experiments.sections.model.devices import on_present_devices
+from ..experiments.sections.player_names import by_player
 from ..storage.atomic import write_whole
 from ..storage.checkpoints import CheckpointStore, stores_in
 from ..storage.paths import RunPath

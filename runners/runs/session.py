@@ -21,7 +21,6 @@ from ..evaluation.reference.costs import has_hostile, has_private
 from ..evaluation.reference.prediction import simulate_run
 from ..evaluation.trace import Record
 from ..experiments.data_view import data_lines
-from ..experiments.devices import device_notes, require_devices
 from ..experiments.experiment import Experiment, inputs_of
 from ..experiments.files.input_record import record_inputs
 from ..experiments.files.loading import (
@@ -31,9 +30,10 @@ from ..experiments.files.loading import (
     plain_content,
     reloadable_content,
 )
-from ..experiments.graph import graph_notes
-from ..experiments.overlays import designed_graph
 from ..experiments.prepare import Prepared, prepare, reading
+from ..experiments.sections.model.devices import device_notes, require_devices
+from ..experiments.sections.topology.graph import graph_notes
+from ..experiments.sections.topology.overlays import designed_graph
 from ..playing import Playthrough
 from ..storage.atomic import write_whole
 from ..storage.credentials import without_credentials

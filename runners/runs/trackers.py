@@ -22,8 +22,9 @@ from ...topology._compat.adapters import released, warn_old
 from ..engines.observation import total_moves, total_rejected
 from ..evaluation.outcome import Outcome
 from ..evaluation.trace import Record
-from ..experiments.experiment import Experiment, ExperimentError, ObserveSection
+from ..experiments.experiment import Experiment, ExperimentError
 from ..experiments.files.loading import as_written
+from ..experiments.sections.observe import ObserveSection
 from ..plain_values import flat
 from ..playing import Step
 from ..storage.credentials import without_credentials

@@ -19,8 +19,8 @@ from ..engines.cluster.provisioning import provide, require_whole_devices
 from ..engines.cluster.session import nodes, nodes_to_start, ray_session
 from ..engines.cluster.sharing import within_share
 from ..experiments.experiment import Experiment
-from ..experiments.graph import topology_graph
 from ..experiments.prepare import deployment_of
+from ..experiments.sections.topology.graph import topology_graph
 from ..storage.credentials import without_credentials
 from .idle_gpus import study_gpu_notes
 from .results import Result

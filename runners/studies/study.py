@@ -14,7 +14,7 @@ from ...topology import UnknownNameError
 from .._compat.old_keys import is_whole_of_format_1, renewed, renewed_column, renewed_settings, renewed_variants
 from .._compat.stored_settings import with_stored_roles, with_stored_split
 from ..engines.clocks import Axis
-from ..experiments.experiment import Experiment, Section
+from ..experiments.experiment import Experiment
 from ..experiments.files.built_in import built_in_names, built_in_text
 from ..experiments.files.loading import (
     dump_experiment,
@@ -25,6 +25,7 @@ from ..experiments.files.loading import (
     used_by,
 )
 from ..experiments.files.plain_yaml import YamlError, dump_yaml, read_yaml
+from ..experiments.sections.section import Section
 from ..reports.numbers import number_text
 from ..storage.credentials import without_credentials
 from ..storage.directory import format_of, require_readable

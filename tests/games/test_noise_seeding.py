@@ -13,7 +13,7 @@ from nashgossip.games.families import GaussianDiagonal
 from nashgossip.games.privacy import PrivacyError, clipped_mean, noise_generator, released_mean
 from nashgossip.games.space import Units
 from nashgossip.runners import load_experiment, run_experiment
-from nashgossip.runners.experiments.budgets import budgets_of
+from nashgossip.runners.experiments.sections.privacy.budgets import budgets_of
 
 BUDGET = Privacy(0.5, seed=718293046152738495)
 OLD = dataclasses.replace(BUDGET, noise_version=1)

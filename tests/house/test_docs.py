@@ -13,7 +13,9 @@ from typer.testing import CliRunner
 
 from nashgossip import games, runners
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.experiment import Experiment, PlaySection, TopologySection
+from nashgossip.runners.experiments.experiment import Experiment
+from nashgossip.runners.experiments.sections.play import PlaySection
+from nashgossip.runners.experiments.sections.topology.keys import TopologySection
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([ROOT / "README.md", *(ROOT / "docs").glob("*.md")])

@@ -12,8 +12,8 @@ from nashgossip.games import Game, Gaussian, Gossip, PlayerSpec
 from nashgossip.games.data import load_digits
 from nashgossip.games.game import sampling_warning
 from nashgossip.runners import Playthrough, Rounds, load_experiment, play
-from nashgossip.runners.experiments.models import black_box
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 from nashgossip.topology import IgnoredSettingWarning, attach_alpha, generate_graph
 
 FAMILY, STRATIFIED = Gaussian((2,)), Gossip(sampling="stratified")

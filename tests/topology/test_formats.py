@@ -6,8 +6,10 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from nashgossip.runners.experiments.experiment import AlphaSection, ExperimentError
-from nashgossip.runners.experiments.graph import graph_notes, graph_with_alpha, players_named
+from nashgossip.runners.experiments.experiment import ExperimentError
+from nashgossip.runners.experiments.sections.player_names import players_named
+from nashgossip.runners.experiments.sections.topology.graph import graph_notes, graph_with_alpha
+from nashgossip.runners.experiments.sections.topology.keys import AlphaSection
 from nashgossip.topology import GraphFileError, mixing_matrix, read_graph, write_graph
 
 

@@ -17,7 +17,12 @@ Reference: TypeAlias = str | Mapping[str, Any]
 
 
 def load_plugin(
-    role: str, given: Any, known: Mapping[str, Any] | None = None, *, options: Mapping[str, Any] | None = None
+    role: str,
+    given: Any,
+    known: Mapping[str, Any] | None = None,
+    *,
+    options: Mapping[str, Any] | None = None,
+    key: str | None = None,
 ) -> Callable[..., Any]:
     """Returns the callable for a plug-in, which is given as a name, a mapping, a function, an object or a class.
 
@@ -26,6 +31,8 @@ def load_plugin(
         given: the reference. A class is instantiated with the options, and a function gets them at each call.
         known: the built-in variants by name.
         options: the options of a function or class that is given directly.
+        key: the experiment key under which the options are written. An unknown option is reported with it, and a
+            `TypeError` or `ValueError` of the class is passed on unchanged.
 
     Raises:
         UnknownNameError: the name or an option is unknown, or the module is not trusted.
@@ -42,11 +49,13 @@ def load_plugin(
     if options and callable(found):
         parameters = inspect.signature(found).parameters
         for option in () if any(p.kind is p.VAR_KEYWORD for p in parameters.values()) else options:
-            require_name(f"option of {name},", option, parameters)
+            require_name(f"option of {key}" if key else f"option of {name},", option, parameters)
     if isinstance(found, type):
         try:
             found = found(**options)
         except Exception as error:
+            if key and isinstance(error, TypeError | ValueError):
+                raise
             raise ValueError(f"the {name} cannot be created: {type(error).__name__}: {error}") from error
     elif options:
         found = partial(found, **options) if callable(found) else found

@@ -21,7 +21,10 @@ from ..._compat.stored_settings import as_run_was_stored
 from ...network.durations import Duration
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
-from ..experiment import USED_BY, ClusterSection, Experiment, ExperimentError, ObserveSection, given, inputs_of
+from ..experiment import USED_BY, Experiment, ExperimentError, inputs_of
+from ..sections.cluster import ClusterSection
+from ..sections.observe import ObserveSection
+from ..sections.section import given
 from .built_in import built_in_list, built_in_names, built_in_text
 from .input_record import search_beside, verified_search
 from .inputs import SEARCH, Inputs, Search, locate, normalised

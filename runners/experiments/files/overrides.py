@@ -11,7 +11,8 @@ from pydantic import BaseModel
 
 from ....topology._support.units import is_quantity
 from ..._compat.old_keys import renewed_settings
-from ..experiment import Experiment, ExperimentError, Section
+from ..experiment import Experiment, ExperimentError
+from ..sections.section import Section
 from .plain_yaml import YamlError, read_yaml
 
 _SHORT_KEYS = {"rule": "changes.rule", "metrics": "cluster.metrics", "columns": "data.columns"}

@@ -8,7 +8,7 @@ from nashgossip.games import Space, SpaceError, Variable
 from nashgossip.games.data import load_digits
 from nashgossip.games.privacy import PrivacyError
 from nashgossip.runners import ExperimentError
-from nashgossip.runners.experiments.models import black_box
+from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 
 SPACE = Space((Variable("c", "categorical", categories=2), Variable("x", "real", (2,))))
 

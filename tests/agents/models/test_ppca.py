@@ -10,7 +10,7 @@ from sklearn.decomposition import PCA
 from nashgossip.agents import PPCAModel, Source, check_model
 from nashgossip.games import Privacy, Space, SpaceError, Variable, load_dataset
 from nashgossip.games.privacy import PrivacyError
-from nashgossip.runners.experiments.models import black_box
+from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 
 LABEL, REAL, BITS = (
     Variable("c", "categorical", categories=4),

@@ -10,7 +10,7 @@ from nashgossip.games import Dataset, Privacy, Space
 from nashgossip.games.data.tables.grid import Grid
 from nashgossip.games.data.tables.rules import find_rules
 from nashgossip.games.privacy import noise_multiplier
-from nashgossip.runners.experiments.private_rows import by_variables
+from nashgossip.runners.experiments.sections.data.private_rows import by_variables
 from nashgossip.runners.storage import CheckpointStore
 
 

@@ -20,7 +20,7 @@ from nashgossip.runners.audits.audit import RowEncoder, nearest
 from nashgossip.runners.audits.gaps import MaskedRows
 from nashgossip.runners.audits.page import write_audit
 from nashgossip.runners.engines import PublishedBatches
-from nashgossip.runners.experiments.private_rows import by_variables
+from nashgossip.runners.experiments.sections.data.private_rows import by_variables
 from nashgossip.topology import attach_alpha, generate_graph
 
 SPACE = Space((*(Variable(name, "real") for name in "abcd"), Variable("ward", "categorical", categories=3)))

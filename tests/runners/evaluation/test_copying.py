@@ -13,7 +13,7 @@ from nashgossip.games.data.tables.columns import Column
 from nashgossip.games.player_spec import without_rows
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.evaluation.quality.copying import copying_of
-from nashgossip.runners.experiments.private_rows import by_variables
+from nashgossip.runners.experiments.sections.data.private_rows import by_variables
 from nashgossip.topology import attach_alpha, generate_graph
 
 SPACE = Space((Variable("ward", "categorical", categories=3), *(Variable(name, "real") for name in "abc")))

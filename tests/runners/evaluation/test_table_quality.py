@@ -15,7 +15,7 @@ from nashgossip.games.player_spec import without_rows
 from nashgossip.runners.evaluation.quality.examiner import Examiner, resemblance_of
 from nashgossip.runners.evaluation.quality.table_quality import TableQuality, table_quality
 from nashgossip.runners.evaluation.quality.table_rows import table_rows
-from nashgossip.runners.experiments.private_rows import by_variables
+from nashgossip.runners.experiments.sections.data.private_rows import by_variables
 from nashgossip.topology import attach_alpha, generate_graph
 
 

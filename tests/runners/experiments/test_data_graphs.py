@@ -11,8 +11,8 @@ from nashgossip.games.player_spec import without_rows
 from nashgossip.runners import build_game, load_experiment
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.experiments.graph_inputs import class_shares, feature_means
 from nashgossip.runners.experiments.remote_rows import lean_game, summaries
+from nashgossip.runners.experiments.sections.topology.graph_inputs import class_shares, feature_means
 from nashgossip.topology import trust
 from nashgossip.topology._support import names
 

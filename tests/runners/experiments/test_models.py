@@ -10,7 +10,7 @@ from nashgossip.agents import Source
 from nashgossip.games import Batch, Space
 from nashgossip.games.data import load_digits
 from nashgossip.runners import ExperimentError
-from nashgossip.runners.experiments.models import black_box
+from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 from nashgossip.topology import trust
 
 

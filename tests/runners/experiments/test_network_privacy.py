@@ -9,9 +9,9 @@ from nashgossip.runners import build_game, load_experiment, play, read_run
 from nashgossip.runners.cli.main import app
 from nashgossip.runners.evaluation.reference.costs import unpaid_sentence
 from nashgossip.runners.experiments import build_lean_game
-from nashgossip.runners.experiments.budgets import private_learning
 from nashgossip.runners.experiments.prepare import build_examiner
 from nashgossip.runners.experiments.remote_rows import answer_here
+from nashgossip.runners.experiments.sections.privacy.budgets import private_learning
 from nashgossip.runners.reports.run_page import happened
 
 from ..cli.pictures import no_pictures as no_pictures

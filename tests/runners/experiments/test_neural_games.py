@@ -17,10 +17,10 @@ from nashgossip.games import BatchError, Game, Gaussian, Space, SpaceError, Vari
 from nashgossip.games.data import load_digits
 from nashgossip.runners import ExperimentError, build_game, load_experiment, play
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.data import load_data
 from nashgossip.runners.experiments.files.loading import dump_experiment
-from nashgossip.runners.experiments.models import black_box
 from nashgossip.runners.experiments.prepare import build_examiner, build_measurements
+from nashgossip.runners.experiments.sections.data.loading import load_data
+from nashgossip.runners.experiments.sections.model.black_boxes import black_box
 from nashgossip.topology import UnknownNameError, UntrustedModuleError, influence, trust
 
 from ..cli.pictures import no_pictures as no_pictures
@@ -296,7 +296,7 @@ class Hidden:
         if name == "torch":
             raise ModuleNotFoundError("No module named 'torch'", name="torch")
 sys.meta_path.insert(0, Hidden())
-from nashgossip.runners.experiments.models import neural
+from nashgossip.runners.experiments.sections.model.black_boxes import neural
 neural("HVAE")
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=300)

@@ -5,8 +5,8 @@ import pytest
 
 from nashgossip.runners import ExperimentError, load_study
 from nashgossip.runners.experiments.files.loading import experiment_of
-from nashgossip.runners.experiments.overlays import _Inputs
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.sections.topology.overlays import _Inputs
 from nashgossip.runners.network.public_networks import is_on_disk
 from nashgossip.topology import GeneratorError, generate_graph
 

@@ -24,8 +24,8 @@ from nashgossip.runners.audits.audit import shadow_games
 from nashgossip.runners.cli import main as command
 from nashgossip.runners.evaluation.reference.costs import privacy_sentence
 from nashgossip.runners.experiments import build_lean_game, summaries
-from nashgossip.runners.experiments.budgets import with_new_noise
 from nashgossip.runners.experiments.remote_rows import answer_here
+from nashgossip.runners.experiments.sections.privacy.budgets import with_new_noise
 from nashgossip.runners.reports.run_page import happened
 from nashgossip.runners.runs.records import PLAYER_SCHEMA
 from nashgossip.runners.studies.columns.measures import Played, measured

@@ -7,10 +7,10 @@ import pandas as pd
 import pytest
 
 from nashgossip.runners import Duration
-from nashgossip.runners.experiments import graph_files
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment, experiment_of, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
+from nashgossip.runners.experiments.sections.changes import graph_files
 from nashgossip.topology import IgnoredSettingWarning
 
 pytestmark = pytest.mark.filterwarnings("error::nashgossip.topology.IgnoredSettingWarning")

@@ -10,7 +10,7 @@ import yaml
 from nashgossip.runners.experiments.experiment import ExperimentError
 from nashgossip.runners.experiments.files.loading import dump_experiment, load_experiment, load_stored, parse_experiment
 from nashgossip.runners.experiments.prepare import prepare
-from nashgossip.runners.experiments.timeline import read_timeline
+from nashgossip.runners.experiments.sections.network.timeline import read_timeline
 from nashgossip.topology import read_graph
 
 CONTACTS = "changes={kind: contacts, every: 2}"

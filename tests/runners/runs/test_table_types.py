@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from nashgossip.runners import generate, run_experiment
-from nashgossip.runners.experiments.data import load_data
 from nashgossip.runners.experiments.files.loading import load_experiment
+from nashgossip.runners.experiments.sections.data.loading import load_data
 from nashgossip.runners.runs.synthetic import DeferredBatches
 
 

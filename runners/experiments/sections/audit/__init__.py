@@ -1,0 +1,1 @@
+"""The section `audit`, which defines what a run keeps for membership inference."""

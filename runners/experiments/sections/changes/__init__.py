@@ -1,0 +1,1 @@
+"""The section `changes`, which defines how the graph changes during a run."""

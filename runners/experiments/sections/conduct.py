@@ -1,0 +1,70 @@
+"""The section `conduct`, which defines the Byzantine players and their attacks."""
+
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import partial
+from inspect import isfunction, ismethod, signature
+from typing import Any, cast
+
+import numpy as np
+from pydantic import (
+    Field,
+)
+
+from ....games.adversaries import ATTACKS, Attack
+from .player_names import by_player
+from .plugins import plugin_at
+from .section import ExperimentError, Section
+
+
+class ConductSection(Section):
+    """The section `conduct` of an experiment, which defines the Byzantine (hostile) players and their attacks.
+
+    `players` maps the names of individual players to their behaviour. In addition, the fraction `share` of all players
+    is drawn at random and given the common `behaviour`.
+
+    A behaviour consists of a `kind` from `games.adversaries.ATTACKS` and its options. `seed` determines which players
+    are drawn for the share.
+    """
+
+    players: dict[str, dict[str, Any]] = {}
+    share: float = Field(0.0, ge=0, le=1)
+    behaviour: dict[str, Any] = {}
+    seed: int = Field(0, ge=0)
+
+
+def attacks_of(section: ConductSection, players: Sequence[Hashable]) -> dict[Hashable, Attack]:
+    """Returns the attack of each Byzantine (hostile) player.
+
+    These are the players named in `conduct.players`, and further players that are drawn at random. `conduct.share`
+    gives the number of drawn players as a fraction of all players.
+    """
+    named_players = by_player(section.players, players, "conduct.players")
+    attacks = {player: _attack(options, f"conduct.players.{player}") for player, options in named_players.items()}
+    if section.behaviour:
+        attack = _attack(section.behaviour, "conduct.behaviour")
+        others = [player for player in players if player not in attacks]
+        count = min(round(section.share * len(players)), len(others))
+        chosen = np.random.default_rng(section.seed).permutation(len(others))[:count]
+        attacks |= {others[k]: attack for k in sorted(chosen)}
+    return attacks
+
+
+def _attack(settings: Mapping[str, Any], key: str) -> Attack:
+    if "kind" not in settings:
+        raise ExperimentError(f"{key} has no kind; give one, such as kind: poisoner")
+    options = {name: value for name, value in settings.items() if name != "kind"}
+    attack = plugin_at(key, "attack", kind := str(settings["kind"]), ATTACKS, options)
+    if kind not in ATTACKS and _is_factory(attack):
+        attack = attack()
+    return cast("Attack", attack)
+
+
+def _is_factory(plugin: Callable[..., Any]) -> bool:
+    """Returns whether a plug-in needs no `Occasion`, and is therefore a function that returns the attack."""
+    if not isfunction(plugin) and not ismethod(plugin) and not isinstance(plugin, partial):
+        return False
+    try:
+        signature(plugin).bind()
+    except TypeError:
+        return False
+    return True

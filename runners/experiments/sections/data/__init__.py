@@ -1,0 +1,1 @@
+"""The section `data`, which defines the private rows of the players."""

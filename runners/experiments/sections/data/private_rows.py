@@ -1,0 +1,237 @@
+"""The rows that each player trains on and holds out, restricted to the variables of its model."""
+
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import TypeAlias
+
+import numpy as np
+from numpy.typing import NDArray
+
+from .....games import Batch, ExponentialFamily, Space, family_for
+from .....games.data.splits import Shard
+from .....games.families.registry import synthetic_data, synthetic_family
+from .....topology import require_name
+from ...experiment import Experiment, ExperimentError
+from .loading import Part, Purpose, entries_of, naming_options, spawned_rng
+
+PrivateRows: TypeAlias = Batch | tuple[Batch, ...]
+FamilyShard: TypeAlias = tuple[ExponentialFamily, Shard]
+
+
+_MOST_ROWS, _MOST_VALUES = 10_000_000, 500_000_000
+"""The size limits of synthetic data.
+
+`_MOST_ROWS` is the maximum number of rows of one player. `_MOST_VALUES` is the maximum number of values of all players
+together.
+"""
+
+
+def family_shards(experiment: Experiment, parts: Mapping[int, Part]) -> dict[int, FamilyShard]:
+    """Returns each player's exponential family and rows. Players of the same data set share one family object."""
+    name = str(experiment.model.family)
+    families: dict[int, ExponentialFamily] = {}
+    shards = {}
+    for k, part in parts.items():
+        dataset, shard, space = part.dataset, part.shard, part.dataset.batch.space
+        if id(dataset) not in families:
+            label = dataset.label if name.startswith("class-conditional-") else None
+            if name.endswith("bernoulli") and any(v.kind == "real" and len(v.shape) > 1 for v in space):
+                raise ExperimentError(
+                    f"family {name} needs bits, but {dataset.name!r} holds intensities; set data.options.binarize=0.5 "
+                    "to convert them"
+                )
+            if name.endswith("exponential"):  # its support begins at 0
+                space = Space(tuple(replace(v, low=0.0) if v.kind == "real" and v.low is None else v for v in space))
+            with naming_options("model.options"):
+                families[id(dataset)] = family_for(name, space, **{"label": label, **experiment.model.options})
+        family = families[id(dataset)]
+        if shard.gaps is not None:
+            raise ExperimentError(
+                f"rows of {dataset.name!r} have missing values, but the family {name} needs complete rows; use a "
+                "model.kind that completes rows: trees, naive-bayes, conditional-gaussian, table or "
+                "dependency-network"
+            )
+        train, holdout = (family.space.batch(rows.arrays) for rows in (shard.train, shard.holdout))
+        shards[k] = family, replace(shard, train=train, holdout=holdout)
+    return shards
+
+
+def synthetic_shards(experiment: Experiment, n_players: int, wanted: Sequence[int]) -> dict[int, FamilyShard]:
+    """Generates synthetic data, and returns the exponential family and the rows of each player in `wanted`.
+
+    The requested amount of data is first checked against the size limits.
+    """
+    section, family = experiment.data, family_of_synthetic(experiment)
+    if section.rows > _MOST_ROWS:
+        raise ExperimentError(
+            f"data.rows is {section.rows:,}, expected at most {_MOST_ROWS:,} if the rows are generated; lower it, or "
+            "use runner fleet with a generator of arrays"
+        )
+    values = n_players * section.rows * sum(v.size for v in family.space)
+    if values > _MOST_VALUES:
+        raise ExperimentError(
+            f"the private rows of all players are {values:.3g} values, expected at most {_MOST_VALUES:.3g}; lower "
+            "data.rows, model.dimension or the number of players, or use runner fleet with a generator of arrays"
+        )
+    rng = spawned_rng(experiment, Purpose.SYNTHETIC)
+    batches = synthetic_data(family, n_players, section.rows, rng, spread=section.spread)
+    cut = max(1, round(section.rows * (1 - section.holdout)))  # independent rows need no shuffling
+    return {k: (family, Shard(batches[k].select(slice(0, cut)), batches[k].select(slice(cut, None)))) for k in wanted}
+
+
+def family_of_synthetic(experiment: Experiment) -> ExponentialFamily:
+    """Returns the exponential family from which the rows of `data.source: synthetic` are drawn."""
+    model = experiment.model
+    with naming_options("model.options"):
+        return synthetic_family(str(model.family), model.dimension, classes=model.classes, **model.options)
+
+
+def private_rows(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], spaces: Sequence[Space]
+) -> list[tuple[PrivateRows, Batch]]:
+    """Returns each player's training rows and held-out rows.
+
+    The rows contain the variables that are in both the player's model and the data set. If `data.observed` is set, they
+    are further restricted to the variables that the player observes. `data.missing` removes a variable from
+    round(share · n) of the n training rows. The affected rows are drawn at random for each player and variable.
+
+    Rows without any value are dropped. Rows with the same variables form one batch, and the complete rows come first.
+    Only complete held-out rows are returned. Use `holdouts_with_gaps` to get the incomplete ones as well.
+
+    `spaces` lists the variables of each player's model. Both `spaces` and the result are in the order of `parts`.
+    """
+    variables = list(dict.fromkeys(name for part in parts.values() for name in part.dataset.batch.space.names))
+    titles = ", ".join(dict.fromkeys(repr(part.dataset.name) for part in parts.values()))
+    all_observed = entries_of("data.observed", experiment.data.observed, players)
+    all_missing = entries_of("data.missing", experiment.data.missing, players)
+    result: list[tuple[PrivateRows, Batch]] = []
+    for (k, part), space in zip(parts.items(), spaces, strict=True):
+        for key, names in (all_observed[k], all_missing[k]):
+            # If only some players are loaded, `default` may name variables that only the other players have.
+            if len(parts) == len(players) or not key.endswith(".default"):
+                for name in names or ():
+                    require_name(f"variable of data set {titles} in {key},", name, variables)
+        shard, available = part.shard, part.dataset.batch.space.names
+        key, observed = all_observed[k]
+        _require_modelled(key, observed or (), players[k], space)
+        visible = available if observed is None else observed
+        held = tuple(v for v in space if v.name in available and (v.gap_of or v.name) in visible)
+        if not held:
+            raise ExperimentError(
+                f"player {players[k]} observes no variable of its model: the model has {', '.join(space.names)}, and "
+                f"the rows hold {', '.join(visible) or 'nothing'}; change data.observed or the model's `variables`"
+            )
+        over = Space(held)
+        train, holdout = (over.batch({v.name: rows[v.name] for v in over}) for rows in (shard.train, shard.holdout))
+        gaps, held_gaps = (_gaps_over(over, part, mask) for mask in (shard.gaps, shard.holdout_gaps))
+        if held_gaps is not None:
+            holdout = holdout.select(np.flatnonzero(~held_gaps.any(axis=1)))
+        key, missing = all_missing[k]
+        if missing or gaps is not None:
+            _require_modelled(key, missing or (), players[k], over)
+            groups = _with_missing(train, missing or {}, key, spawned_rng(experiment, Purpose.MISSING, k), gaps)
+            if not groups:
+                raise ExperimentError(f"{key} removes all values from the rows; lower one of its shares")
+            result.append((groups[0] if len(groups) == 1 else groups, holdout))
+        else:
+            result.append((train, holdout))
+    return result
+
+
+def holdouts_with_gaps(
+    experiment: Experiment, players: Sequence[Hashable], parts: Mapping[int, Part], holdouts: Sequence[Batch]
+) -> dict[int, tuple[Batch, ...]]:
+    """Returns each player's held-out rows including incomplete ones (`PlayerSpec.holdout_with_gaps`), by position.
+
+    Held-out rows keep the missing values of the data set, and `data.missing` removes the same share of values from them
+    as from the training rows. A player's entry is empty if no value is missing, or if only complete rows were held out.
+    `holdouts` are the held-out rows that `private_rows` returns.
+    """
+    all_missing = entries_of("data.missing", experiment.data.missing, players)
+    result: dict[int, tuple[Batch, ...]] = dict.fromkeys(parts, ())
+    for (k, part), complete in zip(parts.items(), holdouts, strict=True):
+        shard, over, (key, missing) = part.shard, complete.space, all_missing[k]
+        if shard.holdout and (shard.holdout_gaps is not None or (missing and shard.gaps is None)):
+            rows = over.batch({name: shard.holdout[name] for name in over.names})
+            rng = spawned_rng(experiment, Purpose.MISSING, k, 1)
+            result[k] = _with_missing(rows, missing or {}, key, rng, _gaps_over(over, part, shard.holdout_gaps))
+    return result
+
+
+def _gaps_over(space: Space, part: Part, gaps: NDArray[np.bool_] | None) -> NDArray[np.bool_] | None:
+    """Returns the columns of the missing-value mask `gaps` that belong to the variables in `space`.
+
+    `gaps` has one column for each variable of the data set.
+    """
+    return None if gaps is None else gaps[:, [part.dataset.batch.space.names.index(name) for name in space.names]]
+
+
+def _require_modelled(key: str, names: Iterable[str], player: Hashable, space: Space) -> None:
+    """Raises `ExperimentError` if a setting names variables that the player's model does not have.
+
+    The check is skipped if the setting is the `default` entry for all players.
+    """
+    unknown = [name for name in names if name not in space]
+    if unknown and not key.endswith(".default"):
+        raise ExperimentError(
+            f"{key} names {', '.join(unknown)}, but player {player} has {', '.join(space.names)}; leave it out, or "
+            "give its model this variable"
+        )
+
+
+def _with_missing(
+    rows: Batch, shares: Mapping[str, float], key: str, rng: np.random.Generator, gaps: NDArray[np.bool_] | None
+) -> tuple[Batch, ...]:
+    """Removes a share of each variable's values at random, and groups the rows into batches by their variables."""
+    present: NDArray[np.bool_] = np.ones((len(rows), len(rows.space.names)), bool) if gaps is None else ~gaps
+    for name, share in shares.items():
+        if name not in rows.space:
+            continue
+        if not 0 <= share <= 1:
+            raise ExperimentError(f"{key}.{name} is {share}, expected a share of the rows between 0 and 1")
+        chosen = rng.permutation(len(rows))[: round(share * len(rows))]
+        present[chosen, rows.space.names.index(name)] = False
+    return by_variables(rows, present)
+
+
+def by_variables(rows: Batch, present: NDArray[np.bool_]) -> tuple[Batch, ...]:
+    """Groups rows into batches, so that the rows of a batch have values for the same variables.
+
+    The batch of complete rows comes first. Rows without any value are left out.
+
+    Arguments:
+        rows: the rows, with placeholders for missing values.
+        present: `[n, variables]`, a mask of the values that are present.
+    """
+    kinds, kind_of = np.unique(present, axis=0, return_inverse=True)
+    order = np.argsort(kind_of.reshape(-1), kind="stable")
+    groups = np.split(order, np.cumsum(np.bincount(kind_of.reshape(-1), minlength=len(kinds)))[:-1])
+    return tuple(
+        rows.select(group).restrict(Space(tuple(v for v, held in zip(rows.space, kind, strict=True) if held)))
+        for kind, group in zip(kinds[::-1], groups[::-1], strict=True)
+        if kind.any()
+    )
+
+
+def pooled_rows(spaces: Sequence[Space], data: Sequence[PrivateRows]) -> list[tuple[Batch, ...]]:
+    """Pools the rows of all players, and returns this pool once for each player.
+
+    Each player's pool is restricted to the variables of its model.
+
+    A player's own rows come first, and all rows have equal weight. Missing values stay missing, and a row is dropped if
+    it shares no variable with the model. In the game, real rows never leave a player; pooling is a baseline that shows
+    how much can be gained.
+
+    >>> from nashgossip.games import Variable
+    >>> c, x, y = Variable("c", "categorical", categories=2), Variable("x", "real"), Variable("y", "real")
+    >>> rows = [Space((c, v)).batch({"c": [0, 1], v.name: [0.5, 1.5]}) for v in (x, y)]
+    >>> [part.space.names for part in pooled_rows([Space((c, x)), Space((c, y))], rows)[0]]
+    [('c', 'x'), ('c',)]
+    """
+    parts = [(rows,) if isinstance(rows, Batch) else rows for rows in data]
+    pools = []
+    for k, space in enumerate(spaces):
+        ordered = [parts[k], *parts[:k], *parts[k + 1 :]]
+        shared = [(rows, space.intersection(rows.space)) for part in ordered for rows in part]
+        pools.append(tuple(rows.restrict(over) for rows, over in shared if over is not None))
+    return pools

@@ -1,0 +1,58 @@
+"""The section `defence`, which defines the robust aggregation of the players."""
+
+from collections.abc import Callable, Hashable, Sequence
+from functools import partial
+from typing import Any, cast
+
+from ....games import Defence
+from ....games.adversaries import RULES, Screen, Trust
+from ....topology import named
+from .player_names import by_player
+from .plugins import plugin_at
+from .section import ExperimentError, Section
+
+
+class OneDefenceSection(Section):
+    """A player's defence (robust aggregation) against Byzantine neighbours; see `games.Defence`.
+
+    Setting `screen` or `trust` to `{}` enables that defence with its default options. `kind` names a custom defence,
+    `my_module:Name`, which receives `options`.
+    """
+
+    kind: str | None = None
+    options: dict[str, Any] = {}
+
+    screen: dict[str, float] | None = None
+    trust: dict[str, float] | None = None
+    clip: float | None = None
+    rows: int = 100
+
+
+class DefenceSection(OneDefenceSection):
+    """The defence of all players. `players` overrides it for individual players, where `{}` means no defence."""
+
+    players: dict[str, OneDefenceSection] = {}
+
+
+def defences_of(section: DefenceSection, players: Sequence[Hashable]) -> dict[Hashable, Any]:
+    """Returns the defence of each player, or None for a player without one."""
+    own = by_player(section.players, players, "defence.players")
+    defences = dict.fromkeys(players, _defence(section, "defence"))
+    return defences | {player: _defence(one, f"defence.players.{player}") for player, one in own.items()}
+
+
+def _defence(section: OneDefenceSection, key: str) -> Defence | Callable[..., Any] | None:
+    if section.kind is not None:
+        if ":" not in section.kind:
+            raise ExperimentError(f"{key}.kind is {section.kind!r}, expected a defence of your own, my_module:Name")
+        # Each player calls the factory with its own rows, so a class must not be instantiated here.
+        factory = partial(named("defence", section.kind, dict[str, Any]()))
+        return cast("Callable[..., Any]", plugin_at(f"{key}.options", "defence", factory, {}, section.options))
+    if section.screen is None and section.trust is None and section.clip is None:
+        return None
+    return Defence(
+        screen=None if section.screen is None else plugin_at(f"{key}.screen", "defence", Screen, RULES, section.screen),
+        trust=None if section.trust is None else plugin_at(f"{key}.trust", "defence", Trust, RULES, section.trust),
+        clip=section.clip,
+        rows=section.rows,
+    )

@@ -1,0 +1,1 @@
+"""The section `model`, which defines what the players train."""

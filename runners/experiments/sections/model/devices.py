@@ -1,0 +1,100 @@
+"""Checks whether the compute devices (CPU or GPU) requested by an experiment's models are available."""
+
+from collections.abc import Iterable, Mapping
+from importlib.util import find_spec
+from typing import Any
+
+from .....games.model_traits import is_accelerator
+from ...experiment import Experiment, ExperimentError
+from .black_boxes import device_of
+
+
+def devices_of(experiment: Experiment) -> set[str]:
+    """Returns the set of compute devices that an experiment's models request with their option `device`.
+
+    No model is built, and models with invalid settings are skipped.
+    """
+    model, devices = experiment.model, set[str | None]()
+    models: list[Any] = [] if model.family is not None else [{}, *model.players.values()]
+    for own in models:
+        try:
+            kind = own.get("kind", model.kind)
+            options = {**(model.options if kind == model.kind else {}), **own.get("options", {})}
+            devices.add(device_of(kind, options))
+            if isinstance(beside := options.get("generator"), Mapping):
+                devices.add(device_of(beside["kind"], beside.get("options") or {}))
+        except (ValueError, TypeError, LookupError, AttributeError):
+            continue  # Building the game reports the error.
+    return {device for device in devices if device is not None}
+
+
+def on_present_devices(experiment: Experiment) -> tuple[Experiment, list[str]]:
+    """Substitutes the CPU for each accelerator that is not available on this machine.
+
+    Returns the changed experiment and a list of notes. The list has one note if a device was replaced, and is otherwise
+    empty.
+    """
+    absent = _absent(devices_of(experiment))
+    if not absent:
+        return experiment, []
+
+    def on_cpu(section: Any) -> Any:
+        if not isinstance(section, dict):
+            return section
+        return {key: "cpu" if key == "device" and value in absent else on_cpu(value) for key, value in section.items()}
+
+    model = experiment.model
+    model = model.model_copy(update={"options": on_cpu(model.options), "players": on_cpu(model.players)})
+    note = f"the run was played on {', '.join(absent)}, which is not available here, so the models use the CPU"
+    return experiment.model_copy(update={"model": model}), [note]
+
+
+def require_devices(experiment: Experiment) -> None:
+    """Raises `ExperimentError` if this process lacks an accelerator that the models name."""
+    if absent := _absent(devices_of(experiment)):
+        raise ExperimentError(
+            f"the run is played on {absent[0]}, which is not available here; resume it on a machine that has it"
+        )
+
+
+def device_notes(experiment: Experiment, *, in_process: bool) -> list[str]:
+    """Returns the notes on idle or missing accelerators that are shown before a run."""
+    if in_process:
+        return idle_gpu_notes(devices_of(experiment))
+    if experiment.data.distil and (absent := _absent(devices_of(experiment))):
+        return [f"the classifiers of data.distil were trained on the CPU, because the driver has no {absent[0]}"]
+    return []
+
+
+def idle_gpu_notes(devices: set[str]) -> list[str]:
+    """Returns a list with a note if this machine has a GPU that is not among the `devices` that the models use."""
+    if not devices or find_spec("torch") is None:
+        return []
+    from .....agents.models.neural.devices import unsupported_gpus, usable_gpus
+
+    if count := unsupported_gpus():
+        return [f"{_idle(count, count)}, because torch was built without CUDA; install a CUDA build of torch"]
+    count = usable_gpus()
+    used = {device.partition(":")[2] or "0" for device in devices if device == "auto" or device.startswith("cuda")}
+    if count and not used:
+        return [f"{_idle(count, count)}, because the device is {min(devices)}; set model.options.device=cuda"]
+    if len(used) < count:
+        free = min(k for k in range(count) if str(k) not in used)
+        return [f"{_idle(count - len(used), count)}; set model.players.NAME.options.device=cuda:{free} for a player"]
+    return []
+
+
+def _idle(idle: int, count: int) -> str:
+    if count == 1:
+        return "the GPU of this machine stays idle"
+    return f"{idle} of the {count} GPUs of this machine stay{'s' * (idle == 1)} idle"
+
+
+def _absent(devices: Iterable[str]) -> list[str]:
+    """Returns the accelerators among the devices that this process cannot use."""
+    named = sorted(filter(is_accelerator, devices))
+    if not named or find_spec("torch") is None:
+        return []
+    from .....agents.models.neural.devices import is_present
+
+    return [device for device in named if not is_present(device)]

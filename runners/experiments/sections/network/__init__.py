@@ -1,0 +1,1 @@
+"""The section `network`, which defines the simulated network and its timetables."""

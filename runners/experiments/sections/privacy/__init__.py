@@ -1,0 +1,1 @@
+"""The section `privacy`, which defines the differential privacy budgets."""

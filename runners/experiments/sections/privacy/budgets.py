@@ -1,0 +1,100 @@
+"""The differential privacy budgets of the players of an experiment."""
+
+from collections.abc import Hashable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from .....agents.models.accounting import PrivacyPlan
+from .....games import PlayerSpec, Privacy
+from .....games.data.registry import DATA_SETS
+from .....games.data.tables.schema import Schema
+from .....topology import self_weights
+from ...experiment import Experiment, ExperimentError
+from ...needs import require_budgets
+from ..data.loading import Purpose
+from ..player_names import by_player
+from ..topology.graph import graph_with_alpha, topology_graph
+
+
+def budgets_of(experiment: Experiment, players: Sequence[Hashable]) -> dict[Hashable, Privacy]:
+    """Returns the privacy budget of each player that has a finite ε.
+
+    The seed of the privacy noise depends on both the player and the seed of the experiment.
+    """
+    sections = by_player(experiment.privacy.players, players, "privacy.players")
+    budgets = {}
+    for k, player in enumerate(players):
+        section = sections.get(player, experiment.privacy)
+        if section.epsilon < float("inf"):
+            settings = section.model_dump(exclude={"players"}) | {"noise_version": experiment.privacy.noise_version}
+            budgets[player] = Privacy(**settings, seed=_noise_seed(experiment.seed, k))
+    if budgets:
+        require_budgets(experiment)
+        _require_whole_rows(experiment)
+    return budgets
+
+
+def private_learning(
+    experiment: Experiment, players: Sequence[Hashable], rows: Mapping[int, int]
+) -> dict[int, dict[str, Any]]:
+    """Returns the arguments `privacy` and `plan` with which models are trained under differential privacy.
+
+    The result is keyed by player position, and has an entry for each player that has rows and a finite ε.
+
+    `plan` lists the expected training calls: one on the private rows alone, and then one for each of the `play.moves`
+    moves. A run can deviate from the plan if players move more or less often than average, or if their weights α
+    change. The budget is still respected, because the plan determines only the noise level.
+
+    Arguments:
+        players: all nodes of the graph, in its order.
+        rows: the number of private rows of each player to consider, keyed by the player's position.
+    """
+    budgets = budgets_of(experiment, players)
+    learners = [k for k, count in rows.items() if count and players[k] in budgets]
+    if not learners:
+        return {}
+    sizes: dict[Hashable, int] = dict.fromkeys(players, 1)  # sizes affect the neighbours' weights, but not α_ii
+    graph = graph_with_alpha(topology_graph(experiment), experiment.alpha, sizes)
+    weights = dict(zip(graph, self_weights(graph), strict=True))
+    first = [(1.0, 1)] if experiment.model.start != "reference" else []
+    public_gaps = experiment.data.source in DATA_SETS  # the gaps of built-in data sets are not private
+    arguments = {}
+    for k in learners:
+        weight = float(weights[players[k]]) if experiment.play.exchange == "data" else 1.0
+        calls = [*first, (weight, experiment.play.moves)] if weight > 0 else [(1.0, 1)]
+        arguments[k] = {"privacy": budgets[players[k]], "plan": PrivacyPlan(rows[k], tuple(calls), public_gaps)}
+    return arguments
+
+
+def with_new_noise(specs: Mapping[Any, PlayerSpec], seed: int) -> dict[Any, PlayerSpec]:
+    """Returns the player specifications with a new seed for their differential privacy noise.
+
+    If a player has no privacy budget, its specification is unchanged.
+    """
+    renewed = dict(specs)
+    for k, (player, spec) in enumerate(specs.items()):
+        if spec.privacy is not None:
+            renewed[player] = replace(spec, privacy=replace(spec.privacy, seed=_noise_seed(seed, k)))
+    return renewed
+
+
+def _require_whole_rows(experiment: Experiment) -> None:
+    """Raises `ExperimentError` if the schema allows missing values and the model is an exponential family.
+
+    An exponential family needs complete rows. The check uses only the schema, because a failure on the actual rows
+    would reveal that a private row has a missing value.
+    """
+    if experiment.model.family is None or experiment.data.schema is None:
+        return
+    for name, declared in Schema.of(experiment.data.schema).columns.items():
+        if declared.fill is None and declared.column.variable is not None and name not in experiment.data.drop:
+            raise ExperimentError(
+                f"data.schema allows gaps in {name!r}, but the family {experiment.model.family} needs complete rows; "
+                "declare a fill in place of gaps, or set model.kind=dependency-network"
+            )
+
+
+def _noise_seed(seed: int, position: int) -> int:
+    return int(np.random.SeedSequence(seed, spawn_key=(Purpose.PRIVACY, position)).generate_state(1, np.uint64)[0])

@@ -1,0 +1,1 @@
+"""The sections `topology` and `alpha`, which define the graph and its weights."""

@@ -1,0 +1,163 @@
+"""Builds the graph of an experiment and its aggregation weights α."""
+
+import math
+from collections.abc import Hashable, Mapping
+from typing import Any
+
+import networkx as nx
+
+from .....topology import attach_alpha, generate_graph, read_graph
+from .....topology._support.roles import Roles
+from .....topology.data_graphs import MOST_PLAYERS
+from .....topology.generators import generator_parameters
+from .....topology.graph import isolated_players, name_some, names_of
+from ...experiment import Experiment, ExperimentError
+from ...needs import require_unused
+from ..player_names import by_player, players_named
+from .file_roles import topology_roles
+from .graph_inputs import GRAPH_INPUTS, Specs
+from .keys import AlphaSection, TopologySection
+
+NETWORK_INPUTS = ("delays", "time_to_error")
+"""The graph generator arguments that are computed from the experiment's network; see `overlays.designed_graph`."""
+
+
+def topology_graph(experiment: Experiment) -> Any:
+    """Returns the `bare_graph` of the section `topology`, whose file may be played as a contact list."""
+    return bare_graph(experiment.topology, roles=topology_roles(experiment))
+
+
+def bare_graph(
+    section: TopologySection,
+    specs: Specs | None = None,
+    of_network: Mapping[str, Any] | None = None,
+    *,
+    roles: Roles | None = None,
+) -> Any:
+    """Builds the graph of an experiment without assigning aggregation weights α. Any α in a graph file are kept.
+
+    Some generators take arguments that are computed from the data or the network; see `data_inputs`. These generators
+    need the players' `specs`, and the properties of the network in `of_network`. Without `specs`, the result for such a
+    generator has all players but no edges. `roles` replaces the section's own settings for reading a file.
+    """
+    if section.file is not None:
+        roles = roles or Roles(section.columns, "topology.columns", legacy=section.rules_version == 1)
+        graph = read_graph(section.file, directed=section.directed, columns=roles)
+    elif not data_inputs(section):
+        graph = generate_graph(section.generator or "", seed=section.seed, **section.arguments)
+    elif specs is None:
+        return nx.empty_graph(_player_count(section))
+    else:
+        return _graph_from_data(section, specs, of_network or {})
+    if section.isolated == "drop":
+        alone = isolated_players(graph)
+        if len(alone) == len(graph):
+            raise ExperimentError("topology.isolated is drop, but no player has a neighbour; set it to alone")
+        graph = graph.copy()
+        graph.remove_nodes_from(alone)
+    return graph
+
+
+def data_inputs(section: TopologySection) -> list[str]:
+    """Returns the names of the graph generator's required arguments that are computed from the data or the network."""
+    parameters = {} if section.generator is None else generator_parameters(section.generator)
+    required = {name for name, parameter in parameters.items() if parameter.default is parameter.empty}
+    return [name for name in (*GRAPH_INPUTS, *NETWORK_INPUTS) if name in required and name not in section.arguments]
+
+
+def _player_count(section: TopologySection) -> int:
+    n = section.arguments.get("n")
+    if not isinstance(n, int) or not 2 <= n <= MOST_PLAYERS:
+        raise ExperimentError(
+            f"topology.arguments.n is {n!r}, expected the number of players of {section.generator}, from 2 to "
+            f"{MOST_PLAYERS:,}"
+        )
+    return n
+
+
+def _graph_from_data(section: TopologySection, specs: Specs, of_network: Mapping[str, Any]) -> Any:
+    name, players = str(section.generator), range(_player_count(section))
+    arguments = {
+        key: value for key, value in section.arguments.items() if key != "n" or key in generator_parameters(name)
+    }
+    ordered = {player: specs[player] for player in players}
+    inputs = {key: of_network[key] if key in of_network else GRAPH_INPUTS[key](ordered) for key in data_inputs(section)}
+    graph = generate_graph(name, seed=section.seed, **arguments, **inputs)
+    if list(graph) != list(players):
+        raise ExperimentError(
+            f"{name} made the players {name_some(graph)}, expected 0 to {players[-1]} in this order, one for each row "
+            f"of {' and '.join(inputs)}; add the nodes before the edges"
+        )
+    if section.isolated == "drop" and (alone := isolated_players(graph)):
+        raise ExperimentError(
+            f"topology.isolated is drop, but {names_of(alone)} already got rows for {name} to use; set it to alone"
+        )
+    return graph
+
+
+def graph_with_alpha(graph: Any, section: AlphaSection, sizes: Mapping[Hashable, int]) -> "nx.DiGraph[Any]":
+    """Returns the graph with the aggregation weights α that the experiment's section `alpha` defines.
+
+    `sizes` holds the number of rows of each player, which the scheme `size` needs.
+    """
+    self_weight: Any = section.self_weight
+    if isinstance(self_weight, dict):
+        own = by_player({name: a for name, a in self_weight.items() if name != "default"}, graph, "alpha.self_weight")
+        self_weight = dict.fromkeys(graph, self_weight.get("default")) | own
+        lacking = [player for player, weight in self_weight.items() if weight is None]
+        if lacking:
+            raise ExperimentError(f"alpha.self_weight lacks player {name_some(lacking)}; add them, or a `default`")
+    explicit = None
+    if section.edges is not None:
+        ends = players_named([name for edge in section.edges for name in edge[:2]], graph, "alpha.edges")
+        weights = [alpha for _, _, alpha in section.edges]
+        explicit = dict(zip(zip(ends[::2], ends[1::2], strict=True), weights, strict=True))
+    scheme = section.scheme or _default_scheme(graph, explicit)
+    if scheme == "weight" and section.scheme is None:
+        for j, i, weight in graph.edges(data="weight"):
+            if j != i and not (isinstance(weight, int | float) and 0 <= weight < math.inf):
+                fault = "no weight" if weight is None else f"the weight {weight!r}"
+                raise ExperimentError(
+                    f"the edge from {j!r} to {i!r} has {fault}, and others have one, expected a number >= 0 for each; "
+                    "correct the file, or set alpha.scheme=uniform to ignore weights"
+                )
+    if scheme == "explicit":
+        require_unused("alpha.scheme explicit", section, ("self_weight",))
+    return attach_alpha(
+        graph, self_weight, scheme, sizes=dict(sizes) if scheme == "size" else None, alpha=explicit, isolated="alone"
+    )
+
+
+def graph_notes(graph: Any, section: AlphaSection, *, own: bool) -> list[str]:
+    """Returns notes on how a graph was interpreted.
+
+    If `own` is true, the graph comes from a user's file, and the notes also name the default scheme of α.
+    """
+    notes = [graph.graph["read"]] if "read" in graph.graph else []
+    alone = isolated_players(graph) if len(graph) > 1 else []
+    if alone:
+        notes.append(
+            f"players {name_some(alone)} have no neighbour and play alone; topology.isolated=drop leaves them out"
+        )
+    replaced = section.scheme not in (None, "explicit") or section.edges is not None
+    if own and replaced and _default_scheme(graph, None) == "explicit":
+        key = "alpha.edges" if section.edges is not None else f"alpha.scheme={section.scheme}"
+        notes.append(f"warning: {key} replaces the alpha of the graph file; to play with those, add --set 'alpha={{}}'")
+    if not own or section.scheme is not None:
+        return notes
+    scheme = _default_scheme(graph, section.edges)
+    if scheme == "uniform":
+        notes.append("the graph has no alpha: each player gives equal weight to all its neighbours")
+    if scheme == "weight":
+        notes.append(
+            "players weight their neighbours in proportion to the edge weights; alpha.scheme=uniform makes them equal"
+        )
+    return notes
+
+
+def _default_scheme(graph: Any, explicit: Any) -> str:
+    """Returns the default scheme: `explicit` if α is given, `weight` if the edge weights differ, else `uniform`."""
+    if explicit is not None or any(alpha is not None for *_, alpha in graph.edges(data="alpha")):
+        return "explicit"
+    weights = {weight for j, i, weight in graph.edges(data="weight") if j != i}
+    return "weight" if len(weights) > 1 else "uniform"

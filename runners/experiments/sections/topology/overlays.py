@@ -1,0 +1,111 @@
+"""Properties of an experiment's physical network, for the graph generators that design an overlay for it."""
+
+import math
+from collections.abc import Hashable
+from functools import cached_property
+from typing import Any, final
+
+import networkx as nx
+import numpy as np
+
+from .....games import Game
+from .....games.families.base import Array
+from .....games.theory.equilibrium import ClosedForm, NoClosedFormError
+from .....games.theory.prediction import predict
+from ...experiment import Experiment, ExperimentError
+from ..network.building import build_network
+from .graph import NETWORK_INPUTS, bare_graph, data_inputs, graph_with_alpha
+from .graph_inputs import Specs
+
+_MOST_ROUNDS = 2_000
+
+
+def designed_graph(experiment: Experiment, specs: Specs) -> Any:
+    """Builds the graph of an experiment, without aggregation weights α.
+
+    If the graph generator needs properties of the players' data or of the physical network, they are computed here.
+    """
+    needed = [name for name in data_inputs(experiment.topology) if name in NETWORK_INPUTS]
+    inputs = _Inputs(experiment, specs) if needed else None
+    return bare_graph(experiment.topology, specs, {name: getattr(inputs, name) for name in needed})
+
+
+@final
+class _Inputs:
+    """The properties of the physical network that a graph generator can request as arguments.
+
+    Each name in `NETWORK_INPUTS` is an attribute. The values are computed from mean times, and ignore failures.
+    """
+
+    def __init__(self, experiment: Experiment, specs: Specs) -> None:
+        self._experiment, self._specs, self._players = experiment, specs, list[Hashable](range(len(specs)))
+        self._network = network = build_network(experiment, self._players)
+        name = experiment.topology.generator
+        if network.routes is None:
+            raise ExperimentError(f"generator {name!r} needs a physical network; set network.sites.file")
+        if network.has_bandwidth and network.message_size is None:
+            raise ExperimentError(
+                f"generator {name!r} needs the time of a transfer, because the bandwidth is limited; set "
+                "network.message_size, such as 5 MB"
+            )
+
+    @cached_property
+    def delays(self) -> Array:
+        """The time to deliver a message between each pair of players, `[N, N]`, if the links are otherwise idle."""
+        alone = np.ones(len(self._players))
+        return self._delays(alone, alone)
+
+    def time_to_error(self, graph: Any, error: float) -> tuple[float, float]:
+        """Predicts how long the game on `graph` takes to reach `error`, if players wait for their neighbours.
+
+        Returns the predicted time and the predicted noise floor.
+
+        The squared error after a round is modelled as the squared error of noiseless play plus the squared noise floor.
+        Player i ends round r at the time t_i(r) = c_i + max(t_i(r − 1), max_j t_j(r − 1) + d_ji), where c_i is its
+        compute time and d_ji is the delivery time from player j. This is a recursion in max-plus algebra.
+        """
+        experiment, sizes = self._experiment, {player: spec.rows for player, spec in self._specs.items()}
+        game = Game(graph_with_alpha(graph, experiment.alpha, sizes), self._specs, anchored=experiment.alpha.anchored)
+        try:
+            closed_form = ClosedForm.of(game)
+        except NoClosedFormError as reason:
+            raise ExperimentError(f"no time to an error can be predicted: {reason}; use overlay_tree") from None
+        floor = predict(game, closed_form=closed_form).noise_floor_rms
+        if floor is None:
+            raise ExperimentError("no noise floor can be predicted for this game; use overlay_tree")
+        edges = nx.to_numpy_array(graph, self._players) > 0
+        delays = np.where(edges, self._delays(edges.sum(axis=1), edges.sum(axis=0)), -np.inf)
+        np.fill_diagonal(delays, 0.0)
+        compute = self._network.compute.average / np.array([self._network.speed.get(p, 1.0) for p in self._players])
+        steps, means, times = [game.specs[p].step for p in game.players], closed_form.start, np.zeros(len(compute))
+        for move in range(_MOST_ROUNDS if floor < error else 0):
+            if np.mean(closed_form.errors(means) ** 2) + floor**2 <= error**2:
+                return float(times.max()), floor
+            shares = np.array([step.at(move) for step in steps])[:, None]
+            means = means + shares * (closed_form.best_response(means) - means)
+            times = compute + (times[:, None] + delays).max(axis=0)
+        return math.inf, floor
+
+    def _delays(self, out_degrees: Array, in_degrees: Array) -> Array:
+        """Returns the delivery time of a message between each pair of players: the latency plus the transfer time.
+
+        A player's outgoing messages share its uplink, and its incoming messages share its downlink.
+        """
+        network, (latency, bandwidth) = self._network, self._paths
+        up, down = (
+            np.array([(one.get(p) if isinstance(one, dict) else one) or math.inf for p in self._players], np.float64)
+            for one in (network.uplink, network.downlink)
+        )
+        per_byte = np.maximum(np.maximum.outer(out_degrees / up, in_degrees / down), 1 / bandwidth)
+        return np.asarray(latency + (network.message_size or 0.0) * per_byte)
+
+    @cached_property
+    def _paths(self) -> tuple[Array, Array]:
+        """Two matrices, `[N, N]`: the mean latency and the bandwidth from each player to each other player."""
+        network, n = self._network, len(self._players)
+        assert network.routes is not None
+        latency, bandwidth = np.empty((n, n)), np.empty((n, n))
+        for pair in np.ndindex(n, n):
+            link, (fixed, limit) = network.links.get((pair[0], pair[1]), network.link), network.routes.between(*pair)
+            latency[pair], bandwidth[pair] = fixed + link.latency.average, min(limit, link.bandwidth or math.inf)
+        return latency, bandwidth

@@ -1,0 +1,1 @@
+"""The section `verifier`, which defines the filters on received rows."""

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, replace
 from functools import partial
+from itertools import islice
 from typing import Any, final
 
 from ..games import Batch, FleetGame, Game, Prediction, Space, Variable
@@ -12,6 +13,7 @@ from ..games.rounding_warning import warn_of_rounding
 from ..topology._support.ignored import warn_ignored
 from .engines.base import BaseEngine
 from .engines.clocks import Clock
+from .engines.compatibility import already_warned
 from .engines.observation import Measurements, Observation
 from .engines.registry import engine_of
 from .evaluation.columns import metric_names
@@ -64,7 +66,8 @@ def play(
         TypeError: an option is unknown, or is given together with an engine object.
         NoShortcutError: `Fleet` cannot play the game.
         ModelError: a model failed.
-        ValueError: `moves` is below 1, or players join or leave after the end of the run.
+        ValueError: the engine does not support a feature of the game (see docs/capabilities.md), `moves` is below 1,
+            or players join or leave after the end of the run.
 
     >>> from nashgossip.games import Gaussian, PlayerSpec
     >>> from nashgossip.runners import Rounds
@@ -142,6 +145,7 @@ class Playthrough:
         if moves < 1:
             raise ValueError(f"moves is {moves}, expected at least 1")
         engine = engine_of(runner, options)
+        self._warned = engine.require(game, measurements)
         metric_names(game)
         if isinstance(game, Game) and (warning := sampling_warning(game)):
             warn_ignored(warning)
@@ -183,7 +187,8 @@ class Playthrough:
         monitor, phases = self._monitor, self._monitor.phases
         if self.ended:
             return
-        for observed in self._observe():  # Only this loop holds the generator, so leaving the loop stops the engine.
+        # Only this loop holds the generator, so leaving the loop stops the engine.
+        for observed in _without_warning_again(self._observe()) if self._warned else self._observe():
             if self._last is None and observed.time == 0:
                 self._before = observed.samples
             self._last = observed
@@ -232,6 +237,15 @@ class Playthrough:
         self._monitor._late_means._load(state["late_means"])
         before = state["before"]
         self._before = {player: _batch(**before[str(player)]) for player in self._game.players if str(player) in before}
+
+
+def _without_warning_again(observations: Iterator[Observation]) -> Iterator[Observation]:
+    """Yields the observations of an engine, without the warnings about features that it issues when it starts."""
+    with already_warned():
+        first = list(islice(observations, 1))
+    while first:
+        yield first.pop()
+    yield from observations
 
 
 def _batch(space: Iterable[Mapping[str, Any]], arrays: Iterable[Any]) -> Batch:

@@ -14,9 +14,9 @@ from ...topology.graph import name_some
 from ..errors import GameError
 from ..families.base import Array, BoundaryError, ExponentialFamily
 from ..families.registry import FAMILIES, synthetic_anchor
+from ..features import FEATURES, Support
 from ..game import Game
 from ..messages.encoding import Encoding, is_lossy, message_bytes, require_encoding
-from ..peer_sampling import is_built_in
 from ..player_spec import PlayerSpec
 from ..theory.equilibrium import anchors_and_start
 from .blocks import block_rows
@@ -30,6 +30,15 @@ class NoShortcutError(ValueError):
 
     It differs from `NoClosedFormError`, as such a game may still have an equilibrium in closed form.
     """
+
+
+AS_ARRAYS = Support(
+    "a fleet",
+    {"gossip.fan_out", "gossip.fresh", "gossip.sampling", "gossip.encoding"},
+    tolerated={"gossip.style", "gossip.order", "gossip.every", "gossip.memory"},
+    error=NoShortcutError,
+)
+"""The features of players that a `FleetGame` and its `FleetSchedule` can represent."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -102,7 +111,7 @@ class FleetGame:
         if is_lossy(self.family.space, self.encoding):
             raise NoShortcutError(
                 f"gossip.encoding={self.encoding} rounds the values of each row, but a fleet sends only means; set "
-                "gossip.encoding=compact, or take the runner rounds or virtual"
+                "gossip.encoding=compact"
             )
         if self.anchored:
             self._require_anchored()
@@ -170,42 +179,14 @@ class FleetGame:
 
         Raises:
             NoShortcutError: a player has a black-box model or a setting that needs rows, the families differ, or the
-                family cannot sample means directly. The message names the families or settings to use instead.
+                family cannot sample means directly.
         """
-        specs = [game.specs[p] for p in game.players]
-        if not all(is_built_in(spec.gossip.order) for spec in specs):
-            warn_ignored("the gossip order has no effect on a fleet; take runner rounds or virtual")
-        if any(s.gossip.echo or s.gossip.weights == "rows" or s.stream is not None for s in specs):
-            raise NoShortcutError(
-                "a fleet does not support an echo, equal weights for all rows, or a stream of new rows; take the "
-                "runner rounds or virtual, or leave gossip.echo, gossip.weights and data.stream out"
-            )
-        family = _common_family(game.players, specs)
-        if len({spec.stratified for spec in specs}) > 1:
-            raise NoShortcutError(
-                "only some players stratify their messages, but a fleet has one kind of sampling; take the runner "
-                "rounds or virtual, or give all players the same gossip.sampling"
-            )
-        if len({spec.gossip.encoding for spec in specs}) > 1:
-            raise NoShortcutError(
-                "players encode their messages differently, but a fleet has one encoding; take the runner rounds or "
-                "virtual, or give all players the same gossip.encoding"
-            )
-        anchors, start = anchors_and_start(specs, family)
-        horizons = np.array([np.inf if s.step.horizon is None else s.step.horizon for s in specs])
-        return FleetGame(
-            family,
-            listening_matrix(game.graph, sparse=True),
-            self_weights(game.graph),
-            anchors,
-            start,
-            samples=_scalar_if_equal(np.array([s.samples for s in specs])),
-            step_sizes=_scalar_if_equal(np.array([s.step.size for s in specs])),
-            horizons=_scalar_if_equal(horizons),
-            anchored=game.anchored,
-            stratified=specs[0].stratified,
-            encoding=specs[0].gossip.encoding,
-        )
+        for name, player in AS_ARRAYS.lacks(game).items():
+            subject = f"{FEATURES[name].title} (player {player})"
+            if AS_ARRAYS.status(name) == "refused":
+                raise NoShortcutError(f"a fleet does not support {subject}; play the game itself on another engine")
+            warn_ignored(f"{subject} has no effect on a fleet; play the game itself on another engine, or leave it out")
+        return as_arrays(game)
 
     def _require_anchored(self) -> None:
         """Raises an error if no real data reaches some player.
@@ -234,6 +215,37 @@ class FleetGame:
                     f"anchor of player {bad} is not in the interior of the mean parameters of the "
                     f"{self.family.name} family; set smoothing to a pseudo-count above 0"
                 )
+
+
+def as_arrays(game: Game) -> FleetGame:
+    """Converts a game to arrays. The caller must have checked its features against `AS_ARRAYS`."""
+    specs = [game.specs[p] for p in game.players]
+    family = _common_family(game.players, specs)
+    if len({spec.stratified for spec in specs}) > 1:
+        raise NoShortcutError(
+            "only some players stratify their messages, but a fleet has one kind of sampling; take the runner "
+            "virtual, or give all players the same gossip.sampling"
+        )
+    if len({spec.gossip.encoding for spec in specs}) > 1:
+        raise NoShortcutError(
+            "players encode their messages differently, but a fleet has one encoding; take the runner "
+            "virtual, or give all players the same gossip.encoding"
+        )
+    anchors, start = anchors_and_start(specs, family)
+    horizons = np.array([np.inf if s.step.horizon is None else s.step.horizon for s in specs])
+    return FleetGame(
+        family,
+        listening_matrix(game.graph, sparse=True),
+        self_weights(game.graph),
+        anchors,
+        start,
+        samples=_scalar_if_equal(np.array([s.samples for s in specs])),
+        step_sizes=_scalar_if_equal(np.array([s.step.size for s in specs])),
+        horizons=_scalar_if_equal(horizons),
+        anchored=game.anchored,
+        stratified=specs[0].stratified,
+        encoding=specs[0].gossip.encoding,
+    )
 
 
 _ROWS = 4
@@ -311,23 +323,14 @@ def synthetic_fleet(
 
 def _common_family(players: list[Any], specs: list[PlayerSpec]) -> ExponentialFamily:
     """Returns the family that all players share, provided that their messages can be simulated without rows."""
-    remedy = f"a fleet needs all players to fit one of these families: {', '.join(FAMILIES)}; take runner rounds"
+    remedy = f"a fleet needs all players to fit one of these families: {', '.join(FAMILIES)}; take runner virtual"
     first = specs[0].family
+    assert first is not None  # black-box models have been refused
     for player, spec in zip(players, specs, strict=True):
-        if spec.model is not None or spec.family is None:
-            reason = "is a black box, whose messages cannot be simulated without rows"
-        elif spec.conduct is not None or spec.defence is not None or spec.verifier is not None or spec.commons:
-            reason = "has a conduct, a defence or a verifier, or is a commons, and these need rows"
-        elif spec.rule is not None or spec.metrics:
-            reason = "has a weighting rule or a metric of its own, and these need an object for each player"
-        elif spec.private is not None:
-            reason = "has a privacy budget, which a fleet does not account for"
-        elif first is not None and not first.same_as(spec.family):
-            reason = f"learns another family ({spec.family.name}) than the first ({first.name})"
-        else:
-            continue
-        raise NoShortcutError(f"player {player} {reason}; {remedy}")
-    assert first is not None  # else the first player is a black box
+        if spec.family is not None and not first.same_as(spec.family):
+            raise NoShortcutError(
+                f"player {player} learns another family ({spec.family.name}) than the first ({first.name}); {remedy}"
+            )
     try:
         first.sample_mean(first.reference, 1, np.random.default_rng(0))
     except NotImplementedError:

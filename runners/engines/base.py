@@ -10,6 +10,7 @@ from ...games.fleet.prediction import FleetSchedule
 from ...games.phases import Phases
 from ...games.theory.schedule import Schedule
 from ...topology import GraphSequence
+from .compatibility import already_warned
 from .functions import ENGINES
 from .observation import Measurements, Observation
 from .published import PublishedBatches
@@ -100,6 +101,17 @@ class BaseEngine(ABC):
     def with_options(self, **options: Any) -> Self:
         """Returns a copy of the engine in which the given settings are replaced."""
 
+    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
+        """Checks that this engine supports the features of a game, and returns whether any has no effect.
+
+        Each feature without effect causes an `IgnoredSettingWarning`. An engine without a declaration in
+        `capabilities`, such as a user's, accepts every game.
+
+        Raises:
+            ValueError: the engine does not support a feature. The message names an engine that does.
+        """
+        return False
+
     @abstractmethod
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` that theoretical predictions assume when this engine plays the game.
@@ -173,8 +185,8 @@ class BuiltInEngine(BaseEngine):
         keep_states: bool = False,
     ) -> Iterator[Observation]:
         """Plays a game and yields its observations, as `Engine` specifies."""
-        if isinstance(game, FleetGame):
-            self.array_schedule()  # This raises if the engine needs player objects.
+        with already_warned():  # The function warns, but only when it is iterated.
+            self.require(game, measurements)
         return ENGINES[self.traits.name](
             game, seed=seed, moves=moves, measurements=measurements, keep_states=keep_states, **self.options
         )

@@ -12,8 +12,9 @@ from ...agents import Message, ModelError
 from ...games import Batch, Game, Space
 from ..storage.checkpoints import CheckpointStore
 from ..storage.paths import RunPath
+from .capabilities import ENGINE_SUPPORT, runner_uses
 
-PUBLISHING_ENGINES = ("rounds", "virtual", "ray")
+PUBLISHING_ENGINES = tuple(name for name in ENGINE_SUPPORT if runner_uses(name, "audit.batches"))
 
 _FOLDER = "published"
 

@@ -4,14 +4,16 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Literal, Self, final
 
-from ....games import Game
+from ....games import FleetGame, Game
 from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence, require_name
 from ...network.durations import Duration
 from ...network.settings import Network, schedule_of
 from ..base import BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, RunStorage
+from ..compatibility import Setup, require_support
 from ..local.engine import Rounds, Virtual
+from ..observation import Measurements
 from ..published import PublishedBatches
 from .checkpointing import ClusterCheckpointing
 from .deployment import Deployment
@@ -55,6 +57,10 @@ class Cluster(BuiltInEngine):
         """The properties of this engine that determine how a run is monitored and recorded."""
         waits = self.mode == "synchronous"
         return Traits(name="ray", graphs=self.graphs, waits=waits, in_process=False, ray_run=self._deployment.run)
+
+    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
+        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
+        return require_support(Setup("ray", self.mode), game)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the schedule for predictions: rounds in synchronous mode, and otherwise Poisson clocks.

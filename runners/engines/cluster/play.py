@@ -27,6 +27,7 @@ from ....games.theory.replay import stack_moves
 from ....topology import GraphSequence
 from ....topology._support.ignored import warn_unknown
 from ...storage.journal import Journal
+from ..compatibility import Setup, require_support
 from ..observation import Measurements, Observation, measured, require_whole
 from .actors import ActorPool, FailurePolicy, Lost, Rollback, Silent, ready_of
 from .capacity import estimate_start, require_room
@@ -96,6 +97,7 @@ def cluster(
     """
     warn_unknown("mode", mode, ("asynchronous", "synchronous"), treated_as="asynchronous")
     synchronous = mode == "synchronous"
+    require_support(Setup("ray", "synchronous" if synchronous else "asynchronous"), game)
     require_whole(moves=moves, every=(every or 1) if synchronous else 1)
     deployment = deployment or Deployment()
     if deployment.on_failure == "restart" and deployment.storage is None:

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal, Self, final
 
-from ....games import Game
+from ....games import FleetGame, Game
 from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ...network.durations import Duration
@@ -12,8 +12,9 @@ from ...network.settings import Link, Network
 from ..base import BuiltInEngine, StandIn, Traits
 from ..checkpointing import RunStorage
 from ..local.engine import Virtual
+from ..observation import Measurements
 from ..published import PublishedBatches
-from .simulation import fleet_schedule, prediction_schedule
+from .simulation import fleet_schedule, prediction_schedule, require_fleet
 
 
 @final
@@ -41,6 +42,10 @@ class Fleet(BuiltInEngine):
     def traits(self) -> Traits:
         """The properties of this engine that determine how a run is monitored and recorded."""
         return Traits(name="fleet", has_states=False, array_schedule=self.schedule or FleetSchedule())
+
+    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
+        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
+        return require_fleet(game, self.schedule, measurements)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the fleet's schedule, converted to the `Schedule` that theoretical predictions take."""

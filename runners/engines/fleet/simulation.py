@@ -15,10 +15,13 @@ from scipy import sparse as sp
 from ....games import Batch, BoundaryError, FleetGame, Game, Gossip
 from ....games.families.base import ExponentialFamily
 from ....games.fleet.blocks import Blocks, BlockStreams, aligned
+from ....games.fleet.game import as_arrays
 from ....games.fleet.message_noise import edge_noise, law_of
 from ....games.fleet.prediction import FleetSchedule
 from ....games.theory.schedule import Schedule
 from ....topology._support.machine_limits import usable_cpus
+from ..capabilities import MOST_MEASURED
+from ..compatibility import Setup, require_support
 from ..observation import Measurements, Observation, PlayerArrays
 
 Ints: TypeAlias = NDArray[np.int64]
@@ -29,9 +32,6 @@ _NOISE, _CLOCK_NOISE, _EVENTS, _MEASURE = 0, 1, 2, 4
 `_NOISE` is for the sampling noise of messages in rounds, and `_CLOCK_NOISE` is for that noise on Poisson clocks.
 `_EVENTS` is for clock ticks and message losses. `_MEASURE` is for the rows that are generated for measurements.
 """
-
-MOST_MEASURED = 1000
-"""The largest number of players for which a fleet generates sample rows and computes the held-out density."""
 
 _ROUNDING = 1e-6
 """The tolerance for comparing times, which keeps a rounding error from adding an extra time slice."""
@@ -87,7 +87,8 @@ def fleet(
         raise ValueError(f"precision is {precision!r}, expected float32 or float64")
     if not every > 0:
         raise ValueError(f"every is {every}, expected above 0")
-    arrays = game if isinstance(game, FleetGame) else FleetGame.of(game)
+    require_fleet(game, schedule, measurements)
+    arrays = game if isinstance(game, FleetGame) else as_arrays(game)
     schedule = schedule or fleet_schedule(game)
     require_listeners(arrays, schedule)
 
@@ -152,6 +153,27 @@ def _measured(
     return {"samples": samples, "figures": figures}
 
 
+def require_fleet(game: Game | FleetGame, schedule: FleetSchedule | None, measurements: Measurements | None) -> bool:
+    """Checks the features of a game as `require_support` does, for a fleet with these arguments."""
+    poisson, asked = schedule is not None and schedule.clock == "poisson", measurements or Measurements()
+    settings = {
+        "network.latency": schedule is not None and schedule.delay,
+        "network.loss": schedule is not None and schedule.loss,
+    }
+    overridden = []
+    if isinstance(game, Game):
+        settings |= {"play.measurements": asked.count > 2, "play.regret_steps": asked.regret_steps}
+        settings |= {"play.baseline": asked.baseline is True, "data.test": asked.test is not None}
+        policies = {spec.gossip for spec in game.specs.values()}
+        if schedule is not None and any(one.fan_out not in (None, schedule.fan_out) for one in policies):
+            overridden.append("gossip.fan_out")
+        if schedule is not None and not schedule.fresh:
+            overridden.append("gossip.fresh")
+    # A schedule replaces the players' gossip policies. Without one, no release accepted a policy that it cannot play.
+    setup = Setup("fleet", "asynchronous" if poisson else "synchronous", strict=schedule is None)
+    return require_support(setup, game, [name for name, used in settings.items() if used], overridden)
+
+
 def require_listeners(game: FleetGame, schedule: FleetSchedule) -> None:
     """Raises ValueError if the fan-out exceeds the largest number of receivers that a player has."""
     most = int(np.bincount(game.listening.indices, minlength=1).max(initial=0))
@@ -166,18 +188,17 @@ def fleet_schedule(game: Game | FleetGame) -> FleetSchedule:
     receiver.
 
     Raises:
-        ValueError: the players' gossip policies differ, or cannot be played in the rounds of a fleet.
+        ValueError: the players differ in this respect.
     """
     if isinstance(game, FleetGame):
         return FleetSchedule()
-    gossips = {spec.gossip for spec in game.specs.values()}
-    gossip = gossips.pop()
-    if gossips or replace(gossip, fresh=False, sampling="independent", encoding="plain") != Gossip():
+    fresh = {spec.gossip.fresh for spec in game.specs.values()}
+    if len(fresh) > 1:
         raise ValueError(
-            "by default the fleet expects all players to push to all receivers after every move; pass a "
-            "FleetSchedule, or use runner virtual"
+            "only some players generate a fresh batch for each receiver, but a fleet has one policy; give all players "
+            "the same gossip.fresh, or use runner virtual"
         )
-    return FleetSchedule(fresh=gossip.fresh)
+    return FleetSchedule(fresh=fresh.pop())
 
 
 def prediction_schedule(game: Game, schedule: FleetSchedule) -> Schedule:

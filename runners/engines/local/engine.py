@@ -6,16 +6,18 @@ from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Self, cast, final
 
 from ....agents import Message
-from ....games import Game
+from ....games import FleetGame, Game
 from ....games.theory.schedule import Schedule
 from ....topology import GraphSequence
 from ....topology._support.units import Timed, quantity
 from ...network.settings import Link, Network, schedule_of
 from ..base import BuiltInEngine, StandIn, Traits
 from ..checkpointing import Checkpointing, LocalCheckpointing, RunStorage
+from ..compatibility import Setup, require_support
+from ..observation import Measurements
 from ..published import PublishedBatches
 from .averaging import Exchange
-from .loop import Resume, Simulation
+from .loop import Resume, Simulation, rounds_setup
 from .waiting import Mode, require_mode
 
 
@@ -51,6 +53,10 @@ class Rounds(BuiltInEngine):
     def traits(self) -> Traits:
         """The properties of this engine that determine how a run is monitored and recorded."""
         return Traits(name="rounds")
+
+    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
+        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
+        return require_support(rounds_setup(self.exchange), game)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` of synchronous rounds that theoretical predictions assume.
@@ -137,6 +143,10 @@ class Virtual(BuiltInEngine):
             wall_clock=False,
             mean_outage=_mean_outage(network),
         )
+
+    def require(self, game: Game | FleetGame, measurements: Measurements | None = None) -> bool:
+        """Checks that this engine supports the features of a game, and returns whether any has no effect."""
+        return require_support(Setup("virtual", self.mode), game)
 
     def played_schedule(self, game: Game) -> Schedule:
         """Returns the `Schedule` that theoretical predictions assume.

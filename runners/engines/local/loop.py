@@ -31,6 +31,8 @@ from ....topology import GraphSequence
 from ....topology._support.ignored import warn_ignored, warn_unknown
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
+from ..capabilities import EXCHANGE_SUPPORT
+from ..compatibility import Setup, require_support
 from ..observation import Measurements, Observation, measured, require_whole
 from .averaging import Exchange, average_parameters, parameters_of
 from .event_queue import MOVE
@@ -386,6 +388,7 @@ def virtual(
         raise ValueError(f"every is {every}, expected a finite number of units of time above 0")
     if mode != "asynchronous":
         require_whole(every=every)
+    require_support(Setup("virtual", mode), game)
     simulation = Simulation(game, seed, network or Network(), graphs, timed=True, mode=mode, deadline=deadline)
     simulation.on_delivery = on_delivery
     for observation in simulation._run(simulation.advance, moves, every, measurements, resume, keep_states, {}):
@@ -429,6 +432,7 @@ def rounds(
     """
     require_whole(moves=moves, every=every, workers=workers)
     warn_unknown("exchange", exchange, get_args(Exchange), treated_as="parameters")
+    require_support(rounds_setup(exchange), game)
     pool = ThreadPoolExecutor(workers)  # It starts no thread until it is used.
 
     def side_by_side(function: Callable[[Player], Any], players: Sequence[Player]) -> list[Any]:
@@ -441,16 +445,6 @@ def rounds(
     simulation = Simulation(game, seed, Network(), each=side_by_side if workers > 1 else map, alone=averaging)
     simulation.on_delivery = on_delivery
     if averaging:
-        if any(spec.rule is not None for spec in game.specs.values()):
-            raise ValueError(
-                f"exchange is {exchange!r}, which ignores weighting rules; use exchange 'data', or no rule"
-            )
-        if not all(is_built_in(spec.gossip.order) for spec in game.specs.values()):
-            warn_ignored(f"the gossip order has no effect, because exchange is {exchange!r}; use exchange 'data'")
-        if any(spec.gossip.sampling == "stratified" for spec in game.specs.values()):
-            warn_ignored(f"gossip.sampling has no effect, because exchange is {exchange!r}; use exchange 'data'")
-        if any(spec.gossip.encoding != "plain" for spec in game.specs.values()):
-            warn_ignored(f"the gossip encoding has no effect, because exchange is {exchange!r}; use exchange 'data'")
         parameters_of(simulation.players)  # This refuses models that cannot be averaged, before any training.
         for player in simulation.players.values():
             player.speaker.connect({})  # No rows are sent.
@@ -468,3 +462,8 @@ def rounds(
         yield from simulation._run(advance, moves, every, measurements, resume, keep_states, {"every": every})
     finally:
         pool.shutdown(wait=False, cancel_futures=True)  # An interrupted run does not wait for training to finish.
+
+
+def rounds_setup(exchange: str) -> Setup:
+    """Returns the setup of `rounds`, which treats an unknown exchange as `parameters`."""
+    return Setup("rounds", "synchronous", exchange if exchange in EXCHANGE_SUPPORT else "parameters")

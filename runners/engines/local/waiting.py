@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeAlias, final, get_args
 
+from ..compatibility import Setup, require_support
 from .event_queue import BEGIN, EventQueue
 from .transfers import Transfer
 
@@ -23,16 +24,8 @@ def require_mode(mode: str, deadline: float | None, *, changing: bool) -> None:
         raise ValueError(f"mode is {mode!r}, expected asynchronous, synchronous or neighbours")
     if deadline is not None and not 0 < deadline < math.inf:
         raise ValueError(f"deadline is {deadline}, expected a finite time above 0")
-    if deadline is not None and mode == "asynchronous":
-        raise ValueError(
-            "there is a deadline, but in asynchronous play no player waits; set the mode to synchronous or "
-            "neighbours, or leave the deadline out"
-        )
-    if changing and mode == "neighbours":
-        raise ValueError(
-            "the mode is neighbours, which needs a fixed graph because players are in different rounds; set the mode "
-            "to synchronous or asynchronous, or leave the changes of the graph out"
-        )
+    used = {"play.deadline": deadline is not None, "changes.kind": changing}
+    require_support(Setup("virtual", mode), None, [name for name in used if used[name]])
 
 
 class Waiting:

@@ -1,0 +1,212 @@
+"""The declarations of which features each engine, exchange method and kind of graph supports.
+
+`compatibility` checks a run against these declarations, and docs/capabilities.md is generated from them.
+"""
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from ...games.features import FEATURES, Feature, Support
+from ...games.fleet.game import AS_ARRAYS
+
+MOST_MEASURED = 1000
+"""The largest number of players for which a fleet generates sample rows and computes the held-out density."""
+
+# --- the features that belong to a run, and not to its players --------------------------------------------------------
+
+_SCHEDULING = (
+    Feature("play.mode", "a choice of play.mode"),
+    Feature("play.mode=neighbours", "a barrier among neighbours"),
+    Feature("play.deadline", "a deadline"),
+    Feature("play.exchange", "an exchange of parameters"),
+    Feature("network.latency", "a constant latency"),
+    Feature("network.latency.kind", "a random latency"),
+    Feature("network.loss", "message loss"),
+    Feature("network.compute", "a compute time"),
+    Feature("network.compute.mean", "a mean compute time without a latency"),
+    Feature("network.compute.kind=exponential", "exponential compute times"),
+    Feature("network.compute.kind", "other random compute times"),
+    Feature("network.read_at", "a choice of network.read_at"),
+    Feature("network.in_seconds", "times with a unit", removable=False),
+    Feature("network", "any other network setting, such as churn or bandwidth"),
+    Feature("changes.kind=membership", "players that join and leave"),
+    Feature("changes.kind=recurring", "a recurring graph, such as a random matching"),
+    Feature("changes.kind", "any other changing graph"),
+    Feature("audit.batches", "batches that are kept for an audit"),
+)
+
+_EXECUTION = (
+    Feature("cluster", "settings of a Ray cluster"),
+    Feature("play.rate", "a move rate"),
+    Feature("play.patience", "a timeout for moves"),
+    Feature("play.workers", "a number of workers"),
+    Feature("play.checkpoint_seconds", "checkpoints"),
+    Feature("play.precision", "a choice of precision"),
+)
+
+_EVALUATION = (
+    Feature("play.measurements", "measurements during the run"),
+    Feature("play.regret_steps", "regrets that are estimated with clones"),
+    Feature("play.baseline", "a comparison with training alone"),
+    Feature("data.test", "test rows", keys="data.test data.test_share data.test_groups"),
+    Feature("many measured", f"generated rows of more than {MOST_MEASURED:,} players", keys=""),
+)
+
+_CONSTRUCTION = (
+    Feature("data.source", "a data set or a file", removable=False),
+    Feature("alpha.scheme", "weights that differ between players", keys="alpha.scheme alpha.self_weight"),
+    Feature(
+        "player rows",
+        "a choice of each player's rows, or an evaluation classifier",
+        keys="data.judge data.distil data.pool data.players data.observed data.missing data.train_rows",
+    ),
+    Feature(
+        "player details",
+        "other settings of single edges, players or rows",
+        keys="topology.directed topology.isolated alpha.edges alpha.anchored data.options data.file data.label "
+        "data.player data.columns data.drop data.split data.noise model.players play.measure",
+    ),
+)
+
+RUN_FEATURES: dict[str, Feature] = {
+    feature.name: feature
+    for feature in (
+        *FEATURES.values(),
+        *_SCHEDULING,
+        Feature("data.where", "rows that the players' own processes read"),
+        *_EXECUTION,
+        *_EVALUATION,
+        *_CONSTRUCTION,
+        Feature("arrays", "a graph of arrays", keys="", removable=False),
+        Feature("model.start=common", "a common random start"),
+    )
+}
+"""All features of a run, by name: those of its players, followed by those of its engine, evaluation and graph."""
+
+
+def _names(*groups: Iterable[Feature]) -> frozenset[str]:
+    return frozenset(feature.name for group in groups for feature in group)
+
+
+EXECUTION = _names(_EXECUTION)
+"""The features that control only how a run is executed. An engine that does not use one of them warns."""
+
+ENGINE_KEYS = ("network", "cluster", *(f.name for f in (*_SCHEDULING, *_EXECUTION) if f.name.startswith("play.")))
+"""The sections and keys of an experiment that configure its engine."""
+
+# --- engines ---------------------------------------------------------------------------------------------------------
+
+_PLAYER = _names(_EVALUATION) | {
+    *("gossip.style", "gossip.fan_out", "gossip.order", "gossip.every", "gossip.fresh", "gossip.memory"),
+    *("gossip.echo", "gossip.weights", "gossip.sampling", "gossip.encoding", "rounding"),
+    *("model.kind", "data.stream", "conduct", "defence", "verifier", "alpha.rule", "commons", "privacy"),
+    "play.metrics",
+}
+"""The features that `agents.Player` implements, and that all engines with player objects therefore support."""
+
+
+def _engine(name: str, features: Iterable[str], ignored: Iterable[str] = ()) -> Support:
+    """Declares an engine. Features that only affect how a game is built need no support from it."""
+    supported = frozenset({*features, *_names(_CONSTRUCTION), "model.start=common"})
+    return Support(f"the runner {name!r}", supported, dict.fromkeys((EXECUTION | set(ignored)) - supported, ""))
+
+
+def _in_mode(mode: str, support: Support) -> Support:
+    return replace(support, part=f"{support.part} in the mode {mode!r}")
+
+
+_BUILT_IN = _PLAYER | {"play.mode", "audit.batches", "play.checkpoint_seconds"}
+_NETWORK = {feature.name for feature in _SCHEDULING if feature.name.startswith("network")} - {"network.read_at"}
+_CHANGES = {"changes.kind=membership", "changes.kind=recurring"}
+_VIRTUAL = _BUILT_IN | _NETWORK
+_RAY = _BUILT_IN | _CHANGES | {"data.where", "cluster", "play.patience", "play.workers"}
+_FLEET = {*AS_ARRAYS.features, "arrays", "play.mode", "play.workers", "play.precision"}
+_FLEET |= {"network.compute", "network.in_seconds"}
+_FLEET_IGNORES = _names(_EVALUATION) | {"network.compute.mean"}
+
+
+def _fleet(features: Iterable[str], ignored: Iterable[str]) -> Support:
+    tolerated = {*AS_ARRAYS.tolerated, "gossip.fan_out"}
+    return replace(_engine("fleet", features, ignored), tolerated=tolerated, error=AS_ARRAYS.error)
+
+
+ENGINE_SUPPORT: dict[str, dict[str, Support]] = {
+    "virtual": {
+        "asynchronous": _engine("virtual", _VIRTUAL | _CHANGES | {"changes.kind", "network.read_at"}),
+        "synchronous": _engine("virtual", _VIRTUAL | _CHANGES | {"changes.kind", "play.deadline"}, ["network.read_at"]),
+        "neighbours": _engine("virtual", _VIRTUAL | {"play.mode=neighbours", "play.deadline"}, ["network.read_at"]),
+    },
+    "rounds": {"synchronous": _engine("rounds", _BUILT_IN | {"play.exchange", "play.workers"})},
+    "ray": {"asynchronous": _engine("ray", _RAY | {"play.rate"}), "synchronous": _engine("ray", _RAY)},
+    "fleet": {
+        "asynchronous": _fleet(
+            _FLEET | {"network.latency", "network.loss", "network.compute.kind=exponential"}, _FLEET_IGNORES
+        ),
+        "synchronous": _fleet(
+            _FLEET - {"gossip.fan_out"}, _FLEET_IGNORES | {"network.compute.kind=exponential", "network.compute.kind"}
+        ),
+    },
+}
+"""The support of each built-in engine in each of its modes. Advice prefers the engines that come first."""
+
+
+def engine_support(runner: str, mode: str, feature: str | None = None) -> Support:
+    """Returns the support of an engine in a mode, or in its first mode if it does not have the given one.
+
+    If the modes of the engine differ in their support for `feature`, the name of the part includes the mode. A user's
+    engine receives the game itself, and is assumed to support all features of players.
+    """
+    modes = ENGINE_SUPPORT.get(runner) or {mode: _engine(runner, {*FEATURES, *_PLAYER})}
+    mode = mode if mode in modes else next(iter(modes))
+    differ = feature is not None and len({support.status(feature) for support in modes.values()}) > 1
+    return _in_mode(mode, modes[mode]) if differ else modes[mode]
+
+
+def runner_uses(runner: str, key: str) -> bool:
+    """Returns whether an engine supports, in any mode, a feature with this name or within this section.
+
+    >>> runner_uses("fleet", "network"), runner_uses("fleet", "play.deadline")
+    (True, False)
+    """
+    supports = ENGINE_SUPPORT.get(runner, {}).values()
+    return any(name == key or name.startswith(f"{key}.") for support in supports for name in support.features)
+
+
+# --- exchange methods and graphs -------------------------------------------------------------------------------------
+
+_OF_RUNS = RUN_FEATURES.keys() - FEATURES.keys()
+
+
+def _averaging(name: str) -> Support:
+    return Support(
+        f"the exchange {name!r}",
+        _OF_RUNS | {"model.kind", "privacy", "play.metrics"},
+        ignored={"data.stream": "players learn from all of their rows, which are the rows of all if it is shared"},
+        tolerated={
+            *("gossip.style", "gossip.fan_out", "gossip.order", "gossip.every", "gossip.fresh", "gossip.memory"),
+            *("gossip.echo", "gossip.weights", "gossip.sampling", "gossip.encoding", "rounding"),
+            *("conduct", "defence", "verifier", "commons"),
+        },
+    )
+
+
+EXCHANGE_SUPPORT: dict[str, Support] = {
+    "data": Support("the exchange 'data'", RUN_FEATURES.keys()),
+    "parameters": _averaging("parameters"),
+    "fedavg": _averaging("fedavg"),
+}
+"""The support of each exchange method. The exchange of rows is the game itself, so it supports every feature."""
+
+GRAPH_SUPPORT: dict[str, Support] = {
+    "networkx": Support("a graph of networkx", RUN_FEATURES.keys() - {"model.start=common"}),
+    "arrays": Support(
+        "a graph of arrays",
+        {
+            *_names(_SCHEDULING, _EXECUTION),
+            *(name for name in FEATURES if name.startswith("gossip.")),
+            *("rounding", "play.baseline", "arrays", "model.start=common"),
+        },
+        ignored=dict.fromkeys(["player details", "data.stream"], "a graph of arrays has no individual players or rows"),
+    ),
+}
+"""The support of the two kinds of graphs. The gossip settings of a graph of arrays are left to the engine."""

@@ -1,0 +1,191 @@
+"""The one check of a run's features against the declarations in `capabilities`, and the advice that it computes."""
+
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, replace
+from itertools import product
+
+from ...games import FleetGame, Game
+from ...games.features import FEATURES, Support, features_of
+from ...topology._support.ignored import warn_ignored
+from .capabilities import ENGINE_SUPPORT, EXCHANGE_SUPPORT, EXECUTION, GRAPH_SUPPORT, RUN_FEATURES, engine_support
+
+_SILENT = ContextVar("silent", default=False)
+
+
+@dataclass(frozen=True)
+class Setup:
+    """The parts that play a game, each by its name in `capabilities`.
+
+    Arguments:
+        strict: whether the features that a part only tolerates are refused, as they are in experiment files.
+    """
+
+    runner: str
+    mode: str = "asynchronous"
+    exchange: str = "data"
+    graph: str = "networkx"
+    strict: bool = False
+
+    @property
+    def features(self) -> list[str]:
+        """The features that the choice of these parts implies."""
+        implied = {
+            "play.mode": self.mode == "synchronous",
+            "play.mode=neighbours": self.mode == "neighbours",
+            "play.exchange": self.exchange != "data",
+            "arrays": self.graph == "arrays",
+        }
+        return [name for name, used in implied.items() if used]
+
+    def obstacle(self, feature: str) -> Support | None:
+        """Returns the first of the graph, the exchange and the engine that does not support a feature, or None."""
+        for part in (GRAPH_SUPPORT[self.graph], EXCHANGE_SUPPORT[self.exchange]):
+            if feature not in part.features:
+                return part
+        if feature in engine_support(self.runner, self.mode).features:
+            return None
+        return engine_support(self.runner, self.mode, feature)
+
+    def having(self, status: str, features: Collection[str]) -> list[str]:
+        """Returns those of the given and the implied features that are `ignored`, or those that are `refused`."""
+        parts = {name: self.obstacle(name) for name in (*self.features, *features)}
+        return [name for name, part in parts.items() if part and part.status(name, strict=self.strict) == status]
+
+
+@dataclass(frozen=True)
+class Remedy:
+    """A change after which a run is accepted: the parts to play with, and the features to leave out."""
+
+    setup: Setup
+    without: tuple[str, ...] = ()
+
+
+def remedies(setup: Setup, features: Collection[str], possible: Collection[str] = ()) -> list[Remedy]:
+    """Returns up to two changes after which a refused run is accepted.
+
+    The first keeps as many features as possible, with the fewest changes of parts. The second keeps the engine.
+
+    Arguments:
+        features: the features that the run uses, without those that `setup` implies.
+        possible: features that the run may turn out to use. Another engine or exchange must support them.
+
+    >>> remedies(Setup("rounds"), ["play.deadline"])[0].setup.mode
+    'synchronous'
+    """
+    found = [Remedy(other, tuple(other.having("refused", features))) for other in _alternatives(setup, possible)]
+    found = [
+        remedy
+        for remedy in found
+        if all(name in features and RUN_FEATURES[name].removable for name in remedy.without)
+    ]
+    best = sorted(found, key=lambda remedy: len(remedy.without) + len(_lost(remedy.setup, features)))
+    same = [remedy for remedy in found if remedy.setup.runner == setup.runner]
+    return list(dict.fromkeys([*best[:1], *same[:1]]))
+
+
+def supporting(setup: Setup, features: Collection[str], wanted: str, possible: Collection[str] = ()) -> Setup | None:
+    """Returns the nearest setup in which an ignored feature has an effect and no other loses its effect, or None."""
+    lost = _lost(setup, features)
+    for other in _alternatives(setup, possible):
+        if not other.obstacle(wanted) and not other.having("refused", features) and _lost(other, features) <= lost:
+            return other
+    return None
+
+
+def changes(before: Setup, after: Setup) -> dict[str, str]:
+    """Returns the keys among `runner`, `mode` and `exchange` in which two setups differ, with their new values."""
+    values = {key: getattr(after, key) for key in ("runner", "mode", "exchange")}
+    return {key: value for key, value in values.items() if value != getattr(before, key)}
+
+
+def _lost(setup: Setup, features: Collection[str]) -> set[str]:
+    return set(setup.having("ignored", features)) - EXECUTION
+
+
+def _alternatives(setup: Setup, possible: Collection[str]) -> list[Setup]:
+    """Returns the setups that advice may name, nearest first. The first is `setup` itself."""
+    modes = dict.fromkeys([setup.mode, *ENGINE_SUPPORT["virtual"]])
+    others = (
+        replace(setup, runner=runner, mode=mode, exchange=exchange)
+        for runner, mode, exchange in product(ENGINE_SUPPORT, modes, dict.fromkeys([setup.exchange, "data"]))
+    )
+    safe = (other for other in others if other.runner == setup.runner or not any(map(other.obstacle, possible)))
+    return sorted([setup, *safe], key=lambda other: (len(changes(setup, other)), other.exchange != setup.exchange))
+
+
+# --- in Python -------------------------------------------------------------------------------------------------------
+
+
+def require_support(
+    setup: Setup, game: Game | FleetGame | None, settings: Collection[str] = (), overridden: Collection[str] = ()
+) -> bool:
+    """Checks that a setup supports a game, and warns about each feature that has no effect.
+
+    Arguments:
+        settings: the features that the arguments of the engine use.
+        overridden: supported features of the game that an argument of the engine replaces.
+
+    Returns:
+        Whether any feature has no effect.
+
+    Raises:
+        ValueError: a feature is refused. The message names an engine that supports the run.
+    """
+    if isinstance(game, FleetGame):
+        setup = replace(setup, graph="arrays")
+    suspects = [name for name in FEATURES if name in overridden or setup.obstacle(name)]
+    players = features_of(game, suspects) if isinstance(game, Game) else {}
+    if not players and not any(map(setup.obstacle, (*setup.features, *settings))):
+        return False
+    players = features_of(game) if isinstance(game, Game) else {}
+    features = [*players, *settings]
+
+    def subject(name: str) -> str:
+        return RUN_FEATURES[name].title + (f" (player {players[name]})" if name in players else "")
+
+    if refused := setup.having("refused", features):
+        part = setup.obstacle(refused[0])
+        assert part is not None
+        subjects = ", ".join(subject(name) for name in refused if setup.obstacle(name) == part)
+        advice = ", or ".join(_advice(setup, remedy) for remedy in remedies(setup, features))
+        raise part.error(f"{part.part} does not support {subjects}; {advice}")
+    messages = [
+        f"{subject(name)} has no effect: the engine's schedule replaces it; set it there, or leave it out"
+        for name in overridden
+        if name in players and not setup.obstacle(name)
+    ]
+    for name in setup.having("ignored", features):
+        if name == "rounding":  # The warning about `gossip.encoding` covers it.
+            continue
+        other = supporting(setup, features, name)
+        advice = "" if other is None else f"{_advice(setup, Remedy(other))}, or "
+        messages.append(f"{subject(name)} has no effect: {reason_ignored(setup, name)}; {advice}leave it out")
+    if not _SILENT.get():
+        for message in messages:
+            warn_ignored(message)
+    return bool(messages)
+
+
+def reason_ignored(setup: Setup, feature: str) -> str:
+    """Returns the reason why an ignored feature has no effect."""
+    part = setup.obstacle(feature)
+    assert part is not None
+    return part.ignored.get(feature) or f"{part.part} does not use it"
+
+
+@contextmanager
+def already_warned() -> Iterator[None]:
+    """A context manager within which `require_support` does not warn, because its caller has done so."""
+    token = _SILENT.set(True)
+    try:
+        yield
+    finally:
+        _SILENT.reset(token)
+
+
+def _advice(setup: Setup, remedy: Remedy) -> str:
+    changed = " and ".join(f"the {key} {value!r}" for key, value in changes(setup, remedy.setup).items())
+    left = ", ".join(RUN_FEATURES[name].title for name in remedy.without)
+    return " and ".join(filter(None, [changed and f"use {changed}", left and f"leave out {left}"]))

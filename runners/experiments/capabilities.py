@@ -1,0 +1,202 @@
+"""Finds the features that an experiment uses, and checks them against the declarations of its engine."""
+
+import json
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from ...games import FleetGame, Game, Gossip
+from ...games.features import features_of
+from ...games.fleet.game import NoShortcutError
+from ...games.fleet.graphs import ARRAY_GRAPHS
+from ..engines.capabilities import (
+    ENGINE_SUPPORT,
+    EXCHANGE_SUPPORT,
+    GRAPH_SUPPORT,
+    MOST_MEASURED,
+    RUN_FEATURES,
+)
+from ..engines.compatibility import Remedy, Setup, changes, reason_ignored, remedies, supporting
+from ..network.durations import Duration
+from .experiment import RECURRING_KINDS, Experiment, ExperimentError, Section, given
+
+_FEATURE_OF = {
+    key: name for name, one in RUN_FEATURES.items() for key in (name if one.keys is None else one.keys).split()
+}
+"""The feature that each key turns on. A key that is not listed has the feature of its section, if there is one."""
+
+_SWITCHES = {
+    "conduct": ("players", "behaviour"),
+    "defence": ("kind", "screen", "trust", "clip", "players"),
+    "verifier": ("kind", "players"),
+    "privacy": ("epsilon", "players"),
+    "changes": ("kind",),
+    "audit": ("batches",),
+}
+"""The sections that are one feature as a whole, with the keys that turn it on. Their other keys only adjust it."""
+
+_SOMETIMES_IGNORED = {
+    name
+    for supports in (*ENGINE_SUPPORT.values(), EXCHANGE_SUPPORT, GRAPH_SUPPORT)
+    for support in supports.values()
+    for name in support.ignored
+}
+
+
+class _FleetExperimentError(ExperimentError, NoShortcutError):
+    """The engine `fleet` does not support an experiment. Programs catch this as either of the two base classes."""
+
+
+def require_capabilities(experiment: Experiment, game: Game | FleetGame | None = None) -> None:
+    """Raises `ExperimentError` if the graph, the exchange or the engine of an experiment refuses one of its features.
+
+    The few features that depend on the data are checked only if the `game` is given.
+    """
+    check = _Check.of(experiment, game)
+    check.refuse(check.setup.having("refused", check.features))
+
+
+def require_buildable(experiment: Experiment) -> None:
+    """Like `require_capabilities`, but raises only if a refused feature decides how the game is built."""
+    check = _Check.of(experiment, None)
+    evaluation = ("player rows", "data.test", "play.measurements", "play.regret_steps")
+    check.refuse(
+        [
+            name
+            for name in check.setup.having("refused", check.features)
+            if name in ("arrays", "data.where")
+            or (name not in evaluation and name not in GRAPH_SUPPORT[check.setup.graph].features)
+        ]
+    )
+
+
+def review_capabilities(experiment: Experiment, game: Game | FleetGame | None = None) -> dict[str, str | None]:
+    """Maps each set key that some part ignores to a warning, or to None if the key has an effect in this experiment.
+
+    If the `game` is given, only the features that depend on it are reviewed.
+    """
+    check = _Check.of(experiment, game)
+    ignored = check.setup.having("ignored", check.features)
+    names = _SOMETIMES_IGNORED if game is None else {"many measured"}
+    return {
+        key: check.warning(key, name) if name in ignored else None
+        for name, keys in check.keys.items()
+        if name in names
+        for key in keys
+    }
+
+
+@dataclass(frozen=True)
+class _Check:
+    """The setup of an experiment, and the keys by which it uses each feature.
+
+    `possible` are the features that it may use, depending on its data.
+    """
+
+    experiment: Experiment
+    setup: Setup
+    keys: dict[str, list[str]]
+    possible: tuple[str, ...]
+
+    @staticmethod
+    def of(experiment: Experiment, game: Game | FleetGame | None) -> "_Check":
+        play, graph = experiment.play, "arrays" if experiment.topology.generator in ARRAY_GRAPHS else "networkx"
+        keys: dict[str, list[str]] = {"arrays": ["topology.generator"]} if graph == "arrays" else {}
+        for key, value in _settings(experiment, ""):
+            if (name := _feature_of(experiment, key, value)) is not None:
+                keys.setdefault(name, []).append(key)
+        rounds = experiment.gossip.encoding not in ("plain", "compact")
+        if isinstance(game, Game):
+            if rounds and features_of(game, ["rounding"]):
+                keys["rounding"] = ["gossip.encoding"]
+            if len(game.graph) > MOST_MEASURED:
+                used = [key for some in keys.values() for key in some]
+                keys["many measured"] = [key for key in ("play.measure", "data.judge") if key in used]
+        setup = Setup(play.runner, play.mode, play.exchange, graph, strict=True)
+        return _Check(experiment, setup, keys, ("rounding",) if rounds else ())
+
+    @property
+    def features(self) -> list[str]:
+        """The features that do not follow from the setup."""
+        return [name for name in self.keys if name not in self.setup.features]
+
+    def refuse(self, refused: list[str]) -> None:
+        """Raises an error that names the first refused feature, and the others that the same part refuses."""
+        if not refused:
+            return
+        part = self.setup.obstacle(refused[0])
+        assert part is not None
+        subjects = " and ".join(self._subject(name) for name in refused if self.setup.obstacle(name) == part)
+        advice = ", or ".join(map(self._advice, remedies(self.setup, self.features, self.possible)))
+        error = _FleetExperimentError if part.error is NoShortcutError else ExperimentError
+        raise error(f"{subjects}, which {part.part} does not support; {advice or 'use a generator of networkx'}")
+
+    def warning(self, key: str, name: str) -> str:
+        """Returns the warning that a key of an ignored feature has no effect."""
+        other = supporting(self.setup, self.features, name, self.possible)
+        advice = "" if other is None else f"{self._advice(Remedy(other))}, or "
+        return f"{key} has no effect: {reason_ignored(self.setup, name)}; {advice}leave it out"
+
+    def _subject(self, name: str) -> str:
+        key, feature = self.keys[name][0], RUN_FEATURES[name]
+        value = _value(self.experiment, key)
+        shown = f"{value!r:.60}" if isinstance(value, str | int | float) else "set"
+        return f"{key} is {shown}" + ("" if feature.removable else f" ({feature.title})")
+
+    def _advice(self, remedy: Remedy) -> str:
+        settings = [f"play.{key}={value}" for key, value in changes(self.setup, remedy.setup).items()]
+        settings += [_reset(self.experiment, key) for name in remedy.without for key in self.keys[name]]
+        return f"set {' and '.join(dict.fromkeys(settings))}"
+
+
+def _settings(section: Any, prefix: str) -> Iterator[tuple[str, Any]]:
+    """Yields the dotted key and the value of each setting in a section that differs from its default."""
+    for name, value in given(section).items():
+        if isinstance(value, Section | Gossip):
+            yield from _settings(value, f"{prefix}{name}.")
+        elif isinstance(value, Duration) and value.kind != "constant":
+            yield f"{prefix}{name}.kind", value.kind
+        else:
+            yield prefix + name, value
+        if isinstance(value, Duration) and name == "compute" and value.mean != 1:
+            yield f"{prefix}{name}.mean", value.mean
+
+
+def _feature_of(experiment: Experiment, key: str, value: Any) -> str | None:
+    """Returns the name of the feature that a setting turns on, or None."""
+    section, _, name = key.partition(".")
+    latency = experiment.network.latency.mean
+    inert = {
+        "alpha.scheme": value == "uniform",
+        "alpha.self_weight": not isinstance(value, dict),
+        "gossip.memory": experiment.gossip.keeps.window == 1,
+        "network.latency": not latency,
+        "network.compute.mean": latency,  # It is then the unit of the latency.
+    }
+    if inert.get(key) or (section in _SWITCHES and name.partition(".")[0] not in _SWITCHES[section]):
+        return None
+    if key == "changes.kind" and value in RECURRING_KINDS:
+        value = "recurring"
+    parts = key.split(".")
+    names = [f"{key}={value}" if isinstance(value, str) else key, *(".".join(parts[:n]) for n in (3, 2, 1))]
+    return next((_FEATURE_OF[name] for name in names if name in _FEATURE_OF), None)
+
+
+def _value(experiment: Experiment, key: str) -> Any:
+    value: Any = experiment
+    for name in key.split("."):
+        value = value.get(name) if isinstance(value, dict) else getattr(value, name)
+    return value
+
+
+def _reset(experiment: Experiment, key: str) -> str:
+    """Returns the setting `key=value` that restores the default of a key, or of the section that it turns on."""
+    section, name, *_ = [*key.split("."), ""]
+    if section in _SWITCHES:
+        return f"{section}={{}}"
+    if not name:
+        return f"{section}=[]"
+    owner = type(getattr(experiment, section))
+    default = owner.model_fields[name].default if issubclass(owner, Section) else getattr(owner(), name)
+    plain = default.mean if isinstance(default, Duration) else {} if isinstance(default, Section) else default
+    return f"{section}.{name}={plain if isinstance(plain, str) else json.dumps(plain)}"

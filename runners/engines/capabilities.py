@@ -91,7 +91,7 @@ def _names(*groups: Iterable[Feature]) -> frozenset[str]:
 EXECUTION = _names(_EXECUTION)
 """The features that control only how a run is executed. An engine that does not use one of them warns."""
 
-ENGINE_KEYS = ("network", "cluster", *(f.name for f in (*_SCHEDULING, *_EXECUTION) if f.name.startswith("play.")))
+ENGINE_KEYS = ("network", "play.mode", "play.deadline", "play.exchange", *(one.name for one in _EXECUTION))
 """The sections and keys of an experiment that configure its engine."""
 
 # --- engines ---------------------------------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 """The one check of a run's features against the declarations in `capabilities`, and the advice that it computes."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, replace
@@ -76,9 +76,7 @@ def remedies(setup: Setup, features: Collection[str], possible: Collection[str] 
     """
     found = [Remedy(other, tuple(other.having("refused", features))) for other in _alternatives(setup, possible)]
     found = [
-        remedy
-        for remedy in found
-        if all(name in features and RUN_FEATURES[name].removable for name in remedy.without)
+        remedy for remedy in found if all(name in features and RUN_FEATURES[name].removable for name in remedy.without)
     ]
     best = sorted(found, key=lambda remedy: len(remedy.without) + len(_lost(remedy.setup, features)))
     same = [remedy for remedy in found if remedy.setup.runner == setup.runner]

@@ -18,7 +18,9 @@ from ..engines.capabilities import (
 )
 from ..engines.compatibility import Remedy, Setup, changes, reason_ignored, remedies, supporting
 from ..network.durations import Duration
-from .experiment import RECURRING_KINDS, Experiment, ExperimentError, Section, given
+from .experiment import Experiment
+from .sections.changes.keys import RECURRING_KINDS
+from .sections.section import ExperimentError, Section, given
 
 _FEATURE_OF = {
     key: name for name, one in RUN_FEATURES.items() for key in (name if one.keys is None else one.keys).split()
@@ -173,6 +175,8 @@ def _feature_of(experiment: Experiment, key: str, value: Any) -> str | None:
         "network.latency": not latency,
         "network.compute.mean": latency,  # It is then the unit of the latency.
     }
+    if name == "players" and section in ("defence", "verifier", "privacy"):
+        inert[key] = not any(given(one).keys() & set(_SWITCHES[section]) for one in value.values())
     if inert.get(key) or (section in _SWITCHES and name.partition(".")[0] not in _SWITCHES[section]):
         return None
     if key == "changes.kind" and value in RECURRING_KINDS:

@@ -2,10 +2,11 @@
 
 from typing import Literal
 
-from .experiment import USED_BY, Experiment
+from ..engines.capabilities import ENGINE_SUPPORT, runner_uses
+from .experiment import Experiment
 from .files.loading import experiment_of, reloadable_content
 
-BUILT_IN = ("fleet", "ray", "rounds", "virtual")
+BUILT_IN = tuple(sorted(ENGINE_SUPPORT))
 """The names of the built-in engines."""
 
 
@@ -15,8 +16,8 @@ def is_built_in(experiment: Experiment) -> bool:
 
 
 def engine_uses(experiment: Experiment, key: str) -> bool:
-    """Returns whether the experiment's engine uses a setting, such as `play.workers`, according to `USED_BY`."""
-    return experiment.play.runner in USED_BY[key]
+    """Returns whether the experiment's engine uses a setting, such as `play.workers`, in any of its modes."""
+    return runner_uses(experiment.play.runner, key)
 
 
 def collapse_clock(experiment: Experiment) -> Literal["rounds", "poisson"]:

@@ -81,21 +81,6 @@ class Experiment(Section):
         return {**value, "model": {"kind": "naive-bayes" if averages else "trees"}}
 
 
-USED_BY = {
-    "network": ("fleet", "virtual"),
-    "cluster": ("ray",),
-    "play.mode": ("fleet", "ray", "rounds", "virtual"),
-    "play.deadline": ("virtual",),
-    "play.exchange": ("rounds",),
-    "play.rate": ("ray",),
-    "play.patience": ("ray",),
-    "play.workers": ("fleet", "ray", "rounds"),
-    "play.checkpoint_seconds": ("ray", "rounds", "virtual"),
-    "play.precision": ("fleet",),
-}
-"""The sections and keys that only some engines use, each with the names of these engines."""
-
-
 def inputs_of(experiment: Experiment) -> Inputs:
     """Returns the `Inputs` of an experiment: the folders searched for its input files, and where each was found."""
     return experiment._inputs

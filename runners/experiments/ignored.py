@@ -8,16 +8,15 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 from ...games import FleetGame, Game, Gossip
-from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...games.game import sampling_warning
 from ...games.peer_sampling import ByPosition, load_sampler
 from ...topology.generators import is_deterministic
-from ..engines.fleet.simulation import MOST_MEASURED
+from ..engines.capabilities import runner_uses
 from ..network.durations import Duration
 from ..network.public_networks import GENERATED, PUBLIC_NETWORKS
-from .experiment import USED_BY, Experiment
+from .capabilities import review_capabilities
+from .experiment import Experiment
 from .sections.changes.keys import RECURRING_KINDS, ChangesSection
-from .sections.cluster import ClusterSection
 from .sections.defence import OneDefenceSection
 from .sections.network.coverage import review_times
 from .sections.network.keys import SitesSection
@@ -32,12 +31,6 @@ Review: TypeAlias = dict[str, str | None]
 It maps the dotted key of each checked non-default setting to a warning, or to None if the setting has an effect.
 """
 
-EXECUTION_KEYS = ("cluster", "play.rate", "play.patience", "play.workers", "play.checkpoint_seconds", "play.precision")
-"""The keys of `USED_BY` that control only how a run is executed.
-
-If the engine does not use such a key, setting the key causes a warning instead of an error.
-"""
-
 
 def review_settings(experiment: Experiment) -> Review:
     """Finds the settings that have no effect, as far as this can be decided without building the game.
@@ -46,7 +39,9 @@ def review_settings(experiment: Experiment) -> Review:
     >>> review_settings(load_experiment("ring", ["audit.stride=2"]))
     {'audit.stride': 'audit.stride has no effect: no batches are kept; set audit.batches=20, or leave it out'}
     """
-    return _review(experiment, _RULES) | _stand_in(experiment.network.sites)
+    parts = review_capabilities(experiment)
+    warnings = {key: warning for key, warning in parts.items() if warning}
+    return parts | _review(experiment, _RULES) | warnings | _stand_in(experiment.network.sites)
 
 
 def _stand_in(sites: SitesSection) -> Review:
@@ -77,6 +72,7 @@ def review_for_game(experiment: Experiment, game: Game | FleetGame, timeline: Ti
     sampling = {"gossip.sampling": warning} if (warning := sampling_warning(game)) else {}
     return (
         _review(experiment, _GAME_RULES, game)
+        | review_capabilities(experiment, game)
         | sampling
         | review_times(experiment, timeline or read_timeline(experiment))
     )
@@ -150,14 +146,6 @@ def _sections(section: Any, prefix: str) -> Iterator[tuple[str, Any]]:
 # --- the table -------------------------------------------------------------------------------------------------------
 
 
-def _arrays(e: Experiment) -> bool:
-    return e.topology.generator in ARRAY_GRAPHS
-
-
-def _fleet(e: Experiment) -> bool:
-    return e.play.runner == "fleet"
-
-
 def _keeps_order(e: Experiment) -> bool:
     return (
         e.network.latency.kind == "constant"
@@ -169,13 +157,6 @@ def _keeps_order(e: Experiment) -> bool:
 def _only_with_kind(section: type, keys: str, *kinds: str) -> _Rule:
     remedy = f"set {{at}}kind={' or '.join(kinds)}"
     return _Rule(keys, lambda s: s.kind not in kinds, "{at}kind is {s.kind!r}", remedy, section)
-
-
-def _only_on_its_runners(place: str) -> _Rule:
-    keys = " ".join(f"cluster.{key}" for key in ClusterSection.model_fields) if place == "cluster" else place
-    runners = USED_BY[place]
-    remedy = f"set play.runner={' or '.join(runners)}"
-    return _Rule(keys, lambda e: e.play.runner not in runners, "the runner {s.play.runner!r} does not use it", remedy)
 
 
 def _only_if_enabled(section: type[Section]) -> _Rule:
@@ -199,17 +180,8 @@ def _replaced_for_all(name: str, keys: str) -> _Rule:
     )
 
 
-_OTHER_RUNNER = "set play.runner=rounds or virtual"
-
 _RULES = (
     # graph and data
-    _Rule(
-        "topology.directed topology.isolated alpha.edges alpha.anchored data.options data.file data.label data.player "
-        "data.columns data.drop data.split.kind data.split.options data.noise data.stream model.players play.measure",
-        _arrays,
-        "generator {s.topology.generator!r} makes a graph of arrays, without individual players or rows",
-        "use a generator of networkx",
-    ),
     _Rule(
         "topology.seed",
         lambda e: is_deterministic(e.topology.generator or ""),
@@ -234,18 +206,6 @@ _RULES = (
         lambda e: not e.play.measure,
         "play.measure is 0, so no rows are generated for the classifier",
         "set play.measure=1000",
-    ),
-    _Rule(
-        "data.stream",
-        lambda e: e.play.exchange != "data" and not e.data.stream.shared,
-        "with play.exchange={s.play.exchange} players learn from all of their rows",
-        "set play.exchange=data",
-    ),
-    _Rule(
-        "data.stream",
-        lambda e: e.play.exchange != "data" and e.data.stream.shared,
-        "with play.exchange={s.play.exchange} no rows are drawn, and each player learns from the rows of all",
-        "set play.exchange=data",
     ),
     # models
     _Rule(
@@ -321,12 +281,6 @@ _RULES = (
         section=SitesSection,
     ),
     _Rule(
-        "network.read_at",
-        lambda e: e.play.mode != "asynchronous",
-        "a player that waits for rounds always reads its mailbox at the start of a move",
-        "set play.mode=asynchronous",
-    ),
-    _Rule(
         "every",
         lambda s: s.kind in RECURRING_KINDS,
         "{at}kind is {s.kind}",
@@ -392,10 +346,6 @@ _RULES = (
     ),
     _Rule("audit.stride", lambda e: not e.audit.batches, "no batches are kept", "set audit.batches=20"),
     # engines
-    *map(_only_on_its_runners, EXECUTION_KEYS),
-    _Rule("play.measurements", _fleet, "runner 'fleet' measures only at the start and the end", _OTHER_RUNNER),
-    _Rule("play.regret_steps", _fleet, "runner 'fleet' does not estimate regrets with clones", _OTHER_RUNNER),
-    _Rule("play.baseline", _fleet, "runner 'fleet' does not compare players with training alone", _OTHER_RUNNER),
     _Rule(
         "play.baseline",
         lambda e: e.data.pool or e.data.distil,
@@ -410,29 +360,9 @@ _RULES = (
         "there are no held-out or test rows",
         "set data.holdout",
     ),
-    _Rule("data.test data.test_groups", _fleet, "runner 'fleet' does not test players", _OTHER_RUNNER),
-    _Rule("data.test_share", _fleet, "the rows are set aside, but runner 'fleet' does not test players", _OTHER_RUNNER),
-    _Rule(
-        "network.compute.kind",
-        lambda e: _fleet(e) and e.play.mode == "synchronous",
-        "runner 'fleet' plays in rounds",
-        "set play.mode=asynchronous",
-    ),
-    _Rule(
-        "network.compute.mean",
-        lambda e: _fleet(e) and not e.network.latency.mean,
-        "runner 'fleet' uses it only as the unit of the latency",
-        "set network.latency.mean",
-    ),
-    _Rule(
-        "play.rate",
-        lambda e: e.play.runner == "ray" and e.play.mode == "synchronous",
-        "synchronous rounds have no clocks",
-        "set play.mode=asynchronous",
-    ),
     _Rule(
         "play.workers",
-        lambda e: e.play.runner == "ray" and e.cluster.address not in (None, "local"),
+        lambda e: runner_uses(e.play.runner, "cluster") and e.cluster.address not in (None, "local"),
         "the cluster at cluster.address has its own CPUs",
         "set cluster.address=local",
     ),
@@ -464,12 +394,6 @@ _GAME_RULES = (
         lambda e, game: round(e.conduct.share * len(game.players)) == 0,
         "a share of {s.conduct.share:g} of the players rounds to none",
         "raise it",
-    ),
-    _Rule(
-        "play.measure data.judge",
-        lambda e, game: _fleet(e) and len(game.players) > MOST_MEASURED,
-        f"runner 'fleet' generates no rows for more than {MOST_MEASURED:,} players",
-        _OTHER_RUNNER,
     ),
     _Rule(
         "gossip.order",

@@ -3,20 +3,19 @@
 A conflict that depends on the data, the graph or a single player is checked elsewhere, with `require_unused`.
 """
 
-import json
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, is_dataclass
+from dataclasses import dataclass
 from typing import Any
 
 from ...games.data.registry import DATA_SETS
 from ...games.fleet.graphs import ARRAY_GRAPHS
 from ...topology import require_name
 from ...topology._support.ignored import warn_ignored
-from ..engines.published import PUBLISHING_ENGINES
-from .experiment import USED_BY, Experiment, ExperimentError
-from .ignored import EXECUTION_KEYS, review_settings, warnings_of
+from .capabilities import require_buildable, require_capabilities
+from .experiment import Experiment, ExperimentError
+from .ignored import review_settings, warnings_of
 from .sections.changes.keys import RECURRING_KINDS
-from .sections.section import Section, given
+from .sections.section import given
 
 OWN_FILES = ("images", "npz", "table", "text")
 """The values of `data.source` that read a user's files."""
@@ -32,6 +31,7 @@ def require_game(experiment: Experiment, *, warn: bool = True) -> None:
     """
     if ":" not in experiment.data.source:  # first, or a misspelt source would be reported as a conflict
         require_name("data source", experiment.data.source, ["synthetic", *OWN_FILES, *DATA_SETS])
+    require_buildable(experiment)
     _refuse(experiment, _GAME)
     if warn:
         for message in warnings_of(review_settings(experiment)).values():
@@ -45,40 +45,8 @@ def require_budgets(experiment: Experiment) -> None:
 
 def require_play(experiment: Experiment) -> None:
     """Raises `ExperimentError` for settings that the engine of an experiment does not support or would ignore."""
+    require_capabilities(experiment)
     _refuse(experiment, _PLAY)
-    runner = experiment.play.runner
-    for place, runners in USED_BY.items():
-        if runner in runners or place in EXECUTION_KEYS:
-            continue
-        name, _, only = place.partition(".")
-        section = getattr(experiment, name)
-        for key, value in given(section).items():
-            if only in ("", key):
-                nested = is_dataclass(value) or isinstance(value, Section)
-                shown = "set" if nested else f"{value!r:.60}"
-                unset = "{}" if nested else json.dumps(getattr(type(section)(), key))
-                raise ExperimentError(
-                    f"{name}.{key} is {shown}, which the runner {runner!r} does not use; set {name}.{key}={unset}, or "
-                    f"play.runner={' or '.join(runners)}"
-                )
-
-
-def require_fleet(experiment: Experiment) -> None:
-    """Raises `ExperimentError` for the settings of `network` and `gossip` that the `fleet` engine does not support."""
-    network = experiment.network
-    refused = [f"network.{key}" for key in given(network) if key not in ("latency", "loss", "compute", "in_seconds")]
-    played = ("fan_out", "fresh", "sampling", "encoding")
-    refused += [f"gossip.{key}" for key in given(experiment.gossip) if key not in played]
-    if network.latency.kind != "constant":
-        refused.append("network.latency.kind")
-    if experiment.play.mode == "asynchronous" and network.compute.kind not in ("constant", "exponential"):
-        refused.append("network.compute.kind")
-    if refused:
-        raise ExperimentError(
-            f"the fleet cannot play {', '.join(refused)}; it supports rounds and Poisson clocks with constant "
-            "latency, loss, gossip.fan_out, gossip.fresh, gossip.sampling and gossip.encoding; remove the other "
-            "settings, or set play.runner=virtual"
-        )
 
 
 def require_unused(beside: str, section: Any, names: Sequence[str]) -> None:
@@ -126,20 +94,8 @@ def _ignored(beside: str, name: str = "{name}") -> str:
     return f"option '{name}' means nothing with {beside}; leave it out"
 
 
-def _arrays_need(key: str, expected: str) -> str:
-    """Returns the error message that `key` must have the value `expected` if the graph is generated as arrays."""
-    return (
-        f"{key} is {{e.{key}!r}}, but generator {{e.topology.generator!r}} makes arrays, for which it must be "
-        f"{expected!r}; use a generator of networkx for anything else"
-    )
-
-
-def _arrays(e: Experiment) -> bool:
-    return e.topology.generator in ARRAY_GRAPHS
-
-
 def _has_family(e: Experiment) -> bool:
-    return e.model.family is not None and not _arrays(e)
+    return e.model.family is not None and e.topology.generator not in ARRAY_GRAPHS
 
 
 def _synthetic(e: Experiment) -> bool:
@@ -154,18 +110,6 @@ _GIVE_BOTH = "give both, such as share: 0.2 and behaviour: {{kind: poisoner}}, o
 
 _GAME = (
     _Clash(
-        "data.where",
-        lambda e: e.play.runner != "ray",
-        "data.where is 'players', but runner {e.play.runner!r} has no processes of players that could read their rows; "
-        "set play.runner=ray, or data.where=driver",
-    ),
-    _Clash(
-        "data.where",
-        _arrays,
-        "data.where is 'players', but generator {e.topology.generator!r} makes arrays, without players; use a "
-        "generator of networkx, or set data.where=driver",
-    ),
-    _Clash(
         "data.judge data.pool data.distil data.test data.test_share data.test_groups",
         lambda e: e.data.where == "players",
         "{key} needs rows in the driver, which has none with data.where=players; leave it out, or set "
@@ -178,22 +122,15 @@ _GAME = (
         "leave `shared` out, or set data.where=driver",
     ),
     _Clash("topology.arguments topology.seed", lambda e: e.topology.file, _ignored("topology.file")),
-    _Clash("topology.directed", lambda e: e.topology.generator and not _arrays(e), _ignored("topology.generator")),
+    _Clash(
+        "topology.directed",
+        lambda e: e.topology.generator and e.topology.generator not in ARRAY_GRAPHS,
+        _ignored("topology.generator"),
+    ),
     _Clash(
         "alpha.rule",
         lambda e: given(e.defence),
         "alpha.rule and defence both set the weights of the players; leave one of them out",
-    ),
-    _Clash("privacy", _arrays, _ignored("a graph of arrays")),
-    _Clash(
-        "commons conduct defence verifier alpha.rule play.metrics",
-        _arrays,
-        _ignored("generator {e.topology.generator}"),
-    ),
-    _Clash(
-        "model.start",
-        lambda e: e.model.start == "common" and not _arrays(e),
-        f"model.start is 'common', which needs a generator of arrays: {', '.join(ARRAY_GRAPHS)}",
     ),
     _Clash(
         "data.pool data.distil",
@@ -228,18 +165,6 @@ _GAME = (
     ),
     _Clash("data.test_share", lambda e: e.data.test is not None, _ignored("data.test")),
     _Clash("data.players data.missing", lambda e: e.data.distil, _ignored("data.distil")),
-    _Clash(
-        "topology.generator", lambda e: _arrays(e) and e.play.runner != "fleet", _arrays_need("play.runner", "fleet")
-    ),
-    _Clash("data.source", _arrays, _arrays_need("data.source", "synthetic")),
-    _Clash(
-        "alpha.scheme", lambda e: _arrays(e) and e.alpha.scheme != "uniform", _arrays_need("alpha.scheme", "uniform")
-    ),
-    _Clash(
-        "alpha.self_weight",
-        lambda e: _arrays(e) and isinstance(e.alpha.self_weight, dict),
-        "alpha.self_weight must be one number for all players of a graph of arrays",
-    ),
     _Clash(
         "conduct.share",
         lambda e: not e.conduct.behaviour,
@@ -281,12 +206,6 @@ _BUDGET = (
 _PLAY = (
     _Clash(
         "changes.kind",
-        lambda e: e.changes.kind in RECURRING_KINDS and e.play.runner not in ("virtual", "ray"),
-        "changes.kind is {value!r}, which runner {e.play.runner!r} does not play; set play.runner=virtual, which plays "
-        "in rounds unless you set a network",
-    ),
-    _Clash(
-        "changes.kind",
         lambda e: e.changes.kind == "cycle" and not e.changes.graphs,
         "changes.kind is cycle: give changes.graphs, such as [{{generator: ring}}, {{file: star.graphml}}]",
     ),
@@ -297,37 +216,6 @@ _PLAY = (
             and (e.alpha.edges is not None or (e.changes.kind != "cycle" and e.alpha.scheme != "uniform"))
         ),
         "{key} is set, but changes.kind {e.changes.kind} makes its own edges and weights; leave it out",
-    ),
-    _Clash(
-        "network.in_seconds",
-        lambda e: e.play.runner not in USED_BY["network"] and len(given(e.network)) == 1 and e.play.deadline is None,
-        "a time has a unit (network.in_seconds), but runner {e.play.runner!r} has no simulated clock and counts moves; "
-        "write times as numbers of moves, or set play.runner=virtual",
-    ),
-    _Clash(
-        "play.mode",
-        lambda e: e.play.mode == "neighbours" and e.play.runner != "virtual",
-        "play.mode is 'neighbours', which runner {e.play.runner!r} does not play; set play.runner=virtual",
-    ),
-    _Clash(
-        "changes.kind",
-        lambda e: e.play.mode == "neighbours",
-        "changes.kind is {value!r}, but play.mode=neighbours needs a fixed graph, because players are in different "
-        "rounds; set play.mode=synchronous or asynchronous",
-    ),
-    _Clash(
-        "play.deadline",
-        lambda e: e.play.runner == "virtual" and e.play.mode == "asynchronous",
-        "play.deadline is {value}, but in asynchronous play no player waits; set play.mode=synchronous or "
-        "neighbours, or leave it out",
-    ),
-    _Clash(
-        "changes.kind",
-        lambda e: (
-            e.play.runner != "virtual"
-            and not (e.play.runner == "ray" and e.changes.kind in ("membership", *RECURRING_KINDS))
-        ),
-        "changes.kind is {value!r}, which runner {e.play.runner!r} does not play; set play.runner=virtual",
     ),
     _Clash(
         "changes.kind",
@@ -350,24 +238,7 @@ _PLAY = (
         "changes.kind rewiring computes new weights for each graph: it needs one alpha.self_weight for all players, "
         "and the scheme uniform, metropolis or degree",
     ),
-    _Clash(
-        "commons conduct defence gossip verifier alpha.rule",
-        lambda e: e.play.exchange != "data",
-        _ignored("play.exchange={e.play.exchange}"),
-    ),
     _Clash("data.players", lambda e: e.data.judge, _ignored("data.judge")),
-    _Clash(
-        "data.judge data.test data.test_share data.test_groups data.distil data.pool data.players data.observed "
-        "data.missing data.train_rows play.measurements play.regret_steps",
-        _arrays,
-        _ignored("a graph of arrays"),
-    ),
-    _Clash(
-        "audit.batches",
-        lambda e: e.play.runner not in PUBLISHING_ENGINES,
-        "audit.batches is {value}, but the runner {e.play.runner!r} sends no batches that could be kept; set "
-        f"play.runner={' or '.join(PUBLISHING_ENGINES)}, or audit.batches=0",
-    ),
     _Clash(
         "audit.canaries",
         lambda e: not e.audit.batches,

@@ -12,6 +12,7 @@ import numpy as np
 
 from ...agents.models.text_judge import LanguageIdentifier
 from ...games import Batch, Dataset, FleetGame, Game, PlayerSpec, Space
+from ...games.fleet.game import as_arrays
 from ...games.fleet.prediction import FleetSchedule
 from ...games.space import is_text
 from ...topology import named, require_name
@@ -20,6 +21,7 @@ from ..engines.base import BaseEngine
 from ..engines.cluster.deployment import Deployment
 from ..engines.cluster.engine import Cluster
 from ..engines.cluster.session import call_where_players_live, ray_session
+from ..engines.compatibility import already_warned
 from ..engines.fleet.engine import Fleet
 from ..engines.fleet.simulation import require_listeners
 from ..engines.functions import ENGINES
@@ -31,10 +33,11 @@ from ..evaluation.quality.examiner import Examiner, References
 from ..network.settings import edges_of
 from ..playing import Playthrough
 from .building import game_and_parts
+from .capabilities import require_capabilities
 from .data_view import data_notes
 from .experiment import Experiment, ExperimentError, inputs_of
 from .ignored import review_for_game, review_settings, warnings_of
-from .needs import require_fleet, require_game, require_play
+from .needs import require_game, require_play
 from .remote_rows import SpecReader, build_lean_game, forget_specs, spec_sources, summaries, summary_here
 from .sections.changes.building import build_changes as build_changes
 from .sections.changes.graph_files import contact_notes
@@ -103,7 +106,8 @@ class Prepared:
             for message in self.ignored.values():  # `prepare` has issued these
                 warnings.filterwarnings("ignore", re.escape(message))
             if more.keys() <= signature(Playthrough).parameters.keys():
-                return Playthrough(self.game, self.engine, **{**own, **more})
+                with already_warned():
+                    return Playthrough(self.game, self.engine, **{**own, **more})
             return Playthrough(self.game, self.engine.traits.name, **{**own, **self.options, **more})
 
 
@@ -196,9 +200,10 @@ def build_engine(plan: Experiment, game: Game | FleetGame, timeline: Timeline | 
     settings = plan.play
     named("runner", settings.runner, ENGINES)  # An unknown name is reported before any setting that depends on it.
     require_play(plan)
+    require_capabilities(plan, game)
     if settings.runner == "fleet":
         fleet = Fleet(**fleet_options(plan))
-        require_listeners(game if isinstance(game, FleetGame) else FleetGame.of(game), fleet.array_schedule())
+        require_listeners(game if isinstance(game, FleetGame) else as_arrays(game), fleet.array_schedule())
         return fleet
     assert isinstance(game, Game)  # `require_game` has refused a game of arrays on every other engine.
     if settings.runner == "rounds" or (settings.runner in ("ray", "virtual") and settings.mode != "asynchronous"):
@@ -237,7 +242,6 @@ def fleet_options(plan: Experiment) -> dict[str, Any]:
 
     The network latency is converted to a message delay in moves.
     """
-    require_fleet(plan)
     network, gossip = plan.network, plan.gossip
     clock: Literal["rounds", "poisson"] = "rounds" if plan.play.mode == "synchronous" else "poisson"
     delay = network.latency.mean / network.compute.mean

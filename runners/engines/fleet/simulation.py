@@ -3,7 +3,7 @@
 import time as wall
 from collections import deque
 from collections.abc import Hashable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cached_property
 from itertools import pairwise
 from typing import Any, Literal, TypeAlias, final
@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 from scipy import sparse as sp
 
-from ....games import Batch, BoundaryError, FleetGame, Game, Gossip
+from ....games import Batch, BoundaryError, FleetGame, Game
 from ....games.families.base import ExponentialFamily
 from ....games.fleet.blocks import Blocks, BlockStreams, aligned
 from ....games.fleet.game import as_arrays

@@ -25,10 +25,9 @@ from ....agents.metrics.views import view_player
 from ....agents.models.protocol import limited_threads
 from ....agents.placement import Placements
 from ....games import Game
-from ....games.peer_sampling import is_built_in
 from ....games.phases import present_game
 from ....topology import GraphSequence
-from ....topology._support.ignored import warn_ignored, warn_unknown
+from ....topology._support.ignored import warn_unknown
 from ...network.settings import Network, edges_of
 from ...storage.checkpoints import CheckpointError
 from ..capabilities import EXCHANGE_SUPPORT

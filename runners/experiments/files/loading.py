@@ -18,10 +18,11 @@ from ....topology._support.plugins import reference_to
 from ....topology._support.units import Timed
 from ..._compat.old_keys import is_whole_of_format_1, renewed
 from ..._compat.stored_settings import as_run_was_stored
+from ...engines.capabilities import ENGINE_KEYS, runner_uses
 from ...network.durations import Duration
 from ...storage.directory import format_of, has_consent, require_readable
 from ...storage.paths import RunPath, run_path
-from ..experiment import USED_BY, Experiment, ExperimentError, inputs_of
+from ..experiment import Experiment, ExperimentError, inputs_of
 from ..sections.cluster import ClusterSection
 from ..sections.observe import ObserveSection
 from ..sections.section import given
@@ -216,7 +217,7 @@ def used_by(content: dict[str, Any], runner: Any, *, network: bool = False) -> d
     removed too. This is needed for runs in the old storage format 1, which could contain a `network` section that was
     ignored.
     """
-    unused = {key for key, runners in USED_BY.items() if runner not in runners and (network or key != "network")}
+    unused = {key for key in ENGINE_KEYS if not runner_uses(str(runner), key) and (network or key != "network")}
     kept = {key: value for key, value in content.items() if key not in unused}
     if isinstance(kept.get("play"), dict):
         kept["play"] = {key: value for key, value in kept["play"].items() if f"play.{key}" not in unused}

@@ -13,22 +13,20 @@ from typing import Any, cast, final
 import numpy as np
 from numpy.typing import NDArray
 
-from ..games import Batch, BatchError, Defence, GameError, PlayerSpec, Space
+from ..games import Batch, BatchError, PlayerSpec, Space
 from ..games.former_edges import weights_with_former
-from ..games.learned_weights import NOT_PRIVATE, LearnedWeights
 from ..games.messages.encoding import is_lossy
 from ..games.messages.stratified import Stratified
 from ..games.player_spec import MAX_ROWS, Stream
 from .deferred_calls import call_model, flush, run_batched
 from .mailbox import Mailbox, Received
 from .messages import Message
-from .models.protocol import GenerativeModel, ModelError, Request, Source, State, accountant_of
+from .models.protocol import GenerativeModel, ModelError, Request, Source, State
 from .plugins import Plugin
 from .sender import Move, Speaker
 from .streams import PURPOSES, keyed_stream, stream
-from .weighting.guard import Guard
-from .weighting.learned.rule import CrossValidation
-from .weighting.rules import RuleWeighting, Weighting, Weights
+from .weighting.building import Owner, weighting_of
+from .weighting.rules import Weighting, Weights
 
 _MOST_LOGGED = 10_000
 """The maximum number of moves that a player's log holds between two observations."""
@@ -123,7 +121,9 @@ class Player:
             self.streams["generate"] = Stratified(self.streams["generate"])
         self._place = seed, index
         self.speaker = Speaker(name, model.space, spec, self.mailbox, self.streams)
-        self.weighting = self._weighting(weighting)
+        moves = partial(getattr, self, "moves")
+        owner = Owner(name, spec, self.data, model, self._place, moves, self.speaker.use_sampler)
+        self.weighting = weighting_of(owner, weighting)
         self.metrics = {key: Plugin("player metric", cast("Any", metric)) for key, metric in spec.metrics.items()}
 
     def open(self) -> Move:
@@ -326,31 +326,6 @@ class Player:
         self.mailbox.resize(self.neighbours, former)
         if self.weighting is not None:
             self.weighting.resize(self._senders)
-
-    def _weighting(self, given: Any) -> Weighting | None:
-        """Returns the object that chooses the training weights of each move, or None if the player needs none.
-
-        The object is based on `given`. If `given` is None, it is created from the defence or the weighting rule in the
-        player's specification.
-        """
-        seed, index = self._place
-        if given is None and isinstance(settings := self.spec.weighting, Defence):
-            given = Guard(settings, self.data, seed=seed, index=index)
-        elif given is None and callable(self.spec.defence):
-            given = self.spec.defence(self.data, seed=seed, index=index)
-        elif given is None and isinstance(self.spec.rule, LearnedWeights):
-            if self.data and accountant_of(self.model) is not None:
-                raise GameError(f"player {self.name}: {NOT_PRIVATE}")
-            given = CrossValidation(self.spec.rule, self.spec, self.model)
-            if self.spec.neighbour_limit:  # the lambda hides the state, which is saved with the weighting
-                self.speaker.use_sampler(lambda context: given.choose(context))
-        if isinstance(given, Guard | CrossValidation):
-            rule = Plugin("weighting rule", given, shared=False)
-        elif given is None and callable(self.spec.rule):
-            rule = Plugin("weighting rule", self.spec.rule)
-        else:
-            return cast("Weighting | None", given)
-        return RuleWeighting(rule, self.name, partial(getattr, self, "moves"), self.data, self.model, self._place)
 
     def _heard(self, *, commit: bool) -> Mapping[Hashable, Sequence[Received]]:
         """Returns the stored messages of each neighbour, newest first, without the rows that the verifier drops."""

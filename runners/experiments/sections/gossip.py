@@ -1,0 +1,32 @@
+"""The keys of the section `gossip`, whose schema is the class `games.Gossip` itself."""
+
+from .section import Key
+
+GOSSIP_KEYS = {
+    "style": Key("`push`, `pull` or `push-pull`."),
+    "fan_out": Key("The number of peers of an exchange (all).", label="fan-out (peers per exchange)"),
+    "order": Key(
+        "Peer sampling: `random`, `round-robin` or [your own sampler](extending.md#peer-sampling).",
+        label="peer sampling",
+    ),
+    "every": Key("Moves between exchanges; null exchanges only once.", label="exchange interval (moves)"),
+    "fresh": Key("Generates a separate message for each receiver.", label="separate rows for each receiver"),
+    "memory": Key(
+        "[What is kept](collapse.md) from each neighbour; `replace` keeps the newest message.", label="message memory"
+    ),
+    "memory.window": Key(label="memory (messages per neighbour)"),
+    "memory.budget": Key(label="memory (rows per neighbour)"),
+    "echo": Key("The weight of the player's own last message.", label="weight of the own last message"),
+    "weights": Key(
+        "`alpha` weights rows by the aggregation weights, and `rows` gives every row the same weight.",
+        label="weighting of rows",
+    ),
+    "sampling": Key(
+        "`independent` or `stratified`, which is [more accurate](messages.md) and reveals more of the model.",
+        label="sampling of messages",
+    ),
+    "encoding": Key(
+        "`plain`, lossless `compact`, or `compact-32` and `compact-16`, which round floating-point values.",
+        label="message encoding",
+    ),
+}

@@ -3,7 +3,6 @@
 from typing import Any
 
 from pydantic import (
-    Field,
     PrivateAttr,
     model_validator,
 )
@@ -17,13 +16,14 @@ from .sections.cluster import ClusterSection
 from .sections.conduct import ConductSection
 from .sections.data.keys import DataSection
 from .sections.defence import DefenceSection
+from .sections.gossip import GOSSIP_KEYS
 from .sections.model.keys import ModelSection
 from .sections.network.keys import NetworkSection
 from .sections.observe import ObserveSection
 from .sections.play import PlaySection
 from .sections.privacy.keys import PrivacySection
 from .sections.section import ExperimentError as ExperimentError
-from .sections.section import Section
+from .sections.section import Section, key
 from .sections.topology.keys import AlphaSection, TopologySection
 from .sections.verifier.keys import VerifierSection
 
@@ -31,27 +31,34 @@ from .sections.verifier.keys import VerifierSection
 class Experiment(Section):
     """A complete experiment, with one attribute for each top-level key of an experiment file."""
 
-    name: str = Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
-    description: str = ""
-    seed: int = Field(0, ge=0)
+    name: str = key(..., "The experiment's name (the file name).", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
+    description: str = key("", "A description of the experiment.")
+    seed: int = key(0, "The seed of the data, the split and all random streams.", label="seed", ge=0)
     topology: TopologySection
     alpha: AlphaSection = AlphaSection()
     data: DataSection = DataSection()
     model: ModelSection
-    gossip: Gossip = Gossip()
+    gossip: Gossip = key(Gossip(), parts=GOSSIP_KEYS)
     network: NetworkSection = NetworkSection()
     changes: ChangesSection = ChangesSection()
     conduct: ConductSection = ConductSection()
     defence: DefenceSection = DefenceSection()
     verifier: VerifierSection = VerifierSection()
-    commons: list[str] = Field(default_factory=list)
-    privacy: PrivacySection = PrivacySection()
+    commons: list[str] = key([], "The nodes that are shared data pools.", label="shared data pools")
+    privacy: PrivacySection = key(
+        PrivacySection(), "[Differential privacy](privacy.md) budgets. `privacy.players` overrides them by player."
+    )
     play: PlaySection = PlaySection()
-    cluster: ClusterSection = ClusterSection()
+    cluster: ClusterSection = key(ClusterSection(), "The [address, resources and restarts](cluster.md) of `ray`.")
     observe: ObserveSection = ObserveSection()
     audit: AuditSection = AuditSection()
-    variants: dict[str, dict[str, dict[str, Any]]] = Field(default_factory=dict)
-    chosen: dict[str, str] = Field(default_factory=dict)
+    variants: dict[str, dict[str, dict[str, Any]]] = key(
+        {},
+        "Named groups of settings. Given `{scale: {paper: {play.moves: 1000}}}`, `--set scale=paper` selects one. "
+        "Groups apply in file order, and other settings override them. Inside another variant, `scale=paper: {…}` "
+        "applies only if both variants are selected.",
+    )
+    chosen: dict[str, str] = key({}, "The selected variants, as recorded by a run.")
 
     _inputs: Inputs = PrivateAttr(default_factory=Inputs)
 

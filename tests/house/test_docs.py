@@ -13,8 +13,6 @@ from typer.testing import CliRunner
 
 from nashgossip import games, runners
 from nashgossip.runners.cli.main import app
-from nashgossip.runners.experiments.experiment import Experiment
-from nashgossip.runners.experiments.sections.play import PlaySection
 from nashgossip.runners.experiments.sections.topology.keys import TopologySection
 
 ROOT = Path(__file__).parents[2]
@@ -107,13 +105,6 @@ def test_a_command_of_the_readme_ends_well(command: str, tmp_path: Path, monkeyp
     found = re.match(r"nashgossip run (\S+)", command)
     fewer = f" --set play.moves={FEWER[found.group(1)]}" if found and SLOW_COMMAND.search(command) else ""
     run_command(command + (" --set seeds=1" if " study " in command else fewer))
-
-
-def test_every_key_of_an_experiment_is_documented() -> None:
-    text = (ROOT / "docs" / "experiment-keys.md").read_text("utf-8")
-    for name in [*PlaySection.model_fields, *Experiment.model_fields]:
-        if name not in ("name", "description"):
-            assert f"{name}`" in text or f"`{name}." in text, name
 
 
 def test_links_lead_somewhere() -> None:

@@ -2,33 +2,27 @@
 
 from typing import Literal
 
-from pydantic import (
-    Field,
-)
-
 from ...engines.cluster.deployment import Resources
-from .section import Section
+from .section import Section, key
 
 
 class ClusterSection(Section):
-    """The placement of actors and the handling of their failures on the `ray` engine; see `runners.Deployment`.
+    """The placement of actors and the handling of their failures on the `ray` engine; see `runners.Deployment`."""
 
-    `nodes` gives individual players their own node labels, and `players` gives them their own resources, for example
-    `{big: {gpus: 1, memory: 20e9}}`. `lease` no longer has any effect.
-    """
-
-    address: str | None = None
-    namespace: str = Field("nashgossip", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
-    players_per_actor: int | None = Field(None, ge=1)
-    cpus: float | None = Field(None, ge=0, allow_inf_nan=False)
-    gpus: float = Field(0.0, ge=0, allow_inf_nan=False)
-    placement: Literal["default", "spread"] = "default"
-    labels: dict[str, str] = {}
-    nodes: dict[str, dict[str, str]] = {}
-    players: dict[str, Resources] = {}
-    on_failure: Literal["fail", "skip", "restart"] = "restart"
-    restarts: int = Field(10, ge=0)
-    lease: float = Field(600.0, gt=0)
-    oversubscribe: bool = False
-    start_timeout: float | None = Field(None, gt=0)
-    metrics: bool = True
+    address: str | None = key(None, "The address of the Ray cluster.")
+    namespace: str = key("nashgossip", "The Ray namespace of the actors.", pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$")
+    players_per_actor: int | None = key(
+        None, "The number of players that share an actor.", label="players per actor", ge=1
+    )
+    cpus: float | None = key(None, "The CPUs of each actor.", label="CPUs per actor", ge=0, allow_inf_nan=False)
+    gpus: float = key(0.0, "The GPUs of each actor.", label="GPUs per actor", ge=0, allow_inf_nan=False)
+    placement: Literal["default", "spread"] = key("default", "`spread` distributes the actors over the nodes.")
+    labels: dict[str, str] = key({}, "The node labels that all actors require.")
+    nodes: dict[str, dict[str, str]] = key({}, "Node labels by player.")
+    players: dict[str, Resources] = key({}, "Resources by player, such as `{big: {gpus: 1, memory: 20e9}}`.")
+    on_failure: Literal["fail", "skip", "restart"] = key("restart", "What happens if a player fails.")
+    restarts: int = key(10, "The largest number of restarts.", ge=0)
+    lease: float = key(600.0, "No longer has any effect.", gt=0)
+    oversubscribe: bool = key(False, "Whether to start even if resources seem insufficient.")
+    start_timeout: float | None = key(None, "The time limit for starting the actors.", gt=0)
+    metrics: bool = key(True, "Whether to publish metrics to Ray.")

@@ -6,30 +6,24 @@ from inspect import isfunction, ismethod, signature
 from typing import Any, cast
 
 import numpy as np
-from pydantic import (
-    Field,
-)
 
 from ....games.adversaries import ATTACKS, Attack
 from .player_names import by_player
 from .plugins import plugin_at
-from .section import ExperimentError, Section
+from .section import ExperimentError, Section, key
 
 
 class ConductSection(Section):
-    """The section `conduct` of an experiment, which defines the Byzantine (hostile) players and their attacks.
+    """The section `conduct` of an experiment, which defines the Byzantine (hostile) players and their attacks."""
 
-    `players` maps the names of individual players to their behaviour. In addition, the fraction `share` of all players
-    is drawn at random and given the common `behaviour`.
-
-    A behaviour consists of a `kind` from `games.adversaries.ATTACKS` and its options. `seed` determines which players
-    are drawn for the share.
-    """
-
-    players: dict[str, dict[str, Any]] = {}
-    share: float = Field(0.0, ge=0, le=1)
-    behaviour: dict[str, Any] = {}
-    seed: int = Field(0, ge=0)
+    players: dict[str, dict[str, Any]] = key(
+        {}, "The attacks of [Byzantine players](hostile.md) by name.", label="Byzantine players"
+    )
+    share: float = key(
+        0.0, "A random fraction of players with one attack.", label="fraction of Byzantine players", ge=0, le=1
+    )
+    behaviour: dict[str, Any] = key({}, "That attack: its `kind` and options.", label="attack")
+    seed: int = key(0, "The seed that draws these players.", ge=0)
 
 
 def attacks_of(section: ConductSection, players: Sequence[Hashable]) -> dict[Hashable, Attack]:

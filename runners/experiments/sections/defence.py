@@ -9,29 +9,29 @@ from ....games.adversaries import RULES, Screen, Trust
 from ....topology import named
 from .player_names import by_player
 from .plugins import plugin_at
-from .section import ExperimentError, Section
+from .section import ExperimentError, Section, key
 
 
 class OneDefenceSection(Section):
-    """A player's defence (robust aggregation) against Byzantine neighbours; see `games.Defence`.
+    """A player's defence (robust aggregation) against Byzantine neighbours; see `games.Defence`."""
 
-    Setting `screen` or `trust` to `{}` enables that defence with its default options. `kind` names a custom defence,
-    `my_module:Name`, which receives `options`.
-    """
+    kind: str | None = key(None, "A defence of your own, `my_module:Name`.")
+    options: dict[str, Any] = key({}, "Its options.")
 
-    kind: str | None = None
-    options: dict[str, Any] = {}
-
-    screen: dict[str, float] | None = None
-    trust: dict[str, float] | None = None
-    clip: float | None = None
-    rows: int = 100
+    screen: dict[str, float] | None = key(
+        None, "Robust aggregation by a two-sample test; `{}` enables it with its defaults."
+    )
+    trust: dict[str, float] | None = key(None, "Robust aggregation by trust scores; `{}` enables it with its defaults.")
+    clip: float | None = key(
+        None, "The largest weight of any one neighbour.", label="largest weight share of one neighbour"
+    )
+    rows: int = key(100, "The largest number of rows that defences compare.", label="rows compared by the defence")
 
 
 class DefenceSection(OneDefenceSection):
     """The defence of all players. `players` overrides it for individual players, where `{}` means no defence."""
 
-    players: dict[str, OneDefenceSection] = {}
+    players: dict[str, OneDefenceSection] = key({}, "Overrides by player; `{}` means no defence.")
 
 
 def defences_of(section: DefenceSection, players: Sequence[Hashable]) -> dict[Hashable, Any]:

@@ -12,7 +12,7 @@ GOSSIP_KEYS = {
     "every": Key("Moves between exchanges; null exchanges only once.", label="exchange interval (moves)"),
     "fresh": Key("Generates a separate message for each receiver.", label="separate rows for each receiver"),
     "memory": Key(
-        "[What is kept](collapse.md) from each neighbour; `replace` keeps the newest message.", label="message memory"
+        "[What is kept](collapse.md) from each neighbour (`replace`: the newest message).", label="message memory"
     ),
     "memory.window": Key(label="memory (messages per neighbour)"),
     "memory.budget": Key(label="memory (rows per neighbour)"),

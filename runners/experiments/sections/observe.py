@@ -3,11 +3,10 @@
 from typing import Any
 
 from pydantic import (
-    Field,
     model_validator,
 )
 
-from .section import Section
+from .section import Section, key
 
 
 class _ObserverSection(Section):
@@ -16,8 +15,8 @@ class _ObserverSection(Section):
     The whole section can be written as `true` or `false`. Setting any key of the section enables the tracker.
     """
 
-    enabled: bool = False
-    series: int = Field(100, ge=0)
+    enabled: bool = key(False, "Whether the tracker is used.")
+    series: int = key(100, "The largest number of players that get a curve of their own.", ge=0)
 
     @model_validator(mode="before")
     @classmethod
@@ -35,29 +34,25 @@ class TensorBoardSection(_ObserverSection):
 
 
 class MlflowSection(_ObserverSection):
-    """The settings for MLflow tracking.
+    """The settings for MLflow tracking."""
 
-    Metrics are written to a file store in the run directory, or to the store or server at the URI `tracking`.
-    """
-
-    experiment: str = "nashgossip"
-    tracking: str | None = None
+    experiment: str = key("nashgossip", "The name of the MLflow experiment.")
+    tracking: str | None = key(None, "The URI of a store or server (a file store in the run directory).")
 
 
 class WandbSection(_ObserverSection):
-    """The settings for logging to Weights & Biases.
+    """The settings for logging to Weights & Biases."""
 
-    Metrics are written to files in the run directory. They are uploaded during the run only if `online` is true.
-    """
-
-    project: str = "nashgossip"
-    entity: str | None = None
-    online: bool = False
+    project: str = key("nashgossip", "The name of the project.")
+    entity: str | None = key(None, "The user or team.")
+    online: bool = key(False, "Whether metrics are uploaded during the run.")
 
 
 class ObserveSection(Section):
     """The experiment trackers. Each requires the package extra of the same name."""
 
-    tensorboard: TensorBoardSection = TensorBoardSection()
-    mlflow: MlflowSection = MlflowSection()
-    wandb: WandbSection = WandbSection()
+    tensorboard: TensorBoardSection = key(
+        TensorBoardSection(), "An [experiment tracker](report.md#experiment-trackers)."
+    )
+    mlflow: MlflowSection = key(MlflowSection(), "The same for MLflow.")
+    wandb: WandbSection = key(WandbSection(), "The same for Weights & Biases.")

@@ -3,7 +3,6 @@
 from typing import Any, Literal
 
 from pydantic import (
-    Field,
     field_validator,
 )
 
@@ -11,35 +10,94 @@ from ....games.player_spec import MAX_ROWS
 from ....topology._support.plugins import check_reference
 from ...engines.local.averaging import Exchange
 from ...engines.local.waiting import Mode
-from .section import Section
+from .section import Section, key
 
 
 class PlaySection(Section):
-    """The engine and its settings.
+    """The engine and its settings."""
 
-    `every` is the interval between records, in rounds or, in asynchronous play, in seconds. `exchange` is what players
-    send each other: `data`, or the baselines `parameters` and `fedavg`. `metrics` maps names to custom player metrics,
-    each given as `my_module:Name`. `baseline` determines whether each model is also trained alone, to measure its gain.
-    `mode` determines which other players a player waits for, and `deadline` limits the wait; see `runners.Virtual`.
-    """
-
-    runner: str = "rounds"
-    moves: int = Field(200, ge=1)
-    samples: int = Field(100, ge=1, le=MAX_ROWS)
-    mode: Mode = "asynchronous"
-    deadline: float | None = Field(None, gt=0, allow_inf_nan=False)
-    exchange: Exchange = "data"
-    rate: float | None = Field(20.0, gt=0, allow_inf_nan=False)
-    every: float | None = Field(None, gt=0, allow_inf_nan=False)
-    patience: float = Field(600.0, gt=0)
-    workers: int | None = Field(None, ge=1, le=10_000)
-    measure: int = Field(1000, ge=0, le=1_000_000)
-    measurements: int = Field(2, ge=2, le=1_000_000)
-    regret_steps: int = Field(0, ge=0)
-    baseline: Literal["auto", True, False] = "auto"
-    checkpoint_seconds: float = Field(10.0, gt=0)
-    precision: Literal["float32", "float64"] = "float32"
-    metrics: dict[str, str | dict[str, Any]] = {}
+    runner: str = key("rounds", "The [engine](experiments.md#engines).", label="engine")
+    moves: int = key(200, "The length of the run in units of [`time`](runs.md#clocks).", ge=1)
+    samples: int = key(100, "Rows per message.", label="message size (rows)", ge=1, le=MAX_ROWS)
+    mode: Mode = key(
+        "asynchronous",
+        "`asynchronous` or `synchronous` on `virtual`, `ray` and `fleet`; also [`neighbours`](asynchrony.md) on "
+        "`virtual`.",
+        label="synchronisation",
+    )
+    deadline: float | None = key(
+        None,
+        "On `virtual`, the time after which a round continues without stragglers.",
+        label="deadline of a round ({time})",
+        gt=0,
+        allow_inf_nan=False,
+    )
+    exchange: Exchange = key(
+        "data",
+        "Players exchange `data` or, as [baselines](baselines.md) on `rounds`, use `parameters` or `fedavg`.",
+        label="content of messages",
+    )
+    rate: float | None = key(
+        20.0,
+        "Moves per second of each player's Poisson clock on `ray`; null means no pauses.",
+        label="move rate (moves per player and s)",
+        gt=0,
+        allow_inf_nan=False,
+    )
+    every: float | None = key(
+        None,
+        "The `time` between records (1). On asynchronous `ray`, the unit is seconds (0.0005 times the number of "
+        "players, but at least 0.1).",
+        label="interval between observations",
+        gt=0,
+        allow_inf_nan=False,
+    )
+    patience: float = key(
+        600.0,
+        "On `ray`, the run fails if a move takes more than this many seconds.",
+        label="time limit of a move (s)",
+        gt=0,
+    )
+    workers: int | None = key(
+        None,
+        "The number of CPUs if the run starts Ray, or of threads on `fleet` (all) and `rounds` (1).",
+        label="number of workers",
+        ge=1,
+        le=10_000,
+    )
+    measure: int = key(
+        1000,
+        "The rows that each player generates per evaluation.",
+        label="evaluation sample (rows per player)",
+        ge=0,
+        le=1_000_000,
+    )
+    measurements: int = key(
+        2, "The number of evenly spaced model evaluations.", label="number of evaluations", ge=2, le=1_000_000
+    )
+    regret_steps: int = key(
+        0,
+        "To estimate a player's regret, `learn` is called this many times on a copy of the player.",
+        label="training steps of the regret estimate",
+        ge=0,
+    )
+    baseline: Literal["auto", True, False] = key(
+        "auto",
+        "Whether to measure the [gain over training alone](outcomes.md#gain-over-training-alone): `true`, `false` "
+        "or `auto`.",
+    )
+    checkpoint_seconds: float = key(
+        10.0,
+        "The minimum wall-clock time between [checkpoints](runs.md#checkpoints).",
+        label="checkpoint interval (s)",
+        gt=0,
+    )
+    precision: Literal["float32", "float64"] = key(
+        "float32", "`float32` or `float64` on `fleet`.", label="floating-point precision"
+    )
+    metrics: dict[str, str | dict[str, Any]] = key(
+        {}, "Your own [player metrics](extending.md#a-player-metric) by name."
+    )
 
     @field_validator("metrics")
     @classmethod

@@ -1,21 +1,11 @@
 """The keys of the section `audit`."""
 
-from pydantic import (
-    Field,
-)
-
-from ..section import Section
+from ..section import Section, key
 
 
 class AuditSection(Section):
-    """The settings that determine which messages a run stores for `nashgossip audit`.
+    """The settings that determine which messages a run stores for `nashgossip audit`."""
 
-    That command performs membership inference attacks on the stored messages.
-
-    The run stores every `stride`-th batch that a sender publishes. `batches` is the number of newest stored batches
-    that are kept. `canaries` is the number of artificial rows that are inserted into each player's private rows.
-    """
-
-    batches: int = Field(0, ge=0, le=1000)
-    stride: int = Field(1, ge=1)
-    canaries: int = Field(0, ge=0, le=10_000)
+    batches: int = key(0, "The newest messages kept per sender for [membership inference](audit.md).", ge=0, le=1000)
+    stride: int = key(1, "The interval between kept messages.", ge=1)
+    canaries: int = key(0, "The number of rows planted in each player's data.", ge=0, le=10_000)

@@ -1,12 +1,14 @@
 """Builds the sequence of graphs of an experiment whose graph changes."""
 
+from collections.abc import Callable
+from dataclasses import dataclass
 from typing import cast
 
 from .....games import Game
 from .....topology import GraphSequence, failing_edges, membership, rewired
 from ...experiment import Experiment
 from ..network.events import membership_events
-from ..network.timeline import Timeline, read_timeline
+from ..network.timeline import Contacts, Timeline, read_timeline
 from ..topology.overlays import designed_graph
 from .graph_files import contact_graphs, file_graphs
 from .keys import RECURRING_KINDS
@@ -20,32 +22,57 @@ def build_changes(
 
     `unit` is the duration of one move.
     """
-    section, alpha = experiment.changes, experiment.alpha
-    if section.kind == "none":
+    kind = experiment.changes.kind
+    if kind == "none":
         return None
-    if section.kind in RECURRING_KINDS:
-        return build_recurring(experiment, game, until, unit)
-    if section.kind == "files":
-        return file_graphs(experiment, game)
-    timeline = timeline or read_timeline(experiment)
-    if timeline.contacts is not None:
-        return contact_graphs(experiment, game, timeline.contacts, until)
-    if section.kind == "membership":
-        return membership(game.graph, membership_events(experiment, game.players, timeline, until), section.rule)
-    if section.kind == "failing-edges":
-        return failing_edges(
-            game.graph,
-            failure_rate=section.failure_rate,
-            repair_rate=section.repair_rate,
-            until=until,
-            seed=section.seed,
-        )
+    return _BUILDERS[kind](experiment, _Run(game, until, unit, timeline or read_timeline(experiment)))
+
+
+@dataclass(frozen=True, eq=False)
+class _Run:
+    """The arguments of `build_changes`, as its builders receive them."""
+
+    game: Game
+    until: float
+    unit: float
+    timeline: Timeline
+
+
+def _rewiring(experiment: Experiment, run: _Run) -> GraphSequence:
+    section, alpha = experiment.changes, experiment.alpha
     return rewired(
-        designed_graph(experiment, game.specs),
+        designed_graph(experiment, run.game.specs),
         fraction=section.fraction,
         every=section.every,
-        until=until,
+        until=run.until,
         seed=section.seed,
-        self_weight=cast("float", alpha.self_weight),  # see `require_play`
+        self_weight=cast("float", alpha.self_weight),  # a condition of `changes.kind` refuses a mapping
         scheme=alpha.scheme or "uniform",
     )
+
+
+def _failing_edges(experiment: Experiment, run: _Run) -> GraphSequence:
+    section = experiment.changes
+    return failing_edges(
+        run.game.graph,
+        failure_rate=section.failure_rate,
+        repair_rate=section.repair_rate,
+        until=run.until,
+        seed=section.seed,
+    )
+
+
+def _membership(experiment: Experiment, run: _Run) -> GraphSequence:
+    events = membership_events(experiment, run.game.players, run.timeline, run.until)
+    return membership(run.game.graph, events, experiment.changes.rule)
+
+
+_BUILDERS: dict[str, Callable[[Experiment, _Run], GraphSequence]] = {
+    **dict.fromkeys(RECURRING_KINDS, lambda e, run: build_recurring(e, run.game, run.until, run.unit)),
+    "rewiring": _rewiring,
+    "failing-edges": _failing_edges,
+    "files": lambda e, run: file_graphs(e, run.game),
+    "membership": _membership,
+    "contacts": lambda e, run: contact_graphs(e, run.game, cast("Contacts", run.timeline.contacts), run.until),
+}
+"""The builder of each kind in `keys.KINDS`."""

@@ -15,14 +15,18 @@ from pydantic import (
 from .....games.data.tables.schema import Schema
 from .....games.player_spec import Stream
 from ...files.plain_yaml import read_yaml
-from ..section import Section
+from ..section import Key, Section, key
 
 
 class SplitSection(Section):
     """How the rows are partitioned among the players (IID or non-IID). `options` are passed to the split."""
 
-    kind: str = "iid"
-    options: dict[str, Any] = {}
+    kind: str = key(
+        "iid",
+        "The partition among players: `iid`, the non-IID splits `label` and `dirichlet`, `quantity`, `few`, `sizes` "
+        "or `whole`.",
+    )
+    options: dict[str, Any] = key({}, "The partition's options.")
 
 
 _Size = Annotated[int, Field(ge=1, le=1_000_000_000_000)]
@@ -53,7 +57,9 @@ with warnings.catch_warnings():
         If the value names a file, the file is read immediately, so that a stored experiment includes its content.
         """
 
-        schema: dict[str, Any] | None = None  # type: ignore[assignment]
+        schema: dict[str, Any] | None = key(  # type: ignore[assignment]
+            None, "The schema of a table's columns, as a mapping or a YAML file (inferred from the rows)."
+        )
 
         @field_validator("schema", mode="before")
         @classmethod
@@ -71,60 +77,92 @@ with warnings.catch_warnings():
 
 
 class DataSection(_WithSchema):
-    """The section `data` of an experiment, which defines the players' private data.
+    """The section `data` of an experiment, which defines the players' private data."""
 
-    The source is a named data set with options, a file, or `synthetic` rows that are drawn from the model's family.
-
-    A file is a `table`, an archive of arrays (`npz`), or a folder of `images` or of `text`. `label` names the class of
-    each row, and `player` names the table column that assigns rows to players. `columns` lists the only columns to
-    keep, and `drop` lists columns to remove. `schema` declares the columns of a table, as a mapping or a YAML file.
-    `rules_version` is the version of the rules for reading tables and texts, which a stored run keeps.
-
-    The fraction `holdout` of each player's rows is held out. `train_rows` limits the number of remaining training rows.
-    It is one number for all players, a list with one number per player, or a `SizeRange`. Rows beyond the limit are
-    held out too.
-
-    Several keys are meant for black-box models. `noise` is the standard deviation of Gaussian noise that is added once
-    to real-valued variables. With `judge`, the driver trains an evaluation classifier on all rows to classify generated
-    rows. `test` holds the options that load the test set (`part: test`); alternatively, the fraction `test_share` of
-    the rows is set aside before the rest is partitioned. `test_groups` names a variable by whose values accuracy is
-    broken down. `distil` extends each player's data with copies of its rows. The copies are labelled by classifiers
-    trained on the other players' rows. `pool` extends each player's data with the other players' real rows. `observed`
-    names the variables that each player's rows contain. `missing` gives the share of each player's rows that lack a
-    variable. In both mappings, the entry `default` covers the players that are not named.
-
-    `players` gives individual players (or `default`) their own data set options; players with the same options split
-    one data set. `where` chooses whether the driver or the players' own processes read the rows. With a `stream`, each
-    move draws a new sample from the player's private rows. If the stream is `shared`, every player holds the rows of
-    all players, and all players draw the same sample.
-    """
-
-    source: str = "synthetic"
-    options: dict[str, Any] = {}
-    file: Path | None = None
-    label: str | None = None
-    player: str | None = None
-    columns: list[str] | None = None
-    drop: list[str] = []
-    split: SplitSection = SplitSection()
-    holdout: float = Field(0.2, ge=0, lt=1)
-    holdout_gaps: bool = True
-    rules_version: int = Field(3, ge=1, le=3)
-    train_rows: _Size | list[_Size] | SizeRange | None = None
-    rows: int = Field(200, ge=1, le=1_000_000_000_000)
-    spread: float = Field(1.0, gt=0)
-    noise: float = Field(0.0, ge=0, allow_inf_nan=False)
-    judge: bool = False
-    test: dict[str, Any] | None = None
-    test_share: float = Field(0.0, ge=0, lt=1)
-    test_groups: str | None = None
-    distil: bool = False
-    pool: bool = False
-    players: dict[str, dict[str, Any]] = {}
-    observed: dict[str, list[str]] = {}
-    missing: dict[str, dict[str, float]] = {}
-    where: Literal["driver", "players"] = "driver"
-    stream: Stream | None = None
+    source: str = key(
+        "synthetic",
+        "`synthetic`, a built-in data set, or your own `table`, `npz`, `images` or `text`.",
+        label="data set",
+    )
+    options: dict[str, Any] = key(
+        {}, "The source's options. `classes` sets the number of classes if a file lacks the highest labels."
+    )
+    file: Path | None = key(None, "Your file.")
+    label: str | None = key(None, "The file's class variable.")
+    player: str | None = key(None, "The column that assigns rows to players.")
+    columns: list[str] | None = key(None, "The table columns to keep.")
+    drop: list[str] = key([], "The table columns to remove.")
+    split: SplitSection = key(SplitSection(), label="data partition")
+    holdout: float = key(0.2, "The fraction of rows held out.", label="held-out fraction of the rows", ge=0, lt=1)
+    holdout_gaps: bool = key(True, "Whether rows with missing values can be held out.")
+    rules_version: int = key(
+        3,
+        "The version of the [rules for reading tables](data.md#column-kinds) and texts. A stored run keeps its own.",
+        ge=1,
+        le=3,
+    )
+    train_rows: _Size | list[_Size] | SizeRange | None = key(
+        None,
+        "The maximum number of training rows: a number, one per player, or a geometric range `{min: 20, max: 500}`. "
+        "Further rows are held out.",
+        label="training set size (rows per player)",
+    )
+    rows: int = key(
+        200, "Rows per player of `synthetic` data.", label="data size (rows per player)", ge=1, le=1_000_000_000_000
+    )
+    spread: float = key(1.0, "The heterogeneity of `synthetic` data.", label="heterogeneity of the players' data", gt=0)
+    noise: float = key(
+        0.0,
+        "For black boxes: the standard deviation of noise that is added once to continuous variables.",
+        label="standard deviation of the added noise",
+        ge=0,
+        allow_inf_nan=False,
+    )
+    judge: bool = key(
+        False,
+        "For black boxes: trains an evaluation classifier on all rows to label generated rows.",
+        label="evaluation classifier",
+    )
+    test: dict[str, Any] | None = key(None, "For black boxes: the options that load a test set, such as `part: test`.")
+    test_share: float = key(
+        0.0,
+        "For black boxes: the fraction of each class to set aside as a test set.",
+        label="test fraction of the rows",
+        ge=0,
+        lt=1,
+    )
+    test_groups: str | None = key(
+        None, "For black boxes: a categorical variable by which test accuracy is broken down."
+    )
+    distil: bool = key(
+        False,
+        "For black boxes: adds copies of each player's rows, labelled by classifiers trained on the other players' "
+        "rows.",
+        label="distillation",
+    )
+    pool: bool = key(
+        False,
+        "Gives every player the rows of all players, as a centralised baseline for families and black boxes.",
+        label="pooled data",
+    )
+    players: dict[str, dict[str, Any]] = key(
+        {}, "Data set options by player or `default`. Players with equal options receive parts of the same data set."
+    )
+    observed: dict[str, list[str]] = key(
+        {}, "For black boxes, by player or `default`: the [variables that the player's rows contain](spaces.md)."
+    )
+    missing: dict[str, dict[str, float]] = key(
+        {},
+        "For black boxes, by player or `default`: the fraction of rows that lack each variable.",
+        label="fraction of missing values",
+    )
+    where: Literal["driver", "players"] = key("driver", "Rows are read by the `driver` or, on `ray`, by the `players`.")
+    stream: Stream | None = key(
+        None,
+        "`{rows: 100}` draws 100 new private rows for each move. With `shared: true`, all players draw the same "
+        "rows from the pooled data.",
+        parts={"rows": Key(label="new real data (rows per move)")},
+    )
 
     @field_validator("train_rows", mode="wrap")
     @classmethod

@@ -3,31 +3,65 @@
 from typing import Any, Literal
 
 from pydantic import (
-    Field,
     model_validator,
 )
 
 from .....games.step_size import StepSize
-from ..section import Section
+from ..section import Key, Section, key
 
 
 class ModelSection(Section):
-    """The section `model` of an experiment, which defines the model that the players train.
+    """The section `model` of an experiment, which defines the model that the players train."""
 
-    The model is either an exponential `family`, or a black-box model that is given by its `kind` and `options`.
-
-    `players` overrides `kind` and `options` for individual players.
-    """
-
-    kind: str = "family"
-    family: str | None = None
-    players: dict[str, dict[str, Any]] = {}
-    dimension: int = Field(4, ge=1, le=10_000)
-    classes: int = Field(3, ge=1, le=10_000)
-    options: dict[str, Any] = {}
-    smoothing: float = Field(0.0, ge=0, allow_inf_nan=False)
-    step: StepSize = StepSize()
-    start: Literal["data", "reference", "common"] = "data"
+    kind: str = key(
+        "family",
+        "A black box instead of a family: [`trees`](table-model.md) (the default for tables, or `naive-bayes` if "
+        "parameters are averaged), [`hvae`, `flow`, `diffusion`](neural.md), `gaussian-mixture`, `kernel-density`, "
+        "`dependency-network`, `empirical`, [`ngram`](languages.md), [`causal-lm`](language-models.md), "
+        "[`table`](spaces.md), `conditional-gaussian`, [`ppca`, `synthesizer` or your own](models.md).",
+        label="model",
+    )
+    family: str | None = key(
+        None,
+        "`gaussian` (known variance), `gaussian-diagonal`, `gaussian-full`, `bernoulli`, `categorical`, `poisson`, "
+        "`exponential` or `product` (one family per variable). Each accepts the prefix `class-conditional-`.",
+    )
+    players: dict[str, dict[str, Any]] = key({}, "`kind` and `options` by player.")
+    dimension: int = key(4, "The dimension of `synthetic` data.", ge=1, le=10_000)
+    classes: int = key(3, "The number of classes of `synthetic` data.", label="number of classes", ge=1, le=10_000)
+    options: dict[str, Any] = key(
+        {},
+        "Options of the model, such as a network's learning rate `rate` and batch size `batch`. Every kind accepts "
+        "`variables` (the variables to model) and `generator` (a second model that generates the rows instead).",
+        parts={
+            "rate": Key(label="learning rate"),
+            "batch": Key(label="batch size (rows)"),
+            "steps": Key(label="gradient steps per move"),
+        },
+    )
+    smoothing: float = key(
+        0.0,
+        "The pseudo-count of the conjugate prior on private data.",
+        label="smoothing (pseudo-counts)",
+        ge=0,
+        allow_inf_nan=False,
+    )
+    step: StepSize = key(
+        StepSize(),
+        parts={
+            "size": Key("An exponential family's initial learning rate.", label="step size η"),
+            "horizon": Key(
+                "With a horizon, the learning rate decays as size · horizon / (horizon + t).",
+                label="step size horizon (moves)",
+            ),
+        },
+    )
+    start: Literal["data", "reference", "common"] = key(
+        "data",
+        "Players start from their `data`, an uninformed `reference` model, or, on array graphs, one `common` random "
+        "model.",
+        label="initial model",
+    )
 
     @model_validator(mode="after")
     def _family_or_kind(self) -> "ModelSection":

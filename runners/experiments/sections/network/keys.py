@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any, Literal
 
 from pydantic import (
-    Field,
     ValidationError,
     field_validator,
     model_validator,
@@ -14,7 +13,7 @@ from pydantic import (
 from ....network.durations import Duration
 from ....network.public_networks import GENERATED, PUBLIC_NETWORKS, is_on_disk
 from ....network.settings import Churn
-from ..section import ColumnRoles, Section
+from ..section import ColumnRoles, Key, Section, key
 
 
 def _duration(value: Any) -> Any:
@@ -50,24 +49,46 @@ class PartitionSection(Section):
 
 
 class SitesSection(Section):
-    """The physical network, given as a `file` or as a table of `regions`; see `runners.Routes.read`.
+    """The physical network, given as a `file` or as a table of `regions`; see `runners.Routes.read`."""
 
-    `file` may name a public network. If that network is not on this machine, `if_missing` chooses whether to download
-    it or to use a generated network of the same size instead. Using the generated network causes a warning.
-    """
-
-    file: str | None = None
-    regions: dict[str, dict[str, float]] = {}
-    assignment: Literal["auto", "name", "order", "sample", "even"] | dict[str, str | list[str]] = "auto"
-    seed: int = Field(0, ge=0)
-    unit: str | None = None
-    round_trip: bool = False
-    fill_zeros: bool = True
-    within: float | None = Field(None, ge=0, allow_inf_nan=False)
-    per_km: float | None = Field(None, ge=0, allow_inf_nan=False)
-    capacity: float | None = Field(None, gt=0, allow_inf_nan=False)
-    if_missing: Literal["download", "generate"] = "download"
-    columns: ColumnRoles = {}
+    file: str | None = key(
+        None,
+        "The [physical network](networks.md) on `virtual`: a latency matrix or list, a map or a public network.",
+        label="physical network",
+    )
+    regions: dict[str, dict[str, float]] = key({}, "Latencies between regions, instead of a file.")
+    assignment: Literal["auto", "name", "order", "sample", "even"] | dict[str, str | list[str]] = key(
+        "auto", "How players are placed on sites.", label="placement of players on sites"
+    )
+    seed: int = key(0, "The seed of that placement.", ge=0)
+    unit: str | None = key(None, "The unit of a latency matrix.")
+    round_trip: bool = key(False, "Whether the matrix holds round-trip times.")
+    fill_zeros: bool = key(True, "Whether its zeros are filled in.")
+    within: float | None = key(
+        None,
+        "The latency within a site (the diagonal).",
+        label="latency within a site ({time})",
+        ge=0,
+        allow_inf_nan=False,
+    )
+    per_km: float | None = key(
+        None,
+        "The latency per km of a graph with distances (8.5 µs).",
+        label="latency per km ({time})",
+        ge=0,
+        allow_inf_nan=False,
+    )
+    capacity: float | None = key(
+        None,
+        "The link bandwidth of such a graph (unlimited).",
+        label="core link bandwidth (bytes per {tick})",
+        gt=0,
+        allow_inf_nan=False,
+    )
+    if_missing: Literal["download", "generate"] = key(
+        "download", "A missing public network is fetched (`download`) or replaced by a synthetic one (`generate`)."
+    )
+    columns: ColumnRoles = key({}, "The [roles of the columns](file-columns.md) of a latency list or a map (inferred).")
 
     @model_validator(mode="before")
     @classmethod
@@ -101,33 +122,79 @@ class SitesSection(Section):
 
 
 class NetworkSection(Section):
-    """The simulated network of the `virtual` engine (discrete-event simulation); see `runners.Network`.
+    """The simulated network of the `virtual` engine (discrete-event simulation); see `runners.Network`."""
 
-    `events_file` is a table with the columns time, player and what. `time_origin` is the date or number that
-    corresponds to the start of the run in the event files and the contact list.
-    """
-
-    compute: Duration = Duration()
-    speed: dict[str, float] = {}
-    latency: Duration = Duration(mean=0.0)
-    bandwidth: float | None = None
-    loss: float = 0.0
-    duplication: float = 0.0
-    ordered: bool = False
-    edges: list[EdgeSection] = []
-    churn: Churn | None = None
-    link_churn: Churn | None = None
-    events: list[tuple[float, str, str]] = []
-    events_file: Path | None = None
-    events_columns: ColumnRoles = {}
-    time_origin: str | None = None
-    partitions: list[PartitionSection] = []
+    compute: Duration = key(
+        Duration(),
+        "The compute time of a move.",
+        label="compute time per move ({time})",
+        parts={
+            "kind": Key(label="distribution of compute times"),
+            "mean": Key(label="mean compute time per move ({time})"),
+            "sigma": Key(label="standard deviation of log compute time"),
+            "shape": Key(label="Pareto shape of compute times"),
+        },
+    )
+    speed: dict[str, float] = key({}, "Relative speeds by player.", label="relative speed of players")
+    latency: Duration = key(
+        Duration(mean=0.0),
+        "The delay of a message.",
+        label="latency ({time})",
+        parts={
+            "kind": Key(label="distribution of latencies"),
+            "mean": Key(label="mean latency ({time})"),
+            "sigma": Key(label="standard deviation of log latency"),
+            "shape": Key(label="Pareto shape of latencies"),
+        },
+    )
+    bandwidth: float | None = key(
+        None, "The bandwidth of each link (unlimited).", label="link bandwidth (bytes per {tick})"
+    )
+    loss: float = key(0.0, "The probability that a message is lost.", label="message loss probability")
+    duplication: float = key(
+        0.0, "The probability that a message arrives twice.", label="message duplication probability"
+    )
+    ordered: bool = key(False, "Whether a link keeps the order of messages.", label="in-order delivery")
+    edges: list[EdgeSection] = key([], "These link settings for single edges.")
+    churn: Churn | None = key(
+        None,
+        "The mean times that a player is `up` and `down`.",
+        parts={
+            "up": Key(label="mean uptime of a player ({time})"),
+            "down": Key(label="mean downtime of a player ({time})"),
+        },
+    )
+    link_churn: Churn | None = key(
+        None,
+        "The same for links.",
+        parts={
+            "up": Key(label="mean uptime of a link ({time})"),
+            "down": Key(label="mean downtime of a link ({time})"),
+        },
+    )
+    events: list[tuple[float, str, str]] = key([], "Scheduled events `[[time, player, event], …]`.")
+    events_file: Path | None = key(None, "A table of time, player and event.")
+    events_columns: ColumnRoles = key({}, "The [roles of its columns](file-columns.md) (inferred).")
+    time_origin: str | None = key(None, "The start time of the run on the clock of event files and contact lists.")
+    partitions: list[PartitionSection] = key([], "Periods in which messages stay within `groups`.")
     sites: SitesSection = SitesSection()
-    uplink: float | dict[str, float] | None = None
-    downlink: float | dict[str, float] | None = None
-    message_size: float | None = None
-    read_at: Literal["end", "start"] = "end"
-    in_seconds: bool = False
+    uplink: float | dict[str, float] | None = key(
+        None,
+        "The bandwidth of a player's [shared uplink](networks.md) on `virtual` (unlimited).",
+        label="uplink bandwidth (bytes per {tick})",
+    )
+    downlink: float | dict[str, float] | None = key(
+        None, "The same for its downlink.", label="downlink bandwidth (bytes per {tick})"
+    )
+    message_size: float | None = key(
+        None, "The size assumed for every message (its real size).", label="nominal message size (bytes)"
+    )
+    read_at: Literal["end", "start"] = key(
+        "end",
+        "An asynchronous move reads its messages at its `end` or `start`.",
+        label="when a move reads its messages",
+    )
+    in_seconds: bool = key(False, "Whether times are in seconds. A time with a unit sets it.")
 
     _short = field_validator("compute", "latency", mode="before")(_duration)
 

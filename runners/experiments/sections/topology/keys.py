@@ -4,33 +4,37 @@ from pathlib import Path
 from typing import Any, Literal
 
 from pydantic import (
-    Field,
     field_validator,
     model_validator,
 )
 
 from .....games.adversaries import RULES as WEIGHTING_RULES
 from .....topology._support.plugins import check_reference
-from ..section import ColumnRoles, Section
+from ..section import ColumnRoles, Key, Section, key
 
 
 class TopologySection(Section):
-    """The graph, given as a networkx generator with its arguments or as a graph file.
+    """The graph, given as a networkx generator with its arguments or as a graph file."""
 
-    `directed` makes the edges of a file one-way (true) or two-way (false), regardless of what the file declares.
-    `isolated` determines whether players without a neighbour train `alone` or are removed (`drop`). `columns` names the
-    roles of the file's columns. `rules_version` 1 infers the roles in all graph, event and latency files as earlier
-    versions did, and is set for the runs that they stored.
-    """
-
-    generator: str | None = None
-    arguments: dict[str, Any] = {}
-    seed: int = Field(0, ge=0, lt=1 << 32)
-    file: Path | None = None
-    directed: bool | None = None
-    isolated: Literal["alone", "drop"] = "alone"
-    columns: ColumnRoles = {}
-    rules_version: Literal[1, 2] = 2
+    generator: str | None = key(
+        None,
+        "A networkx or [built-in generator](topology.md), an [overlay](networks.md), `edges` for a list of pairs, "
+        "or an array graph for a [fleet](fleet.md).",
+        label="graph",
+    )
+    arguments: dict[str, Any] = key(
+        {}, "The generator's arguments.", label="graph parameters", parts={"n": Key(label="graph size n")}
+    )
+    seed: int = key(0, "The generator's seed.", label="seed of the graph", ge=0, lt=1 << 32)
+    file: Path | None = key(None, "A [graph file](own-graph.md), instead of a generator.", label="graph file")
+    directed: bool | None = key(None, "Whether to read the file as directed.")
+    isolated: Literal["alone", "drop"] = key(
+        "alone", "Players without neighbours play `alone` or are removed (`drop`)."
+    )
+    columns: ColumnRoles = key({}, "The [roles of the file's columns](file-columns.md) (inferred).")
+    rules_version: Literal[1, 2] = key(
+        2, "How graph, event and latency files are interpreted. Runs that were stored without this key keep version 1."
+    )
 
     @model_validator(mode="after")
     def _one_of_two(self) -> "TopologySection":
@@ -40,21 +44,29 @@ class TopologySection(Section):
 
 
 class AlphaSection(Section):
-    """The section `alpha` of an experiment, which defines the aggregation weights α by a scheme and a self-weight.
+    """The section `alpha` of an experiment, which defines the aggregation weights α by a scheme and a self-weight."""
 
-    `self_weight` is one number for all players, or a mapping by player in which `default` covers the players that are
-    not named. If no `scheme` is given, the α from the graph file or from `edges` are used. If there are none, the
-    graph's edge weights are used. These weights may be uniform.
-
-    `anchored: false` allows games in which real data does not reach every player. Such games drift and collapse. `rule`
-    is a weighting rule that changes the weights during play: `learned`, `screen`, `trust` or `my_module:Name`.
-    """
-
-    scheme: str | None = None
-    self_weight: float | dict[str, float] = 0.3
-    edges: list[tuple[str, str, float]] | None = None
-    anchored: bool = True
-    rule: str | dict[str, Any] | None = None
+    scheme: str | None = key(
+        None,
+        "The aggregation weights: `uniform`, `metropolis`, `degree`, `size`, `weight` or `explicit`. The default "
+        "uses explicit α values if given, otherwise edge weights if given, and otherwise uniform weights.",
+        label="weighting scheme",
+    )
+    self_weight: float | dict[str, float] = key(
+        0.3,
+        "The weight of private data: a number, or a mapping by player with a `default`.",
+        label="self-weight α (weight of own data)",
+    )
+    edges: list[tuple[str, str, float]] | None = key(
+        None, "Explicit weights `[[sender, receiver, α], …]`, including self-loops.", label="edge weights"
+    )
+    anchored: bool = key(True, "Whether real data must reach every player.", label="real data must reach all players")
+    rule: str | dict[str, Any] | None = key(
+        None,
+        "A [rule](extending.md#a-weighting-rule) that changes the weights during play: "
+        "[`learned`](choosing-weights.md), `screen`, `trust` or your own.",
+        label="weighting rule",
+    )
 
     @field_validator("rule")
     @classmethod

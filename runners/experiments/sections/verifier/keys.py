@@ -2,29 +2,21 @@
 
 from typing import Any
 
-from pydantic import (
-    Field,
-)
-
-from ..section import Section
+from ..section import Section, key
 
 
 class OneVerifierSection(Section):
-    """A player's verifier, which scores the received rows and filters them.
+    """A player's verifier, which scores the received rows and filters them."""
 
-    It keeps either the fraction `keep` of the rows with the best scores, or the rows that score at least `least`.
-
-    `kind` names the scoring function: one of `games.adversaries.SCORES`, `judge` (an evaluation classifier) or
-    `my_module:Name`. `options` are passed to the scoring function.
-    """
-
-    kind: str | None = None
-    options: dict[str, Any] = {}
-    keep: float | None = Field(None, gt=0, le=1)
-    least: float | None = None
+    kind: str | None = key(None, "A [filter on received rows](collapse.md): `near`, `classifier`, `judge` or your own.")
+    options: dict[str, Any] = key({}, "Its options.")
+    keep: float | None = key(
+        None, "The fraction of rows to keep (0.5).", label="fraction of rows that the verifier keeps", gt=0, le=1
+    )
+    least: float | None = key(None, "The minimum score, instead of a fraction.")
 
 
 class VerifierSection(OneVerifierSection):
     """The verifier of all players. `players` overrides it for individual players, where `{}` means no verifier."""
 
-    players: dict[str, OneVerifierSection] = {}
+    players: dict[str, OneVerifierSection] = key({}, "Overrides by player; `{}` means no verifier.")
